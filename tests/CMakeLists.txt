@@ -4,7 +4,7 @@ add_compile_definitions(CATCH_CONFIG_FAST_COMPILE)  # an exception ends a test c
 include(${PROJECT_SOURCE_DIR}/cmake/precompiled_catch.cmake)
 
 # main() and the functions of support/*.hpp, compiled once; and Catch2's header, precompiled once.
-add_library(coterie_test_support OBJECT support/main.cpp support/data.cpp support/interleave.cpp)
+add_library(coterie_test_support OBJECT support/main.cpp support/data.cpp support/interleave.cpp support/skip.cpp)
 target_include_directories(coterie_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(
     coterie_test_support PUBLIC coterie::coterie Catch2::Catch2 PRIVATE coterie_warnings
@@ -142,7 +142,7 @@ function(coterie_add_room_tests room)
         cmake_path(GET source STEM file)
         string(REGEX REPLACE "_test$" "" name ${room}.${file})
         add_test(NAME ${name} COMMAND ${program} --filenames-as-tags "[#${file}]~[concurrent]${left_out}")
-        set_tests_properties(${name} PROPERTIES LABELS ${room})
+        set_tests_properties(${name} PROPERTIES LABELS ${room} SKIP_RETURN_CODE 77)
         if(source IN_LIST concurrent)
             add_test(
                 NAME ${name}.concurrent COMMAND ${program} --filenames-as-tags "[#${file}][concurrent]~[.]"

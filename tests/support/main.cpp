@@ -22,6 +22,7 @@
 #include <system_error>
 
 #include "support/seed.hpp"
+#include "support/skip.hpp"
 
 namespace {
 
@@ -61,5 +62,6 @@ int main(int argc, char** argv) {
     if (const int failed = session.applyCommandLine(argc, argv); failed != 0) return failed;
 
     std::fprintf(stderr, "COTERIE_TEST_SEED=%s\n", text.c_str());
-    return session.run();
+    if (session.run() != 0) return 1;  // Catch2 returns the number of failures, which could be 77.
+    return coterie::test::has_skipped() ? coterie::test::skipped_status : 0;
 }
