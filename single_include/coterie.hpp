@@ -28789,7 +28789,7 @@ void basic_raft<C, E, M>::lead(steady_time now, output& out) {
     set_leader(identity_.name, out);
     first_of_term_ = log_.next();
 
-    pending_change_ = M::has(raft_mistake::change_before_commit) ? 0 : last_index();
+    pending_change_ = M::has(raft_mistake::change_before_commit) ? 0 : first_of_term_;
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
     quorum_at_ = now;
     led_from_ = steady_time::min();

@@ -92,6 +92,51 @@ TEST_CASE(
     CHECK(goes_wrong(raft_mistake::change_before_commit));
 }
 
+// The old leader commits by {a, b, c} and the new one would commit by {b, c, d}. Then {a, c} and {b, d} are both
+// majorities, although each change removes only one voter.
+TEST_CASE("a new leader whose whole log is applied still refuses a change until it has committed") {
+    small_cluster c({"a", "b", "c", "d"});
+    REQUIRE(c.elect("a"));
+    c.run(500ms);
+    c.isolate("a");
+    REQUIRE(c.change("a", {{removed, "d"}}).has_value());
+    // The leases run out, and "b" wins the next election. Its first entry reaches nobody.
+    c.wait(2s);
+    c.lose(is_append);
+    REQUIRE(c.elect("b"));
+    REQUIRE(c["b"].applied() + 2 == c["b"].log().next());
+    c.heal();
+    for (const char* one : {"a", "c"})
+        for (const char* other : {"b", "d"}) c.cut(one, other);
+    c.lose({});
+
+    const auto early = c.change("b", {{removed, "a"}});
+    CHECK((!early.has_value() && early.error() == raft_errc::change_pending));
+    c.run(20s);
+    (void)c.propose("a", 1);
+    (void)c.propose("b", 2);
+    c.run(1s);
+    CHECK(c.state("a") == std::vector<std::int64_t>{1});
+    CHECK(c.state("b").empty());
+    c.heal();
+    c.run(10s);
+    CHECK(c.state("b") == std::vector<std::int64_t>{1});
+    CHECK(c.faults().empty());
+}
+
+TEST_CASE("the first leader of a cluster accepts a change once its first entry is committed") {
+    small_cluster c({"a", "b", "c"});
+    c.lose(is_append);
+    REQUIRE(c.elect("a"));
+    const auto early = c.change("a", {{removed, "c"}});
+    CHECK((!early.has_value() && early.error() == raft_errc::change_pending));
+    c.lose({});
+    c.run(500ms);
+    CHECK(c.change("a", {{removed, "c"}}).has_value());
+    c.run(500ms);
+    CHECK(to_string(c["b"].members()) == "voters=(a b)");
+}
+
 TEST_CASE("a node that starts again knows the members on which its entries build") {
     small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
     REQUIRE(c.elect("c"));

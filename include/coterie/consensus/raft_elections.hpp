@@ -163,8 +163,10 @@ void basic_raft<C, E, M>::lead(steady_time now, output& out) {
     role_ = raft_role::leader;
     set_leader(identity_.name, out);
     first_of_term_ = log_.next();
-    // All configurations before are applied once this entry is.
-    pending_change_ = M::has(raft_mistake::change_before_commit) ? 0 : last_index();
+    // No change begins before the first entry of this term is committed and applied. An earlier leader may hold a
+    // change that this log lacks, and the majorities of the two changes need not intersect. Once this entry is
+    // committed, a node with that other change cannot be elected. In a new cluster it is the first configuration.
+    pending_change_ = M::has(raft_mistake::change_before_commit) ? 0 : first_of_term_;
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
     quorum_at_ = now;
     led_from_ = steady_time::min();
