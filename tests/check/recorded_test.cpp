@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -24,6 +25,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/text.hpp>
 
+#include "check/generated_history.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
 
@@ -75,23 +77,80 @@ std::string judged(std::string_view text,
     });
 }
 
-}  // namespace
+/// Checks the verdict on a text, with the model that its calls select.
+void check_text(std::string_view text, bool is_linearizable) {
+    const auto recorded = check::parse_events(text);
+    REQUIRE(recorded.has_value());
+    check::with_model_of(check::object_of(*recorded), [&](const auto& m) {
+        const auto h = check::history_from<std::decay_t<decltype(m)>>(*recorded);
+        REQUIRE(h.has_value());
+        check_verdict(*h, m, is_linearizable);
+    });
+}
 
-TEST_CASE("recorded histories have the verdicts that others found") {
-    const auto folder = test::data_dir() / "histories";
+/// Checks every file that the folder's verdicts.json names.
+void check_folder(const std::filesystem::path& folder) {
     const auto verdicts = nlohmann::json::parse(read_file(folder / "verdicts.json")).at("verdicts");
     REQUIRE(verdicts.size() > 0);
     for (const auto& [name, is_linearizable] : verdicts.items()) {
         INFO(name);
-        const auto recorded = check::parse_events(read_file(folder / name));
-        REQUIRE(recorded.has_value());
-        check::with_model_of(
-            check::object_of(*recorded), [&, &expected = is_linearizable](const auto& m) {
-                const auto h = check::history_from<std::decay_t<decltype(m)>>(*recorded);
-                REQUIRE(h.has_value());
-                check_verdict(*h, m, expected);
-            });
+        check_text(read_file(folder / name), is_linearizable);
     }
+}
+
+/// Checks the history of each seed from 1 to `seeds`, without the stale read and with it.
+void check_generated(test::history_options options, std::uint64_t seeds) {
+    for (options.seed = 1; options.seed <= seeds; ++options.seed) {
+        for (const bool is_stale : {false, true}) {
+            options.has_stale_read = is_stale;
+            CAPTURE(options.format, options.clients, options.timeout_percent, options.seed,
+                    is_stale);
+            check_text(test::generated_history(options), !is_stale);
+        }
+    }
+}
+
+}  // namespace
+
+TEST_CASE("the project's history files have their known verdicts") {
+    check_folder(test::data_dir() / "histories");
+}
+
+TEST_CASE("recorded histories have the verdicts that others found", "[external]") {
+    if (const auto folder = test::external_data("histories")) check_folder(*folder);
+}
+
+TEST_CASE("generated register histories are linearizable unless a read is stale") {
+    using enum test::history_format;
+    check_generated({.format = register_log, .timeout_percent = 20}, 25);
+    check_generated({.format = register_edn, .timeout_percent = 20}, 3);
+    check_generated({.format = register_log, .clients = 8}, 3);
+}
+
+TEST_CASE("generated key-value histories are linearizable unless a read is stale") {
+    using enum test::history_format;
+    check_generated({.format = key_value_edn, .clients = 1}, 2);
+    check_generated({.format = key_value_edn, .timeout_percent = 10}, 5);
+    check_generated({.format = key_value_edn, .clients = 10, .operations = 400, .keys = 10}, 1);
+}
+
+TEST_CASE("the generated history files are what the generator writes") {
+    const auto check_file = [](const std::string& name, const test::history_options& options) {
+        const auto path = test::project_data_dir() / "histories" / name;
+        const std::string text = test::generated_history(options);
+        const bool is_same = std::filesystem::exists(path) && read_file(path) == text;
+        if (!is_same) std::ofstream(name, std::ios::binary) << text;
+        INFO(name << ": if it differs, the generator's text is left in the working directory");
+        CHECK(is_same);
+    };
+    test::history_options registers{.operations = 60, .timeout_percent = 20};
+    test::history_options store{
+        .format = test::history_format::key_value_edn, .operations = 40, .timeout_percent = 10};
+    check_file("generated-register.log", registers);
+    check_file("generated-key-value.txt", store);
+    registers.has_stale_read = store.has_stale_read = true;
+    check_file("generated-register-stale.log", registers);
+    check_file("generated-key-value-stale.txt", store);
 }
 
 TEST_CASE("what failed did not happen, and tells no more unless it is said to") {
