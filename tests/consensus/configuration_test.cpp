@@ -32,6 +32,7 @@
 using namespace coterie;
 using namespace coterie::consensus;
 using coterie::test::letters;
+using coterie::test::own_rows;
 using coterie::test::published;
 using coterie::test::random_changes;
 using coterie::test::random_configuration;
@@ -147,11 +148,9 @@ struct model {
     }
 };
 
-}  // namespace
-
-TEST_CASE("published changes give the published configurations and what a leader sends to whom") {
+void check_scripts(const json& scripts) {
     std::size_t steps = 0;
-    for (const json& script : published("confchange")) {
+    for (const json& script : scripts) {
         configuration c;
         std::vector<peer_progress> peers;
         // The log has one entry more with each step, whether it is refused or not.
@@ -173,6 +172,18 @@ TEST_CASE("published changes give the published configurations and what a leader
         }
     }
     CHECK(steps > 0);
+}
+
+}  // namespace
+
+TEST_CASE(
+    "changes give the configurations that the rules demand, and a leader tracks each member") {
+    check_scripts(own_rows("confchange"));
+}
+
+TEST_CASE("published changes give the published configurations and what a leader sends to whom",
+          "[external]") {
+    if (const auto scripts = published("confchange")) check_scripts(*scripts);
 }
 
 TEST_CASE("a change takes the shortest path, or the one that is named") {

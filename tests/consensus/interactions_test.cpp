@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <expected>
+#include <filesystem>
 #include <fstream>
 #include <map>
 #include <set>
@@ -15,11 +17,15 @@
 
 #include <nlohmann/json.hpp>
 
+#include <coterie/core/crc32c.hpp>
+#include <coterie/core/wire.hpp>
+
+#include "consensus/gzip_lines.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
 
-// Runs of another implementation, command by command, on this one. What their commands do is told at raft_interactions.jsonl in
-// tests/data/README.md.
+// Runs scripts command by command: the project's own, and recorded runs of etcd's Raft. tests/data/README.md explains the
+// commands under raft_scripts.txt.
 
 using namespace coterie;
 using namespace coterie::consensus;
@@ -125,12 +131,17 @@ struct flight {
 
 class cluster {
 public:
+    /// Without `checks_changes` a leader accepts a membership change at any time.
+    explicit cluster(bool checks_changes = true) : checks_changes_(checks_changes) {}
+
     /// Carries out a command. `kept` is how many entries a node keeps after a snapshot.
     void run(const std::string& command, const std::string& text, const std::string& input,
              std::uint64_t kept);
 
     [[nodiscard]] const machine& at(std::size_t i) const { return machines_[i]; }
     [[nodiscard]] std::size_t size() const { return machines_.size(); }
+    /// Why the node refused the last command. Empty: it did not.
+    [[nodiscard]] const std::string& refusal() const { return refusal_; }
 
 private:
     void add_nodes(const arguments& a, std::uint64_t kept);
@@ -139,7 +150,8 @@ private:
     void process_ready(machine& m);
     void process_appends(machine& m);
     void process_applies(machine& m);
-    bool deliver(const std::string& to, bool is_lost);
+    void send_snapshot(const std::string& from, const std::string& to);
+    bool deliver(const std::string& to, bool is_lost, const std::string& type = {});
     void stabilize(const std::vector<machine*>& some);
 
     [[nodiscard]] machine& get(const std::string& name) {
@@ -173,6 +185,15 @@ private:
         if (out.messages.empty() && out.records.empty() && !out.snapshot) m.asked.pop_back();
     }
 
+    /// Keeps the error of a call. Returns: whether the call succeeded.
+    template <class T>
+    bool note(const std::expected<T, raft_errc>& result) {
+        if (!result.has_value()) refusal_ = describe(result.error());
+        return result.has_value();
+    }
+
+    bool checks_changes_;
+    std::string refusal_;
     std::deque<machine> machines_;
     std::vector<flight> flights_;
 };
@@ -181,18 +202,19 @@ void cluster::run(const std::string& command, const std::string& text, const std
                   std::uint64_t kept) {
     const arguments a(text);
     const auto first = [&]() -> machine& { return get(a.words.at(0)); };
+    refusal_.clear();
     if (command == "add-nodes") {
         add_nodes(a, kept);
     } else if (command == "campaign") {
-        call(first(), [&](node& r, auto& out) { (void)r.campaign(first().now, out); });
+        call(first(), [&](node& r, auto& out) { note(r.campaign(first().now, out)); });
     } else if (command == "propose") {
         call(first(),
-             [&](node& r, auto& out) { (void)r.propose(a.words.at(1), first().now, out); });
+             [&](node& r, auto& out) { note(r.propose(a.words.at(1), first().now, out)); });
     } else if (command == "propose-conf-change") {
         propose_change(first(), a, input);
     } else if (command == "transfer-leadership") {
         machine& m = get(a["from"]);
-        call(m, [&](node& r, auto& out) { (void)r.transfer_to(a["to"], m.now, out); });
+        call(m, [&](node& r, auto& out) { note(r.transfer_to(a["to"], m.now, out)); });
     } else if (command == "forget-leader") {
         first().raft.forget_leader();
     } else if (command == "report-unreachable") {
@@ -201,6 +223,8 @@ void cluster::run(const std::string& command, const std::string& text, const std
         });
     } else if (command == "compact") {
         call(first(), [&](node& r, auto& out) { r.save_snapshot({}, first().now, out); });
+    } else if (command == "send-snapshot") {
+        send_snapshot(a.words.at(0), a.words.at(1));
     } else if (command == "set-randomized-election-timeout") {
         first().raft.campaign_after(std::stoi(a["timeout"]) * one_tick);
     } else if (command == "tick-heartbeat") {
@@ -214,8 +238,8 @@ void cluster::run(const std::string& command, const std::string& text, const std
     } else if (command == "process-apply-thread") {
         for (machine* m : get_all(a.words)) process_applies(*m);
     } else if (command == "deliver-msgs") {
-        for (const std::string& name : a.words) (void)deliver(name, false);
-        for (const std::string& name : a.list("drop")) (void)deliver(name, true);
+        for (const std::string& name : a.words) (void)deliver(name, false, a["type"]);
+        for (const std::string& name : a.list("drop")) (void)deliver(name, true, a["type"]);
     } else if (command == "stabilize") {
         stabilize(get_all(a.words));
     } else {
@@ -225,15 +249,16 @@ void cluster::run(const std::string& command, const std::string& text, const std
 }
 
 void cluster::add_nodes(const arguments& a, std::uint64_t kept) {
-    const raft_options options{.election_timeout = ticks_of_election * one_tick,
-                               .heartbeat_interval = one_tick,
-                               .pre_vote = a.is_set("prevote"),
-                               .check_quorum = a.is_set("checkquorum"),
-                               .leases = a["read-only"] == "lease-based",
-                               .steps_down_when_removed = a.is_set("step-down-on-removal"),
-                               .checks_changes = !a.is_set("disable-conf-change-validation"),
-                               .max_in_flight = a.number("inflight", 256),
-                               .kept_entries = kept};
+    const raft_options options{
+        .election_timeout = ticks_of_election * one_tick,
+        .heartbeat_interval = one_tick,
+        .pre_vote = a.is_set("prevote"),
+        .check_quorum = a.is_set("checkquorum"),
+        .leases = a["read-only"] == "lease-based",
+        .steps_down_when_removed = a.is_set("step-down-on-removal"),
+        .checks_changes = checks_changes_ && !a.is_set("disable-conf-change-validation"),
+        .max_in_flight = a.number("inflight", 256),
+        .kept_entries = a.number("kept", kept)};
     for (int left = std::stoi(a.words.at(0)); left > 0; --left) {
         const std::string name = std::to_string(machines_.size() + 1);
         machine& m = machines_.emplace_back(machine{
@@ -274,7 +299,7 @@ void cluster::propose_change(machine& m, const arguments& a, const std::string& 
         const auto begun = changes.empty() ? r.leave_joint(m.now, out)
                                            : r.change_members(changes, path, m.now, out);
         // An empty entry takes the place of a change that is refused.
-        if (!begun.has_value()) (void)r.propose(std::string(), m.now, out);
+        if (!note(begun)) (void)r.propose(std::string(), m.now, out);
     });
 }
 
@@ -353,11 +378,28 @@ void cluster::process_applies(machine& m) {
     m.applies.pop_front();
 }
 
-// Returns: whether there was something.
-bool cluster::deliver(const std::string& to, bool is_lost) {
+// The sender's Raft does not know of this message. It holds the applied state in one part.
+void cluster::send_snapshot(const std::string& from, const std::string& to) {
+    const node& r = get(from).raft;
+    message m;
+    m.kind = raft_kind::snapshot;
+    m.term = r.term();
+    m.index = r.applied();
+    m.log_term = r.term_of(m.index);
+    writer w(m.part);
+    codec<configuration>::encode(w, r.members());
+    m.size = m.part.size();
+    m.sum = crc32c(m.part);
+    flights_.push_back({from, to, std::move(m)});
+}
+
+// With a `type`, messages of other types stay in flight. Returns: whether there was something.
+bool cluster::deliver(const std::string& to, bool is_lost, const std::string& type) {
+    static const std::map<std::string, raft_kind> kinds{{"MsgApp", raft_kind::append},
+                                                        {"MsgSnap", raft_kind::snapshot}};
     std::vector<flight> here;
     std::erase_if(flights_, [&](flight& f) {
-        if (f.to != to) return false;
+        if (f.to != to || (!type.empty() && f.what.kind != kinds.at(type))) return false;
         here.push_back(std::move(f));
         return true;
     });
@@ -410,14 +452,13 @@ json state_of(const machine& m) {
     const auto number = [](const std::string& name) { return name.empty() ? 0 : std::stoi(name); };
     std::string role = describe(r.role());
     std::erase(role, '-');
-    return {{"term", r.term()},
-            {"vote", number(r.vote())},
-            {"commit", r.committed()},
-            {"applied", r.applied()},
-            {"lead", number(r.leader())},
-            {"role", role},
-            {"conf", to_string(r.members())},
-            {"log", entries_of(m.disk, r.log().first())}};
+    // The recordings lack this flag, because etcd's status does not copy it. Its effect shows in the log.
+    configuration members = r.members();
+    members.auto_leave = false;
+    return {{"term", r.term()},           {"vote", number(r.vote())},
+            {"commit", r.committed()},    {"applied", r.applied()},
+            {"lead", number(r.leader())}, {"role", role},
+            {"conf", to_string(members)}, {"log", entries_of(m.disk, r.log().first())}};
 }
 
 json recorded_state(const json& recorded) {
@@ -428,46 +469,212 @@ json recorded_state(const json& recorded) {
     return state;
 }
 
-}  // namespace
+void check_disk(const machine& m) {
+    const auto& log = m.raft.log();
+    if (m.is_idle()) CHECK(entries_of(m.disk, log.first()) == entries_of(log, 0));
+}
 
-TEST_CASE("published runs lead to the published state after every command") {
-    std::ifstream file(test::data_dir() / "raft_interactions.jsonl");
-    REQUIRE(file.good());
-    std::string line;
-    std::getline(file, line);  // what the file is
-    std::map<std::string, std::vector<json>> scripts;
-    while (std::getline(file, line)) {
-        json row = json::parse(line);
+// --- the project's scripts -------------------------------------------------------------------------
+
+std::string joined(const std::vector<std::string>& words) {
+    std::string text;
+    for (const std::string& word : words) text += (text.empty() ? "" : " ") + word;
+    return text;
+}
+
+/// Everything that an `expect` line can name.
+std::map<std::string, std::string> fields_of(const machine& m) {
+    const json state = state_of(m);
+    std::vector<std::string> log, progress;
+    for (const json& entry : state.at("log"))
+        log.push_back(entry[0].dump() + ':' + entry[1].dump() + (entry[2].get<bool>() ? "c" : ""));
+    for (const auto& f : m.raft.status().followers)
+        progress.push_back(f.node + ':' + describe(f.state) + ':' + std::to_string(f.matched));
+    const configuration& members = m.raft.members();
+    std::map<std::string, std::string> fields{
+        {"role", state.at("role").get<std::string>()},
+        {"first", std::to_string(m.raft.log().first())},
+        {"log", joined(log)},
+        {"progress", joined(progress)},
+        {"voters", joined(members.voters)},
+        {"outgoing", joined(members.outgoing)},
+        {"learners", joined(members.learners)},
+        {"auto-leave", members.auto_leave ? "true" : "false"}};
+    for (const char* name : {"term", "vote", "commit", "applied", "lead"})
+        fields[name] = state.at(name).dump();
+    return fields;
+}
+
+void check_expectation(const cluster& c, const arguments& expected) {
+    REQUIRE(!expected.words.empty());
+    REQUIRE(!expected.named.empty());
+    for (const std::string& id : expected.words) {
+        REQUIRE(std::stoul(id) - 1 < c.size());
+        const auto fields = fields_of(c.at(std::stoul(id) - 1));
+        for (const auto& [field, value] : expected.named) {
+            CAPTURE(id, field);
+            CHECK(fields.at(field) == value);
+        }
+    }
+}
+
+// --- recorded runs ---------------------------------------------------------------------------------
+
+using recording = std::vector<json>;
+
+void read_recordings(const std::filesystem::path& path, std::map<std::string, recording>& scripts) {
+    const std::vector<std::string> lines = test::gzip_lines(path);
+    // The first line describes the file.
+    for (std::size_t i = 1; i < lines.size(); ++i) {
+        json row = json::parse(lines[i]);
         const auto script = row.at("script").get<std::string>();
         scripts[script].push_back(std::move(row));
     }
-    std::size_t compared = 0;
-    for (const auto& [script, rows] : scripts) {
-        cluster c;
-        // How many entries a snapshot leaves is told to a node when it is made.
-        std::uint64_t kept = 0;
-        for (const json& row : rows) {
-            if (row.at("command") != "compact") continue;
-            const arguments a(row.at("arguments").get<std::string>());
-            const json& state = row.at("nodes").at(std::stoul(a.words.at(0)) - 1);
-            kept = state.at("applied").get<std::uint64_t>() - std::stoull(a.words.at(1));
-        }
-        for (const json& row : rows) {
-            const auto command = row.at("command").get<std::string>();
-            const auto text = row.value("arguments", std::string());
-            CAPTURE(script, row.at("step").get<int>(), command, text);
-            c.run(command, text, row.value("input", std::string()), kept);
-            REQUIRE(row.at("nodes").size() == c.size());
-            for (std::size_t i = 0; i < c.size(); ++i) {
-                CAPTURE(i + 1);
-                const machine& m = c.at(i);
-                CHECK(state_of(m).dump() == recorded_state(row.at("nodes")[i]).dump());
-                const auto& log = m.raft.log();
-                if (m.is_idle()) CHECK(entries_of(m.disk, log.first()) == entries_of(log, 0));
-                ++compared;
-            }
+}
+
+/// How many entries a snapshot leaves is told to a node when it is made.
+std::uint64_t kept_entries(const recording& rows) {
+    std::uint64_t kept = 0;
+    for (const json& row : rows) {
+        if (row.at("command") != "compact") continue;
+        const arguments a(row.at("arguments").get<std::string>());
+        const json& state = row.at("nodes").at(std::stoul(a.words.at(0)) - 1);
+        kept = state.at("applied").get<std::uint64_t>() - std::stoull(a.words.at(1));
+    }
+    return kept;
+}
+
+void run_row(cluster& c, const json& row, std::uint64_t kept) {
+    c.run(row.at("command").get<std::string>(), row.value("arguments", std::string()),
+          row.value("input", std::string()), kept);
+}
+
+/// The recorded state of a node, with the fields replaced in which this library is known to differ.
+json expected_state(const json& row, std::size_t i, const json& differences) {
+    json state = recorded_state(row.at("nodes")[i]);
+    for (const json& d : differences.value("states", json::array())) {
+        if (d.at("step") != row.at("step") || d.at("node") != i + 1) continue;
+        for (const auto& [field, value] : d.at("here").items()) {
+            CHECK(state.at(field) != value);
+            state[field] = value;
         }
     }
-    CHECK(scripts.size() >= 20);
-    CHECK(compared >= 1280);
+    return state;
+}
+
+/// Checks that a leader refuses the change of this step, and that it has not committed in its term.
+void check_early_change(const recording& rows, const json& step) {
+    cluster c;
+    for (const json& row : rows) {
+        run_row(c, row, kept_entries(rows));
+        if (row.at("step") != step) continue;
+        CHECK(c.refusal() == describe(raft_errc::change_pending));
+        const arguments a(row.at("arguments").get<std::string>());
+        const node& leader = c.at(std::stoul(a.words.at(0)) - 1).raft;
+        const std::uint64_t first_of_term = leader.log().first();
+        CHECK(leader.term_of(first_of_term) == leader.term());
+        CHECK(leader.committed() < first_of_term);
+        return;
+    }
+    FAIL("the script has no step " << step);
+}
+
+/// Checks that a follower has refused the change of this row, and then proposes it to the leader.
+void redirect_change(cluster& c, json row, std::uint64_t kept) {
+    CHECK(c.refusal() == describe(raft_errc::not_leader));
+    auto text = row.at("arguments").get<std::string>();
+    const std::string follower = arguments(text).words.at(0);
+    row["arguments"] =
+        text.replace(0, follower.size(), c.at(std::stoul(follower) - 1).raft.leader());
+    run_row(c, row, kept);
+    CHECK(c.refusal().empty());
+}
+
+/// Checks that the candidate of this row holds back all its vote requests, and then finishes the write they wait for.
+void release_vote_requests(cluster& c, const json& row) {
+    const auto candidate = row.at("arguments").get<std::string>();
+    const auto& held = c.at(std::stoul(candidate) - 1).held;
+    const auto requests = std::ranges::count_if(
+        held, [](const auto& sent) { return sent.message.kind == raft_kind::vote; });
+    CHECK(static_cast<std::size_t>(requests) == c.size() - 1);
+    c.run("process-append-thread", candidate, {}, 0);
+    CHECK(held.empty());
+}
+
+/// Compares every node after every command. Returns: the number of states that were compared.
+std::size_t replay(const recording& rows, const json& differences) {
+    // The rest of a script builds on a change that etcd accepts early, so the replay has to accept it too.
+    const bool has_early_change = differences.contains("early_change");
+    if (has_early_change) check_early_change(rows, differences.at("early_change"));
+    cluster c(!has_early_change);
+    const std::uint64_t kept = kept_entries(rows);
+    std::size_t compared = 0;
+    for (const json& row : rows) {
+        CAPTURE(row.at("step").get<int>(), row.at("command").get<std::string>(),
+                row.value("arguments", std::string()));
+        run_row(c, row, kept);
+        if (differences.value("change_at_follower", json()) == row.at("step"))
+            redirect_change(c, row, kept);
+        for (const json& step : differences.value("held_vote_requests", json::array()))
+            if (step == row.at("step")) release_vote_requests(c, row);
+        REQUIRE(row.at("nodes").size() == c.size());
+        for (std::size_t i = 0; i < c.size(); ++i, ++compared) {
+            CAPTURE(i + 1);
+            const json expected = expected_state(row, i, differences);
+            CHECK(state_of(c.at(i)).dump() == expected.dump());
+            check_disk(c.at(i));
+        }
+    }
+    return compared;
+}
+
+}  // namespace
+
+TEST_CASE("scripted runs reach the states that the rules of Raft demand") {
+    std::ifstream file(test::data_dir() / "raft_scripts.txt");
+    REQUIRE(file.good());
+    cluster c;
+    std::string script;
+    std::size_t line_number = 0, expectations = 0;
+    for (std::string line; std::getline(file, line);) {
+        ++line_number;
+        if (line.empty() || line.front() == '#') continue;
+        const std::string command = line.substr(0, line.find(' '));
+        const std::string text = line.substr(command.size());
+        const arguments a(text);
+        CAPTURE(script, line_number, line);
+        if (command == "script") {
+            script = text;
+            c = cluster();
+        } else if (command == "expect") {
+            check_expectation(c, a);
+            ++expectations;
+        } else {
+            c.run(command, text, a["changes"], 0);
+            CHECK(c.refusal() == a["refused"]);
+            for (std::size_t i = 0; i < c.size(); ++i) check_disk(c.at(i));
+        }
+    }
+    CHECK(expectations > 0);
+}
+
+TEST_CASE("published runs lead to the published state after every command, or differ as documented",
+          "[external]") {
+    std::map<std::string, recording> scripts;
+    for (const char* name : {"raft/interactions.jsonl.gz", "raft/interactions_more.jsonl.gz"}) {
+        const auto path = test::external_data(name);
+        if (!path.has_value()) return;
+        read_recordings(*path, scripts);
+    }
+    std::ifstream file(test::project_data_dir() / "raft_known_differences.json");
+    REQUIRE(file.good());
+    const json differences = json::parse(file);
+    for (const auto& known : differences.items()) CHECK(scripts.contains(known.key()));
+    std::size_t compared = 0;
+    for (const auto& [script, rows] : scripts) {
+        CAPTURE(script);
+        compared += replay(rows, differences.value(script, json::object()));
+    }
+    CHECK(scripts.size() >= 28);
+    CHECK(compared >= 2052);
 }

@@ -30,6 +30,7 @@ using namespace coterie;
 using namespace coterie::consensus;
 using coterie::quorum::node_set;
 using coterie::test::letters;
+using coterie::test::own_rows;
 using coterie::test::published;
 using coterie::test::random_changes;
 using coterie::test::random_configuration;
@@ -127,11 +128,9 @@ std::vector<std::uint64_t> random_indexes(rng& random, std::size_t size) {
     return indexes;
 }
 
-}  // namespace
-
-TEST_CASE("published votes and acknowledgements give the published results") {
+void check_rows(const json& all) {
     std::map<std::string, std::size_t> rows;
-    for (const json& row : published("quorum")) {
+    for (const json& row : all) {
         CAPTURE(row.dump());
         const published_members p(row);
         const auto quorums = quorum_config::of(p.members, p.names);
@@ -147,6 +146,16 @@ TEST_CASE("published votes and acknowledgements give the published results") {
     }
     CHECK(rows["committed"] > 0);
     CHECK(rows["vote"] > 0);
+}
+
+}  // namespace
+
+TEST_CASE("votes and acknowledgements give the results that the majority rules demand") {
+    check_rows(own_rows("quorum"));
+}
+
+TEST_CASE("published votes and acknowledgements give the published results", "[external]") {
+    if (const auto rows = published("quorum")) check_rows(*rows);
 }
 
 TEST_CASE("nobody has to agree where there are no voters") {
