@@ -931,7 +931,7 @@ std::vector<planted> all_mistakes() {
         in_raft("a leader that was removed counts itself", removed_leader_counts, 406),
         in_raft("a member that has lost its disk goes on to vote", empty_disk_votes, 283),
         in_raft("a new cluster elects without all its voters", first_leader_by_majority, 407),
-        in_raft("a snapshot replaces a log that is further", old_snapshot_installed, 509),
+        in_raft("a snapshot replaces a log that is further", old_snapshot_installed, 75),
         in_raft("a snapshot has no configuration", snapshot_without_members, 4),
         in_raft("parts of two snapshots are put together", parts_mixed, 123),
         in_raft("the entries after a snapshot from elsewhere stay, whatever their terms",
