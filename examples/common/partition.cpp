@@ -185,9 +185,9 @@ private:
 };
 
 /// The world, its clients, and what is told of them.
-class play {
+class partition_run {
 public:
-    play(const partition_options& options, trace::trace* recorder)
+    partition_run(const partition_options& options, trace::trace* recorder)
         : options_(options), world_(options.seed), net_(world_), kept_(options.nodes) {
         if (recorder != nullptr) world_.record_to(recorder);
         names_ = sim::node_names(options.nodes);
@@ -326,7 +326,7 @@ std::string draw_faults(const partition_options& options, const trace::trace& re
 }
 
 std::string play_partition(const partition_options& options, trace::trace* recorder) {
-    return play(options, recorder).run();
+    return partition_run(options, recorder).run();
 }
 
 }  // namespace examples

@@ -32,7 +32,7 @@ constexpr unsigned first_node_port = 7101;
 constexpr unsigned first_client_port = 6379;
 
 template <class... Args>
-auto fail(fmt::format_string<Args...> text, Args&&... args) {
+auto refusal(fmt::format_string<Args...> text, Args&&... args) {
     return std::unexpected(fmt::format(text, std::forward<Args>(args)...));
 }
 
@@ -64,13 +64,13 @@ std::expected<void, std::string> read_first_nodes(const node_arguments& a, node_
         const std::string& text = a.nodes[i];
         const std::size_t equals = text.find('=');
         const std::string name = text.substr(0, equals);
-        if (!is_name(name)) return fail("--nodes {}: expected NAME or NAME=HOST:PORT", text);
+        if (!is_name(name)) return refusal("--nodes {}: expected NAME or NAME=HOST:PORT", text);
         std::string address = fmt::format("127.0.0.1:{}", first_node_port + i);
         if (equals != std::string::npos) address = text.substr(equals + 1);
         if (!is_address(address))
-            return fail("--nodes {}: expected NAME=HOST:PORT, as {}=10.0.0.1:7101", text, name);
+            return refusal("--nodes {}: expected NAME=HOST:PORT, as {}=10.0.0.1:7101", text, name);
         if (!o.join.emplace(name, address).second)
-            return fail("--nodes: {} is there twice; expected each node once", name);
+            return refusal("--nodes: {} is there twice; expected each node once", name);
         if (name != a.name) continue;
         own = i;
         if (o.advertise.empty() && (equals != std::string::npos || o.listen.empty()))
@@ -80,8 +80,8 @@ std::expected<void, std::string> read_first_nodes(const node_arguments& a, node_
             o.clients = fmt::format("127.0.0.1:{}", first_client_port + i);
     }
     if (!own.has_value())
-        return fail("--name {}: expected one of --nodes, which begin with {}", a.name,
-                    a.nodes.front());
+        return refusal("--name {}: expected one of --nodes, which begin with {}", a.name,
+                       a.nodes.front());
     o.join.erase(a.name);
     return {};
 }
@@ -90,40 +90,42 @@ std::expected<void, std::string> read_copies(const node_arguments& a, node_optio
     const auto nodes = static_cast<unsigned>(o.join.size() + 1);
     o.n = a.n.value_or(std::min(3U, nodes));
     if (o.n == 0 || o.n > nodes)
-        return fail("--n {}: expected 1 to {}, the number of nodes", o.n, nodes);
+        return refusal("--n {}: expected 1 to {}, the number of nodes", o.n, nodes);
     o.r = a.r.value_or(o.n / 2 + 1);
     o.w = a.w.value_or(o.n / 2 + 1);
     if (o.r == 0 || o.r > o.n)
-        return fail("--r {}: expected 1 to {}, the copies of a key", o.r, o.n);
+        return refusal("--r {}: expected 1 to {}, the copies of a key", o.r, o.n);
     if (o.w == 0 || o.w > o.n)
-        return fail("--w {}: expected 1 to {}, the copies of a key", o.w, o.n);
+        return refusal("--w {}: expected 1 to {}, the copies of a key", o.w, o.n);
     o.syncs = a.syncs.value_or(true);
     return {};
 }
 
 std::expected<void, std::string> read_addresses(const node_arguments& a, node_options& o) {
     if (!parse_endpoint(o.listen).has_value())
-        return fail("--listen {}: expected an IP address and a port, as 127.0.0.1:7101", o.listen);
+        return refusal("--listen {}: expected an IP address and a port, as 127.0.0.1:7101",
+                       o.listen);
     if (!parse_endpoint(o.clients).has_value())
-        return fail("--clients {}: expected an IP address and a port, as 127.0.0.1:6379",
-                    o.clients);
+        return refusal("--clients {}: expected an IP address and a port, as 127.0.0.1:6379",
+                       o.clients);
     if (!o.advertise.empty() && !is_address(o.advertise))
-        return fail("--advertise {}: expected HOST:PORT, as db-1.example.com:7101", o.advertise);
+        return refusal("--advertise {}: expected HOST:PORT, as db-1.example.com:7101", o.advertise);
     if (o.advertise.empty() && parse_endpoint(o.listen)->address().is_unspecified())
-        return fail("--listen {}: expected --advertise HOST:PORT too, where others find this node",
-                    o.listen);
+        return refusal(
+            "--listen {}: expected --advertise HOST:PORT too, where others find this node",
+            o.listen);
     if (!o.coordination.empty() && !parse_endpoint(o.coordination).has_value())
-        return fail("--coordination {}: expected an IP address and a port, as 127.0.0.1:7201",
-                    o.coordination);
+        return refusal("--coordination {}: expected an IP address and a port, as 127.0.0.1:7201",
+                       o.coordination);
     if (is_open(o.listen) && a.key_file.empty())
-        return fail("--listen {}: expected --key FILE, since others than this machine reach it",
-                    o.listen);
+        return refusal("--listen {}: expected --key FILE, since others than this machine reach it",
+                       o.listen);
     if (!o.coordination.empty() && is_open(o.coordination) && a.key_file.empty())
-        return fail(
+        return refusal(
             "--coordination {}: expected --key FILE, since others than this machine reach it",
             o.coordination);
     if (is_open(o.clients) && a.password_file.empty())
-        return fail(
+        return refusal(
             "--clients {}: expected --password FILE, since others than this machine reach it",
             o.clients);
     return {};
@@ -189,14 +191,14 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
 
 std::expected<node_options, std::string> read_node_arguments(const node_arguments& a) {
     if (a.name.empty())
-        return fail("expected --name NAME to start a node, or a command; see kv --help");
+        return refusal("expected --name NAME to start a node, or a command; see kv --help");
     if (!is_name(a.name))
-        return fail(
+        return refusal(
             "--name {}: expected up to {} letters, digits, -, _ and ., with no - or . first",
             a.name, longest_name);
     if (!a.nodes.empty() && !a.join.empty())
-        return fail("--join {}: expected no --nodes beside it: a cluster is new or runs already",
-                    a.join.front());
+        return refusal("--join {}: expected no --nodes beside it: a cluster is new or runs already",
+                       a.join.front());
     node_options o;
     o.name = a.name;
     o.listen = a.listen;
@@ -218,11 +220,12 @@ std::expected<node_options, std::string> read_node_arguments(const node_argument
     }
     for (const std::string& address : a.join)
         if (!is_address(address))
-            return fail("--join {}: expected HOST:PORT, as 127.0.0.1:7101", address);
+            return refusal("--join {}: expected HOST:PORT, as 127.0.0.1:7101", address);
     const bool is_raft = o.engine == "raft";
     if (!a.join.empty() && !is_raft)
-        return fail("--join {}: expected --engine raft; the nodes of dynamo are fixed by --nodes",
-                    a.join.front());
+        return refusal(
+            "--join {}: expected --engine raft; the nodes of dynamo are fixed by --nodes",
+            a.join.front());
     // What joins takes free ports, so that it starts beside the others.
     if (o.listen.empty()) o.listen = "127.0.0.1:0";
     if (o.clients.empty()) o.clients = a.join.empty() ? "127.0.0.1:6379" : "127.0.0.1:0";
@@ -230,14 +233,14 @@ std::expected<node_options, std::string> read_node_arguments(const node_argument
         return std::unexpected(std::move(read.error()));
     if (is_raft) {
         if (a.n.has_value() || a.r.has_value() || a.w.has_value() || a.syncs.has_value())
-            return fail("--{}: expected --engine dynamo beside it", a.n.has_value()   ? "n"
-                                                                    : a.r.has_value() ? "r"
-                                                                    : a.w.has_value() ? "w"
-                                                                                      : "sync");
+            return refusal("--{}: expected --engine dynamo beside it", a.n.has_value()   ? "n"
+                                                                       : a.r.has_value() ? "r"
+                                                                       : a.w.has_value() ? "w"
+                                                                                         : "sync");
         return o;
     }
-    if (a.reads_by_lease) return fail("--lease: expected --engine raft beside it");
-    if (!a.coordination.empty()) return fail("--coordination: expected --engine raft beside it");
+    if (a.reads_by_lease) return refusal("--lease: expected --engine raft beside it");
+    if (!a.coordination.empty()) return refusal("--coordination: expected --engine raft beside it");
     if (auto read = read_copies(a, o); !read.has_value())
         return std::unexpected(std::move(read.error()));
     return o;

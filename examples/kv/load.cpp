@@ -291,11 +291,6 @@ std::string find_silence(const load_target_options& target) {
     return why;
 }
 
-int fail(const std::string& why, int status = 1) {
-    fmt::print(stderr, "kv: {}\n", why);
-    return status;
-}
-
 int run_load(load_options options, const std::vector<load_type>& types) {
     options.target.timeout =
         std::chrono::ceil<std::chrono::milliseconds>(nanoseconds_of(options.timeout));

@@ -170,7 +170,7 @@ void update_regularly(coterie::host& node, address_book& book, const member_view
     node.after(1s, [&] { update_regularly(node, book, members); });
 }
 
-int fail(const std::string& why) {
+int fail_to_start(const std::string& why) {
     tell(why);
     return examples::bad_input;
 }
@@ -189,7 +189,7 @@ int run_node(node_options options) {
     std::signal(SIGPIPE, SIG_IGN);
     share_files(options);
     const auto password = examples::read_password(options.password_file);
-    if (!password.has_value()) return fail(password.error());
+    if (!password.has_value()) return fail_to_start(password.error());
     asio::io_context io(1);
     const auto opened = examples::socket_node::open(io,
                                                     {.name = options.name,
@@ -200,19 +200,19 @@ int run_node(node_options options) {
                                                      .seeds = options.seeds,
                                                      .directory = options.store},
                                                     options.key_file);
-    if (!opened.has_value()) return fail(opened.error());
+    if (!opened.has_value()) return fail_to_start(opened.error());
     const auto folder = store_folder::take(options);
-    if (!folder.has_value()) return fail(folder.error());
+    if (!folder.has_value()) return fail_to_start(folder.error());
     examples::socket_node& process = **opened;
     coterie::host& node = process.host();
     address_book book(options.store + "/nodes");
     book.teach(node);
     auto commands = start_guarded_engine(process, options);
-    if (!commands.has_value()) return fail(commands.error());
+    if (!commands.has_value()) return fail_to_start(commands.error());
     auto clients = client_server::open(
         io, node, **commands,
         {.listen = options.clients, .password = *password, .max_clients = options.max_clients});
-    if (!clients.has_value()) return fail("--clients " + clients.error());
+    if (!clients.has_value()) return fail_to_start("--clients " + clients.error());
     const auto members = member_view::start(
         node, find_clients((*clients)->address(), node.address()), common_settings(options),
         [](const std::string& fault) { tell(fault); },

@@ -44,11 +44,6 @@ void say(const std::string& line) {
     std::fflush(stdout);
 }
 
-int fail(const std::string& why, int status = 1) {
-    fmt::print(stderr, "kv: {}\n", why);
-    return status;
-}
-
 /// Adds a command that is carried out with the address of the cluster.
 CLI::App* add_command(CLI::App& app, const char* name, const char* what, tool& chosen,
                       std::function<int(const cluster_address&)> carry_out) {

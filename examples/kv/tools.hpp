@@ -3,11 +3,13 @@
 
 // The commands for operators: `kv status`, `kv members`, `kv repair` and `kv load`.
 
+#include <cstdio>
 #include <expected>
 #include <functional>
 #include <string>
 #include <vector>
 
+#include <fmt/core.h>
 #include <CLI/CLI.hpp>
 
 #include "kv/cluster_view.hpp"
@@ -16,6 +18,12 @@ namespace kv {
 
 /// Does what a command was called for. Returns: the status of the process.
 using tool = std::function<int()>;
+
+/// Prints why a command failed. Returns: the status.
+inline int fail(const std::string& why, int status = 1) {
+    fmt::print(stderr, "kv: {}\n", why);
+    return status;
+}
 
 /// Where the cluster is, as the command line says it.
 struct cluster_arguments {

@@ -2,7 +2,7 @@
 
 // Judges recorded histories, and shows of each bad one the operations that no order explains.
 //
-//   linearizable history.edn etcd_000.log    a verdict a line; what is wrong below it
+//   linearizable history.edn register.log    a verdict a line; what is wrong below it
 //   linearizable --svg why.svg FILE...       the same, drawn
 //   linearizable --initial 0 FILE            registers that hold 0 at first
 //

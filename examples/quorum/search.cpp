@@ -24,7 +24,7 @@ namespace {
 
 using namespace coterie;
 
-struct options {
+struct search_arguments {
     std::vector<std::string> nodes;
     unsigned resilience = 0;
     bool json = false;
@@ -45,7 +45,7 @@ void show_progress(const quorum::search& search) {
     }
 }
 
-int run(const options& given) {
+int run(const search_arguments& given) {
     const auto work = given.cluster.workload_of(given.nodes);
     auto search = quorum::search::start(given.nodes, {.what = given.cluster.goal(),
                                                       .work = work,
@@ -81,7 +81,7 @@ int run(const options& given) {
 void add_search(CLI::App& app, int& status) {
     auto* const command =
         app.add_subcommand("search", "the best quorum system for up to five nodes");
-    const auto given = std::make_shared<options>();
+    const auto given = std::make_shared<search_arguments>();
     command->add_option("nodes", given->nodes, "their names: a,b,c")
         ->delimiter(',')
         ->required()

@@ -60,9 +60,9 @@ using namespace std::chrono_literals;
 using shared_counter = consensus::replicated<counter>;
 
 /// Five machines that all count, four times a second each.
-class cluster {
+class raft_cluster {
 public:
-    explicit cluster(trace::trace& recorder) {
+    explicit raft_cluster(trace::trace& recorder) {
         world_.record_to(&recorder);
         for (const char* name : {"a", "b", "c", "d", "e"})
             net_.add(name, [this](host& node) { run(node); });
@@ -142,7 +142,7 @@ void a_lost_leader(const telling& how) {
         "machine:\n\n"
         "     time    a    b    c    d    e   who leads      no answer yet\n");
     trace::trace recorder;
-    cluster c(recorder);
+    raft_cluster c(recorder);
     sim::world& world = c.world();
     world.run_for(4s);
     c.print();

@@ -29,9 +29,9 @@ using namespace std::chrono_literals;
 using split = std::vector<std::string>;
 
 /// Nodes that ask each other who is there, each of which tells how old it is.
-class cluster {
+class swim_cluster {
 public:
-    explicit cluster(const split& groups) {
+    explicit swim_cluster(const split& groups) {
         for (const std::string& group : groups) size_ += group.size();
         for (std::size_t id = 0; id < size_; ++id) net_.add(name_of(id), run);
         world_.run_for(5s);
@@ -99,7 +99,7 @@ void a_split_cluster(const telling&) {
         "split into", "keep majority", "quorum of 3", "keep oldest, a");
     for (const split& groups :
          {split{"ab", "cde"}, {"a", "bcde"}, {"ab", "cd"}, {"ab", "cd", "e"}}) {
-        cluster c(groups);
+        swim_cluster c(groups);
         std::string drawn;
         for (const std::string& group : groups) (drawn += drawn.empty() ? "" : " | ") += group;
         fmt::print("   {:16} {:14} {:14} {}\n", drawn, c.survivors(membership::keep_majority{}),

@@ -38,9 +38,9 @@ struct way {
 };
 
 /// Five nodes; each key is on three of them. Each write has a key of its own: its number.
-class cluster {
+class store_cluster {
 public:
-    explicit cluster(const way& how) : how_(how) {
+    explicit store_cluster(const way& how) : how_(how) {
         for (const char* name : {"a", "b", "c", "d", "e"})
             net_.add(name, [this](host& node) { run(node); });
         world_.run_for(1s);
@@ -135,7 +135,7 @@ struct row {
 };
 
 void play(const way& how) {
-    cluster c(how);
+    store_cluster c(how);
     std::vector<row> rows;
     const auto write = [&](const char* node, std::string_view what) {
         rows.push_back({.what = what, .answer = c.write(node, static_cast<int>(rows.size()))});
