@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSL-1.0
 """Compiles each header alone, or judges each by clang-tidy. What passed before is remembered (remembered.py).
 
-alone   twice in one unit, without exceptions and run-time type information, by the compiler of --tool
+alone   twice in one unit, without exceptions and run-time type information, by the compiler of --tool; headers
+        that build on each other share a unit (include_chains.py)
 tidy    as the main file of clang-tidy, with the compiler's warnings; then all headers in one unit, for the
         checks that do not ask which file is the main one: those cost far more than the parsing
 
@@ -21,6 +22,7 @@ import sys
 import tempfile
 
 import headers
+from include_chains import include_chains
 from remembered import RememberedUnits
 
 # The checks that look at the main file alone.
@@ -59,10 +61,13 @@ def alone(tool, flags, names, marks, judge, modules=None):
     if modules is not None:
         judged += ["-fmodules", f"-fmodules-cache-path={modules}"]
     memory = RememberedUnits("alone", __file__, tool, [*command, "-E", "-P"], units.values(), str(modules is not None))
-    judge.all([
-        (name, lambda name=name: memory.judge(
-            lambda: run([*judged, *bare[name]], units[name]), units[name], *bare[name]))
-        for name in names])
+
+    def in_one_unit(chain):
+        unit = "".join(units[name] for name in chain)
+        return memory.judge(lambda: run([*judged, *bare[chain[0]]], unit), unit, *bare[chain[0]])
+
+    chains = [chain for kind in (BARE, []) for chain in include_chains([name for name in names if bare[name] == kind])]
+    judge.all([(", ".join(chain), lambda chain=chain: in_one_unit(chain)) for chain in chains])
     return memory
 
 

@@ -91,6 +91,17 @@ class EachHeader(unittest.TestCase):
             self.hold_against(FAULTS_ALONE, each_header.alone, CLANG, modules, flags=["--target=wasm32-wasi"])
             self.assertTrue(any(pathlib.Path(modules).rglob("*.pcm")))
 
+    def test_a_header_shares_a_unit_only_with_what_it_includes_first(self):
+        with library() as made:
+            made.write("core/base.hpp", "#include <string>")
+            made.write("core/early.hpp", "#include <coterie/core/base.hpp>\ninline std::string early() { return {}; }")
+            made.write("core/late.hpp", "inline std::string late() { return {}; }\n#include <coterie/core/early.hpp>")
+            made.write("core/never.hpp", "#if 0\n#include <coterie/core/early.hpp>\n#endif\nstd::string never();")
+            failed, printed, remembered = judged(each_header.alone, COMPILER, made.flags)
+            self.assertEqual((failed, remembered), (2, (0, 3)))
+            self.assertIn("error: core/late.hpp:", printed)
+            self.assertIn("error: core/never.hpp:", printed)
+
     def test_only_what_passed_is_remembered(self):
         with library() as made:
             made.write("core/sound.hpp", SOUND)
