@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: BSL-1.0
+"""Tests of tools/lint.py and new_files.py: a fault is reported in a new file, and old files stay exempt."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+import unittest.mock
+
+from library import CLANG_TIDY
+
+import headers
+import lint
+from new_files import new_files
+
+LONG_TEXT = "".join(f"line {number}\n" for number in range(50))
+
+
+class Lint(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(unittest.mock.patch.dict(os.environ, COTERIE_REMEMBERED=""))
+
+    def write(self, name, text):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text)
+
+    def git(self, *arguments):
+        subprocess.run(["git", "-C", self.root, "-c", "user.name=test", "-c", "user.email=test@localhost", *arguments],
+                       check=True, capture_output=True)
+
+    def commit(self):
+        self.git("add", "--all")
+        self.git("commit", "--message=change")
+
+    def release(self):
+        self.git("init")
+        self.write("old.py", LONG_TEXT)
+        self.commit()
+        self.git("tag", "base")
+
+    def failed(self, files):
+        for name, text in files.items():
+            self.write(name, text)
+        problems = lint.lint(self.root, list(files), CLANG_TIDY, ["-std=c++23"])
+        return {name: problem for name, problem in problems.items() if problem is not None}
+
+    def test_a_file_is_new_whether_it_is_committed_or_not(self):
+        self.release()
+        self.write("old.py", "changed")
+        self.write("committed.py", "one")
+        self.commit()
+        self.write("not tracked.py", "two")
+        self.assertEqual(new_files(self.root, "base"), ["committed.py", "not tracked.py"])
+
+    def test_an_old_file_stays_old_after_moves_and_a_rewrite(self):
+        self.release()
+        self.git("mv", "old.py", "moved.py")
+        self.commit()
+        self.write("moved.py", "nothing is left of it")
+        self.write("old.py", "another file of the old name")
+        self.commit()
+        self.git("mv", "moved.py", "moved_again.py")
+        self.assertEqual(new_files(self.root, "base"), ["old.py"])
+
+    def test_a_history_without_the_release_is_an_error(self):
+        self.release()
+        with self.assertRaisesRegex(SystemExit, "full clone"):
+            new_files(self.root, "missing")
+
+    def test_python_is_linted_and_only_source_is_type_checked(self):
+        untyped = "def one():\n    return 1\n"
+        failed = self.failed({"tools/untyped.py": untyped, "tests/fine.py": untyped, "tests/unused.py": "import os\n"})
+        self.assertEqual([name.split()[0] for name in failed], ["flake8", "mypy"])
+        self.assertIn("no-untyped-def", failed["mypy tools/untyped.py"])
+        self.assertRegex(next(iter(failed.values())), r"\Atests/unused.py:1:1: F401[^\n]*\n\Z")
+
+    def test_a_script_is_known_by_its_first_line(self):
+        failed = self.failed({"run": "#!/usr/bin/env bash\necho $1\n", "notes": "echo $1\n"})
+        self.assertEqual(list(failed), ["shellcheck run"])
+        self.assertIn("SC2086", failed["shellcheck run"])
+
+    @unittest.skipUnless(CLANG_TIDY, "clang-tidy is not installed")
+    def test_tests_examples_and_benchmarks_are_under_clang_tidy(self):
+        faulty = ["tests/a_test.cpp", "examples/b.hpp", "benchmarks/c_bench.cpp"]
+        (self.root / "tests").mkdir()
+        for config in (".clang-tidy", "tests/.clang-tidy"):
+            shutil.copy(headers.ROOT / config, self.root / config)
+        failed = self.failed({"tests/sound.cpp": "int* null() { return nullptr; }\n",
+                              **{name: "inline int* null() { return 0; }\n" for name in faulty}})
+        self.assertEqual(list(failed), [f"clang-tidy {name}" for name in faulty])
+        for problem in failed.values():
+            self.assertIn("modernize-use-nullptr", problem)
+
+
+if __name__ == "__main__":
+    unittest.main()
