@@ -14,7 +14,8 @@ set(results)
 coterie_list_rooms(rooms *_bench.cpp)
 foreach(room IN LISTS rooms)
     file(GLOB sources CONFIGURE_DEPENDS ${room}/*_bench.cpp)
-    if(NOT TARGET coterie::asio)
+    if(NOT TARGET coterie::asio AND sources MATCHES "/asio_")
+        coterie_leave_out("the benchmarks ${room}/asio_*" coterie::asio)
         list(FILTER sources EXCLUDE REGEX "/asio_[^/]*$")
     endif()
     add_executable(${room}_bench ${sources})
@@ -39,15 +40,15 @@ endif()
 if(TARGET coterie::sodium)
     target_link_libraries(adapt_bench PRIVATE coterie::sodium)
     target_compile_definitions(adapt_bench PRIVATE COTERIE_HAS_SODIUM)
+else()
+    coterie_leave_out("the benchmarks of adapt/sodium.hpp" coterie::sodium)
 endif()
 
-# The benchmark of check reads the histories of the tests, where the tests find them.
+# The benchmark of check generates its histories as the tests do, and finds external ones where they do.
 set(tests ${PROJECT_SOURCE_DIR}/tests)
-target_sources(check_bench PRIVATE ${tests}/support/data.cpp)
-set_source_files_properties(
-    ${tests}/support/data.cpp PROPERTIES INCLUDE_DIRECTORIES ${tests} COMPILE_DEFINITIONS
-                                                                      COTERIE_TEST_DATA_DIR="${tests}/data"
-)
+target_sources(check_bench PRIVATE ${tests}/support/data.cpp ${tests}/support/skip.cpp)
+target_include_directories(check_bench PRIVATE ${tests})
+set_source_files_properties(${tests}/support/data.cpp PROPERTIES COMPILE_DEFINITIONS COTERIE_TEST_DATA_DIR="${tests}/data")
 
 # The cluster that it measures is that of the tests.
 target_include_directories(consensus_bench PRIVATE ${tests})
@@ -62,7 +63,10 @@ add_custom_target(
 )
 
 # What a client of coordination/ costs; coordination/compare.py starts the servers and runs it.
-if(TARGET coterie::etcd AND TARGET coterie::zookeeper)
+coterie_find_missing(missing coterie::etcd coterie::zookeeper)
+if(missing)
+    coterie_leave_out("the benchmark client_cost" "${missing}")
+else()
     add_executable(client_cost EXCLUDE_FROM_ALL coordination/client_cost.cpp)
     target_link_libraries(client_cost PRIVATE coterie::etcd coterie::zookeeper coterie_warnings)
 endif()

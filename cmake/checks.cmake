@@ -100,10 +100,17 @@ add_custom_target(
     USES_TERMINAL VERBATIM
 )
 
+add_custom_target(
+    lint
+    COMMAND ${Python3_EXECUTABLE} ${tools}/lint.py --clang-tidy ${CLANG_TIDY} -- ${flags} ${warnings}
+    COMMENT "clang-tidy, flake8, mypy and shellcheck over the new files"
+    USES_TERMINAL VERBATIM
+)
+
 # coterie_add_check(<name> <command>...)
 function(coterie_add_check name)
     add_test(NAME ${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-    set_tests_properties(${name} PROPERTIES LABELS check)
+    set_tests_properties(${name} PROPERTIES LABELS check SKIP_RETURN_CODE 77)
 endfunction()
 
 coterie_add_check(header.alone ${each_header} --check alone --tool ${CMAKE_CXX_COMPILER} -- ${flags} ${warnings})
@@ -130,7 +137,7 @@ file(GLOB tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/tools/*_test.py)
 foreach(test IN LISTS tests)
     cmake_path(GET test STEM name)
     string(REGEX REPLACE "_test$" "" name tools.${name})
-    coterie_add_check(${name} ${Python3_EXECUTABLE} ${test})
+    coterie_add_check(${name} ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/support/run_unittest.py ${test})
     set_tests_properties(
         ${name} PROPERTIES ENVIRONMENT
                            "COTERIE_COMPILER=${CMAKE_CXX_COMPILER};COTERIE_CLANG_TIDY=$<$<BOOL:${CLANG_TIDY}>:${CLANG_TIDY}>"

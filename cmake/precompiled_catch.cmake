@@ -21,7 +21,10 @@ set(COTERIE_CATCH_PCH ${CMAKE_CURRENT_BINARY_DIR}/catch.pch)
 function(coterie_precompile_catch target)
     if(NOT by_path)
         target_sources(${target} PRIVATE support/precompiled.cpp)
-        target_precompile_headers(${target} PRIVATE <support/catch.hpp>)
+        target_precompile_headers(
+            ${target} PRIVATE <support/catch.hpp> <algorithm> <chrono> <deque> <expected> <filesystem> <fstream>
+                              <functional> <map> <random> <set> <span> <thread>
+        )
         return()
     endif()
     string(TOUPPER "${CMAKE_BUILD_TYPE}" type)

@@ -16,6 +16,63 @@ endif()
 
 set(CMAKE_CXX_EXTENSIONS OFF)
 
+# What would run long without optimisation links this. A release build keeps its own level.
+add_library(coterie_optimised INTERFACE)
+if(NOT CMAKE_BUILD_TYPE MATCHES "Rel")
+    target_compile_options(coterie_optimised INTERFACE -Og -DXXH_NO_INLINE_HINTS)
+endif()
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # GCC takes the files of a unity build for headers, in which a type of an anonymous namespace would be a mistake.
+    # Its garbage collector finds little to free in them, so it starts late.
+    target_compile_options(coterie_warnings INTERFACE -Wno-subobject-linkage --param=ggc-min-heapsize=1048576)
+    # Without optimisation each use of std::move and std::forward would be a function to compile.
+    target_compile_options(coterie_warnings INTERFACE -ffold-simple-inlines)
+    include(CheckLinkerFlag)
+    check_linker_flag(CXX -fuse-ld=gold COTERIE_HAS_GOLD)
+    if(COTERIE_HAS_GOLD)
+        add_link_options(-fuse-ld=gold)
+    endif()
+endif()
+
+# A compiler takes up to 2.5 GB for a unit, so memory limits how many run at once.
+cmake_host_system_information(RESULT memory QUERY TOTAL_PHYSICAL_MEMORY)
+math(EXPR compilers "(${memory} + 2499) / 2500")
+set_property(GLOBAL APPEND PROPERTY JOB_POOLS coterie_compilers=${compilers})
+set(CMAKE_JOB_POOL_COMPILE coterie_compilers)
+
+include(${CMAKE_CURRENT_LIST_DIR}/units.cmake)
+
+# coterie_leave_out(<what> <missing target>): says what is not built and why. Sets `reason` to the why.
+function(coterie_leave_out what missing)
+    set(coterie::asio "Asio (libasio-dev)")
+    set(coterie::sodium "libsodium (libsodium-dev, pkg-config)")
+    set(coterie::sqlite "SQLite (libsqlite3-dev, pkg-config)")
+    set(coterie::etcd "cpp-httplib (libcpp-httplib-dev, pkg-config)")
+    set(coterie::zookeeper "libzookeeper_mt (libzookeeper-mt-dev)")
+    set(rapidcheck "RapidCheck (librapidcheck-dev)")
+    set(ZLIB::ZLIB "zlib (zlib1g-dev)")
+    set(names)
+    foreach(target IN LISTS missing)
+        list(APPEND names "${${target}}")
+    endforeach()
+    list(JOIN names ", " names)
+    set(reason "CMake did not find ${names}")
+    message(STATUS "Leaving out ${what}: ${reason}")
+    set(reason "${reason}" PARENT_SCOPE)
+endfunction()
+
+# coterie_find_missing(<variable> <target>...): those of the targets that do not exist.
+function(coterie_find_missing variable)
+    set(missing)
+    foreach(target IN LISTS ARGN)
+        if(NOT TARGET ${target})
+            list(APPEND missing ${target})
+        endif()
+    endforeach()
+    set(${variable} ${missing} PARENT_SCOPE)
+endfunction()
+
 # ccache, where it is installed. A compilation in another checkout of the same sources is found as well: paths
 # below the source folder do not count, and what the compiler writes names them relative to it. Beside a
 # precompiled header ccache can only help when it may ignore that header's time stamp and its macros.

@@ -2,18 +2,30 @@
 
 # Each folder but common/ is a program of the folder's name; common/ is what they share, compiled once.
 
-set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/bin)
+set(COTERIE_EXAMPLES_DIR ${CMAKE_CURRENT_BINARY_DIR}/bin CACHE PATH "The folder for the example programs")
+set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${COTERIE_EXAMPLES_DIR})
 add_custom_target(examples)
 
-# What would run for minutes without optimisation; see tests/CMakeLists.txt.
-if(CMAKE_CXX_FLAGS_DEBUG MATCHES "-O0")
-    set_source_files_properties(
-        common/herd.cpp kv/engine_raft.cpp tour/how_many_must_answer.cpp PROPERTIES COMPILE_OPTIONS -O1
-    )
-endif()
+# These would run long without optimisation, so they get some in every build. They come first in their program: of a
+# template that others instantiate as well, the linker takes the first copy.
+set(slow_to_run "^(common/herd|kv/engine_.*|lost_updates/main|tour/how_many_must_answer)\\.cpp$")
 
-file(GLOB common CONFIGURE_DEPENDS common/*.cpp)
-add_library(examples_common STATIC ${common})
+# Sets the variable to the translation units of these sources.
+function(coterie_example_units variable name)
+    set(optimised ${ARGN})
+    set(others ${ARGN})
+    list(FILTER optimised INCLUDE REGEX "${slow_to_run}")
+    list(FILTER others EXCLUDE REGEX "${slow_to_run}")
+    set_source_files_properties(
+        ${optimised} PROPERTIES COMPILE_OPTIONS "$<TARGET_PROPERTY:coterie_optimised,INTERFACE_COMPILE_OPTIONS>"
+    )
+    coterie_units(units ${name} SOURCES ${others})
+    set(${variable} ${optimised} ${units} PARENT_SCOPE)
+endfunction()
+
+file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} common/*.cpp)
+coterie_example_units(units common ${sources})
+add_library(examples_common STATIC ${units})
 target_include_directories(examples_common PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(
     examples_common PUBLIC coterie::coterie coterie::fmt coterie::xxhash CLI11::CLI11
@@ -21,75 +33,69 @@ target_link_libraries(
 )
 
 # What they share on sockets.
-if(TARGET coterie::asio AND TARGET coterie::sodium)
-    file(GLOB sockets CONFIGURE_DEPENDS common/sockets/*.cpp)
-    add_library(examples_sockets STATIC ${sockets})
-    target_link_libraries(examples_sockets PUBLIC examples_common coterie::asio coterie::sodium PRIVATE coterie_warnings)
+set(sockets coterie::asio coterie::sodium)
+coterie_find_missing(missing ${sockets})
+if(NOT missing)
+    file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} common/sockets/*.cpp)
+    coterie_example_units(units sockets ${sources})
+    add_library(examples_sockets STATIC ${units})
+    target_link_libraries(examples_sockets PUBLIC examples_common ${sockets} PRIVATE coterie_warnings)
 endif()
 
-# What a program needs beside these. Where that is not installed, the program is left out, and its tests.
-set(kv_needs examples_sockets coterie::sqlite)
-set(members_needs examples_sockets)
-set(pingpong_needs examples_sockets)
+# What a program needs beside these. Where that is not installed, the program is left out, and its tests are skipped.
+set(kv_needs ${sockets} coterie::sqlite)
+set(members_needs ${sockets})
+set(pingpong_needs ${sockets})
 
-# The stores of coordinate: each has a file of its own, store_etcd.cpp, and is left out by itself.
-set(coordinate_etcd_needs coterie::etcd)
-set(coordinate_zookeeper_needs coterie::zookeeper)
-set(coordinate_raft_needs examples_sockets)
+# A file that is left out by itself: the definition that tells its program that it is there, then what it needs.
+set(kv/load_etcd.cpp KV_HAS_HTTP coterie::etcd)
+set(coordinate/store_etcd.cpp COORDINATE_HAS_ETCD coterie::etcd)
+set(coordinate/store_zookeeper.cpp COORDINATE_HAS_ZOOKEEPER coterie::zookeeper)
+set(coordinate/store_raft.cpp COORDINATE_HAS_RAFT ${sockets})
 
 coterie_list_rooms(programs *.cpp)
 list(REMOVE_ITEM programs common)
-set(left_out)
 foreach(program IN LISTS programs)
-    foreach(library IN LISTS ${program}_needs)
-        if(NOT TARGET ${library})
-            list(APPEND left_out ${program})
-        endif()
-    endforeach()
-    if(program IN_LIST left_out)
+    coterie_find_missing(missing ${${program}_needs})
+    if(missing)
+        coterie_leave_out("the example ${program}" "${missing}")
+        set(COTERIE_${program}_MISSING ${missing} PARENT_SCOPE)
         continue()
     endif()
-    file(GLOB sources CONFIGURE_DEPENDS ${program}/*.cpp)
+    file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${program}/*.cpp)
     set(libraries examples_common coterie_warnings ${${program}_needs})
-    if(NOT TARGET PkgConfig::httplib)
-        list(FILTER sources EXCLUDE REGEX "/load_etcd\\.cpp$")
-    endif()
-    foreach(store IN ITEMS etcd zookeeper raft)
-        if(NOT TARGET "${coordinate_${store}_needs}")
-            list(FILTER sources EXCLUDE REGEX "coordinate/store_${store}\\.cpp$")
+    set(definitions)
+    foreach(source IN LISTS sources)
+        set(needs ${${source}})
+        list(POP_FRONT needs definition)
+        coterie_find_missing(missing ${needs})
+        if(missing)
+            coterie_leave_out("examples/${source}" "${missing}")
+            list(REMOVE_ITEM sources ${source})
+        else()
+            list(APPEND definitions ${definition})
+            list(APPEND libraries ${needs})
         endif()
     endforeach()
+    if(coterie::asio IN_LIST libraries)
+        list(APPEND libraries examples_sockets)
+    endif()
+
     # What has tests of its own is a library for them.
-    if(EXISTS ${PROJECT_SOURCE_DIR}/tests/${program})
-        list(FILTER sources EXCLUDE REGEX "/main\\.cpp$")
-        add_library(${program}_parts STATIC ${sources})
+    if(EXISTS ${PROJECT_SOURCE_DIR}/tests/${program}/ AND NOT EXISTS ${PROJECT_SOURCE_DIR}/include/coterie/${program})
+        list(REMOVE_ITEM sources ${program}/main.cpp)
+        coterie_example_units(units ${program}_parts ${sources})
+        add_library(${program}_parts STATIC ${units})
         target_link_libraries(${program}_parts PUBLIC ${libraries})
+        target_compile_definitions(${program}_parts PRIVATE ${definitions})
         set(sources ${program}/main.cpp)
         set(libraries ${program}_parts)
     endif()
-    add_executable(example_${program} ${sources})
+    coterie_example_units(units ${program} ${sources})
+    add_executable(example_${program} ${units})
     set_target_properties(example_${program} PROPERTIES OUTPUT_NAME ${program})
     target_link_libraries(example_${program} PRIVATE ${libraries})
     add_dependencies(examples example_${program})
 endforeach()
 
-set(COTERIE_EXAMPLES_LEFT_OUT ${left_out} PARENT_SCOPE)
-
-if(TARGET kv_parts AND TARGET PkgConfig::httplib)
-    target_compile_definitions(kv_parts PRIVATE KV_HAS_HTTP)
-    target_link_libraries(kv_parts PRIVATE PkgConfig::httplib)
-endif()
-
-if(TARGET coordinate_parts)
-    foreach(store IN ITEMS etcd zookeeper raft)
-        if(TARGET "${coordinate_${store}_needs}")
-            string(TOUPPER ${store} upper)
-            target_compile_definitions(coordinate_parts PRIVATE COORDINATE_HAS_${upper})
-            target_link_libraries(coordinate_parts PRIVATE ${coordinate_${store}_needs})
-        endif()
-    endforeach()
-endif()
-
-if(TARGET example_tour)
-    add_custom_target(demo COMMAND example_tour USES_TERMINAL COMMENT "The tour")
-endif()
+add_custom_target(demo COMMAND example_tour USES_TERMINAL COMMENT "The tour")

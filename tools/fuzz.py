@@ -2,11 +2,11 @@
 # SPDX-License-Identifier: BSL-1.0
 """Runs a fuzzer for --seconds; or for a quarter of that if the same program passed before with the same seeds.
 
-That a program passed is remembered (remembered.py). Each run draws anew, so that a program that has not changed
-is searched further, but not as long as one that has.
+That a program passed is remembered (remembered.py). COTERIE_TEST_SEED, where it is set, seeds the fuzzer.
 """
 
 import argparse
+import os
 import pathlib
 import subprocess
 import sys
@@ -34,8 +34,11 @@ def main():
         seconds = max(1, seconds // 4)
         print(f"passed before: {seconds} s instead of {arguments.seconds} s", flush=True)
     arguments.found.mkdir(parents=True, exist_ok=True)
+    # libFuzzer's seed has 32 bits, and with 0 it draws one.
+    given = os.environ.get("COTERIE_TEST_SEED")
+    seed = (int(given) % 2**32 or 1) if given else 0
     status = subprocess.run([arguments.program, f"-max_total_time={seconds}", f"-artifact_prefix={arguments.found}.",
-                             "-print_final_stats=1", arguments.found, *arguments.seeds]).returncode
+                             f"-seed={seed}", "-print_final_stats=1", arguments.found, *arguments.seeds]).returncode
     if status == 0:
         memory.keep("", *what)
     return 1 if status else 0

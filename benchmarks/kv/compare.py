@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSL-1.0
 """Measures the example kv beside redis-server and etcd, all on this machine and in one run.
 
-    compare.py build/demo/examples/bin/kv
+    compare.py build/examples/bin/kv
 
 Prints two tables in Markdown. Each number is the median of several rounds, and the systems take turns in each round, so that
 a busy machine slows all of them. System calls and syncs are counted in a run of their own, since counting makes a program slow.

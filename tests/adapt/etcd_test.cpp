@@ -22,6 +22,7 @@
 #include "support/catch.hpp"
 #include "support/child_process.hpp"
 #include "support/coordination_suite.hpp"
+#include "support/skip.hpp"
 #include "support/thread_bench.hpp"
 
 using namespace coterie;
@@ -31,7 +32,7 @@ namespace {
 
 /// Says why there is nothing to see where etcd is not installed.
 bool has(const char* program) {
-    if (!test::is_installed(program)) WARN("skipped: " << program << " is not installed");
+    if (!test::is_installed(program)) test::skip_without(program);
     return test::is_installed(program);
 }
 

@@ -171,9 +171,9 @@ std::uint64_t killed_after(std::uint64_t reports, const std::string& directory) 
 
 }  // namespace
 
-TEST_CASE("a record log on real files") { test::record_log_cases<real_storage>::run(); }
+TEST_CASE("a record log on real files", "[slow]") { test::record_log_cases<real_storage>::run(); }
 
-TEST_CASE("200 processes are killed, and nothing that they reported is lost") {
+TEST_CASE("200 processes are killed, and nothing that they reported is lost", "[slow]") {
     const scratch folder;
     const std::string directory = (folder.path / "log").string();
     rng random(test::seed(), "kills");

@@ -18,7 +18,7 @@
 #include <coterie/core/entropy.hpp>
 
 #include "adapt/session_world.hpp"
-#include "support/allocations.hpp"
+#include "support/allocation_counter.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 
@@ -28,7 +28,7 @@ using adapt::session_errc;
 using adapt::session_options;
 using adapt::unsealed;
 using test::bytes;
-using test::bytes_of;
+using test::owned_bytes;
 
 namespace {
 
@@ -65,7 +65,7 @@ struct established_link {
 
 bytes sealed(link_end& from, std::string_view text) {
     bytes packet;
-    REQUIRE(from.seal(bytes_of(text), packet).has_value());
+    REQUIRE(from.seal(owned_bytes(text), packet).has_value());
     return packet;
 }
 
@@ -89,12 +89,12 @@ session_errc refused(link_end& by, const bytes& packet) {
 TEST_CASE("three packets establish a session, and payloads pass in both directions") {
     for (const channel via : {channel::datagram, channel::stream}) {
         established_link link(
-            {.cluster = "c", .name = "a", .greeting = bytes_of("I am a"), .via = via, .boot = 7},
-            {.cluster = "c", .name = "b", .greeting = bytes_of("I am b"), .via = via});
+            {.cluster = "c", .name = "a", .greeting = owned_bytes("I am a"), .via = via, .boot = 7},
+            {.cluster = "c", .name = "b", .greeting = owned_bytes("I am b"), .via = via});
         CHECK(link.a.peer() == "b");
         CHECK(link.b.peer() == "a");
-        CHECK(std::ranges::equal(link.a.greeting(), bytes_of("I am b")));
-        CHECK(std::ranges::equal(link.b.greeting(), bytes_of("I am a")));
+        CHECK(std::ranges::equal(link.a.greeting(), owned_bytes("I am b")));
+        CHECK(std::ranges::equal(link.b.greeting(), owned_bytes("I am a")));
         CHECK(link.b.peer_boot() == 7);
         CHECK(link.a.peer_boot() != 0);  // drawn by the session
         for (const bytes* packet : {&link.hello, &link.reply, &link.confirm}) {
@@ -102,7 +102,7 @@ TEST_CASE("three packets establish a session, and payloads pass in both directio
         }
         for (const std::string text : {"", "one", "two"}) {
             CHECK(sealed(link.a, text).size() == text.size() + link_end::overhead);
-            CHECK(opened(link.a, sealed(link.b, text)) == bytes_of(text));
+            CHECK(opened(link.a, sealed(link.b, text)) == owned_bytes(text));
         }
     }
 }
@@ -153,13 +153,13 @@ TEST_CASE("what was recorded before both were restarted is refused") {
 TEST_CASE("what an earlier life of the peer has said is refused, and does not bring it back") {
     established_link link;
     std::vector<bytes> recorded{link.hello, link.confirm, sealed(link.a, "1"), sealed(link.a, "2")};
-    CHECK(opened(link.b, recorded[2]) == bytes_of("1"));
+    CHECK(opened(link.b, recorded[2]) == owned_bytes("1"));
 
     link_end restarted = end_of({.cluster = "c", .name = "a"});
     bytes hello, reply, confirm, answer;
     REQUIRE(restarted.begin(hello).has_value());
     REQUIRE(link.b.receive(hello, reply).value().kind == packet_kind::handshake);
-    CHECK(opened(link.b, recorded[3]) == bytes_of("2"));  // nobody has answered yet
+    CHECK(opened(link.b, recorded[3]) == owned_bytes("2"));  // nobody has answered yet
     recorded.push_back(sealed(link.a, "3"));
     REQUIRE(restarted.receive(reply, confirm).value().kind == packet_kind::established);
     REQUIRE(link.b.receive(confirm, answer).value().kind == packet_kind::restarted);
@@ -172,8 +172,8 @@ TEST_CASE("what an earlier life of the peer has said is refused, and does not br
         CHECK(got.has_value() == (&packet == recorded.data()));
         CHECK(link.b.peer_boot() == boot);
     }
-    CHECK(opened(link.b, sealed(restarted, "4")) == bytes_of("4"));
-    CHECK(opened(restarted, sealed(link.b, "5")) == bytes_of("5"));
+    CHECK(opened(link.b, sealed(restarted, "4")) == owned_bytes("4"));
+    CHECK(opened(restarted, sealed(link.b, "5")) == owned_bytes("5"));
 }
 
 TEST_CASE("a peer that was restarted and says nothing is found by the next payload") {
@@ -189,12 +189,12 @@ TEST_CASE("a peer that was restarted and says nothing is found by the next paylo
     CHECK(refused(link.a, guessed) == session_errc::unknown_session);
     REQUIRE(link.a.receive(lost, hello).value().kind == packet_kind::handshake);
     CHECK(refused(link.a, lost) == session_errc::unknown_session);
-    CHECK(opened(link.a, sealed(link.b, "from the old b")) == bytes_of("from the old b"));
+    CHECK(opened(link.a, sealed(link.b, "from the old b")) == owned_bytes("from the old b"));
 
     REQUIRE(restarted.receive(hello, reply).has_value());
     CHECK(link.a.receive(reply, confirm).value().kind == packet_kind::restarted);
     CHECK(restarted.receive(confirm, nothing).value().kind == packet_kind::established);
-    CHECK(opened(restarted, sealed(link.a, "again")) == bytes_of("again"));
+    CHECK(opened(restarted, sealed(link.a, "again")) == owned_bytes("again"));
 }
 
 TEST_CASE("a lost confirmation is repeated") {
@@ -214,8 +214,8 @@ TEST_CASE("a lost confirmation is repeated") {
     }
     REQUIRE(b.receive(confirm, nothing).value().kind == packet_kind::established);
     CHECK(nothing.empty());
-    CHECK(opened(a, sealed(b, "1")) == bytes_of("1"));
-    CHECK(opened(b, sealed(a, "2")) == bytes_of("2"));
+    CHECK(opened(a, sealed(b, "1")) == owned_bytes("1"));
+    CHECK(opened(b, sealed(a, "2")) == owned_bytes("2"));
 }
 
 TEST_CASE("a session is renewed over datagrams, and never on a stream") {
@@ -225,11 +225,11 @@ TEST_CASE("a session is renewed over datagrams, and never on a stream") {
     const bytes before = sealed(link.a, "before");
     REQUIRE(link.a.begin(hello).has_value());
     REQUIRE(link.b.receive(hello, reply).has_value());
-    CHECK(opened(link.b, before) == bytes_of("before"));
+    CHECK(opened(link.b, before) == owned_bytes("before"));
     CHECK(link.a.receive(reply, confirm).value().kind == packet_kind::established);
     CHECK(link.b.receive(confirm, nothing).value().kind == packet_kind::established);
     CHECK(refused(link.b, before) == session_errc::unknown_session);
-    CHECK(opened(link.b, sealed(link.a, "after")) == bytes_of("after"));
+    CHECK(opened(link.b, sealed(link.a, "after")) == owned_bytes("after"));
 
     established_link connection(channel::stream);
     REQUIRE(connection.a.begin(nothing).has_value());
@@ -248,7 +248,7 @@ TEST_CASE("a payload opens on its own link and in its own direction alone") {
     const adapt::link_ends ends{channel::datagram, "c", "a", "b"};
     adapt::association from(ends, x, y);
     bytes packet, buffer;
-    REQUIRE(from.seal(unsealed{}, bytes_of("text"), packet).has_value());
+    REQUIRE(from.seal(unsealed{}, owned_bytes("text"), packet).has_value());
     struct place {
         adapt::link_ends ends;
         adapt::challenge own, peers;
@@ -343,7 +343,7 @@ TEST_CASE("datagrams may come in any order, the next packet of a stream is the n
         const bytes first = sealed(link->a, "1"), second = sealed(link->a, "2");
         const bool any_order = link == &datagrams;
         CHECK(opened(link->b, second).has_value() == any_order);
-        CHECK(opened(link->b, first) == bytes_of("1"));
+        CHECK(opened(link->b, first) == owned_bytes("1"));
         CHECK(opened(link->b, second).has_value() != any_order);
         CHECK(refused(link->b, first) == session_errc::repeated);
     }
@@ -351,7 +351,7 @@ TEST_CASE("datagrams may come in any order, the next packet of a stream is the n
     for (int i = 0; i < 1022; ++i) (void)sealed(datagrams.a, "");
     CHECK(opened(datagrams.b, sealed(datagrams.a, "")).has_value());
     CHECK(refused(datagrams.b, late) == session_errc::repeated);
-    CHECK(opened(datagrams.b, later) == bytes_of("later"));
+    CHECK(opened(datagrams.b, later) == owned_bytes("later"));
 }
 
 #if COTERIE_COUNTS_ALLOCATIONS
@@ -389,9 +389,9 @@ TEST_CASE("packets are laid out as the headers say") {
     const adapt::challenge x{std::byte{1}}, y{std::byte{2}};
     adapt::association from({channel::stream, "cl", "a", "b"}, x, y);
     bytes packet, expected, agreed, number(24);
-    REQUIRE(from.seal(unsealed{}, bytes_of("A"), packet).has_value());
+    REQUIRE(from.seal(unsealed{}, owned_bytes("A"), packet).has_value());
     packet.clear();
-    REQUIRE(from.seal(unsealed{}, bytes_of("B"), packet).has_value());
+    REQUIRE(from.seal(unsealed{}, owned_bytes("B"), packet).has_value());
     append(expected, {4, 3, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 'B'});
     append(agreed, {1, 4, 2, 'c', 'l', 1, 'a', 1, 'b', 2});
     agreed.resize(agreed.size() + 15);
@@ -400,8 +400,8 @@ TEST_CASE("packets are laid out as the headers say") {
 
     // A hello. Its challenge and its number are what the entropy source gives first and third.
     link_end a(
-        {.cluster = "cl", .name = "a", .greeting = bytes_of("hi"), .peer = "b", .boot = 0x0102}, {},
-        seeded_entropy(1));
+        {.cluster = "cl", .name = "a", .greeting = owned_bytes("hi"), .peer = "b", .boot = 0x0102},
+        {}, seeded_entropy(1));
     packet.clear();
     REQUIRE(a.begin(packet).has_value());
     seeded_entropy entropy(1);
@@ -439,7 +439,7 @@ TEST_CASE("without randomness there is no handshake, and nothing changes") {
         INFO(fills);
         int left = fills;
         adapt::session<unsealed, scarce_entropy> b({.cluster = "c", .name = "b"}, {}, {&left});
-        bytes packet = bytes_of("kept"), reply, confirm, nothing;
+        bytes packet = owned_bytes("kept"), reply, confirm, nothing;
         link_end a = end_of({.cluster = "c", .name = "a"});
         CHECK(b.begin(packet).has_value() == (fills >= 3));
         CHECK(packet.size() == 4 + (fills >= 3 ? adapt::handshake_size : 0));
@@ -470,15 +470,15 @@ TEST_CASE("sessions may share a source of randomness") {
 
 TEST_CASE("before the session is established nothing is sealed") {
     link_end a = end_of({.cluster = "c", .name = "a", .peer = "b"});
-    bytes packet = bytes_of("kept");
-    CHECK(a.seal(bytes_of("text"), packet).error() == session_errc::not_established);
-    CHECK(packet == bytes_of("kept"));
+    bytes packet = owned_bytes("kept");
+    CHECK(a.seal(owned_bytes("text"), packet).error() == session_errc::not_established);
+    CHECK(packet == owned_bytes("kept"));
     CHECK(a.peer() == "b");
     CHECK(a.greeting().empty());
     // Nor by one that was moved from: it would repeat its numbers.
     established_link link;
     link_end moved = std::move(link.a);
-    CHECK(link.a.seal(bytes_of("text"), packet).error() ==
+    CHECK(link.a.seal(owned_bytes("text"), packet).error() ==
           session_errc::not_established);  // NOLINT
-    CHECK(opened(link.b, sealed(moved, "text")) == bytes_of("text"));
+    CHECK(opened(link.b, sealed(moved, "text")) == owned_bytes("text"));
 }

@@ -30,7 +30,7 @@ namespace coterie::test {
 
 using bytes = std::vector<std::byte>;
 
-static bytes bytes_of(std::string_view text) {
+static bytes owned_bytes(std::string_view text) {
     const auto view = std::as_bytes(std::span(text));
     return {view.begin(), view.end()};
 }

@@ -31,7 +31,7 @@ using adapt::session_errc;
 using adapt::sodium_key;
 using adapt::sodium_seal;
 using test::bytes;
-using test::bytes_of;
+using test::owned_bytes;
 
 namespace {
 
@@ -66,7 +66,7 @@ key_ring ring_of(const sodium_key& key) {
 
 TEST_CASE("the seal is that of the published test vector") {
     // draft-irtf-cfrg-xchacha-03, appendix A.3.1.
-    const bytes plaintext = bytes_of(
+    const bytes plaintext = owned_bytes(
         "Ladies and Gentlemen of the class of '99: If I could offer you only one tip for the "
         "future, "
         "sunscreen would be it.");
@@ -204,7 +204,7 @@ link_end end_of(const char* name, const key_ring& keys) {
 
 /// Whether a payload of one arrives at the other.
 bool passes(link_end& from, link_end& to) {
-    const bytes text = bytes_of("some text");
+    const bytes text = owned_bytes("some text");
     bytes packet, reply;
     REQUIRE(from.seal(text, packet).has_value());
     CHECK(std::ranges::search(packet, text).empty());
@@ -268,9 +268,9 @@ TEST_CASE("without the key nothing is opened, and without any nothing is sealed"
     }
     CHECK(end_of("b", theirs).receive(hello, reply).error() == session_errc::broken_seal);
 
-    bytes packet = bytes_of("kept");
+    bytes packet = owned_bytes("kept");
     CHECK(end_of("a", none).begin(packet).error() == session_errc::no_key);
-    CHECK(packet == bytes_of("kept"));
+    CHECK(packet == owned_bytes("kept"));
 }
 
 TEST_CASE("every sealed packet that was cut or has a wrong bit is refused") {
@@ -280,6 +280,6 @@ TEST_CASE("every sealed packet that was cut or has a wrong bit is refused") {
     REQUIRE(a.begin(hello).has_value());
     const bytes reply = test::receive_after_faults(b, hello);
     CHECK(test::receive_after_faults(b, test::receive_after_faults(a, reply)).empty());
-    REQUIRE(a.seal(bytes_of("some text"), packet).has_value());
+    REQUIRE(a.seal(owned_bytes("some text"), packet).has_value());
     CHECK(test::receive_after_faults(b, packet).empty());
 }

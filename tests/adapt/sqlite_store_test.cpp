@@ -102,7 +102,7 @@ TEST_CASE("an SQLite store has limits", "[sqlite_store]") {
 }
 
 TEST_CASE("an SQLite store keeps what was synced through power failures, and no half batch",
-          "[sqlite_store]") {
+          "[sqlite_store][slow]") {
     for (std::uint64_t run = 0; run < 150; ++run) {
         const std::uint64_t seed = test::seed() + run;
         CAPTURE(seed);
@@ -170,7 +170,7 @@ TEST_CASE("an SQLite store survives a full disk at each of its writes", "[sqlite
     }
 }
 
-TEST_CASE("an SQLite store refuses a damaged file, or reads it as it was", "[sqlite_store]") {
+TEST_CASE("an SQLite store refuses a damaged file, or reads it as it was", "[sqlite_store][slow]") {
     sqlite_disk disk(test::seed());
     store_writer changes(3);
     {

@@ -20,6 +20,7 @@
 
 #include "support/catch.hpp"
 #include "support/child_process.hpp"
+#include "support/skip.hpp"
 
 namespace coterie::test {
 
@@ -29,9 +30,7 @@ public:
     /// Whether there are some. If not, it says so.
     static bool are_installed() {
         if (is_installed("java") && std::filesystem::exists(library)) return true;
-        WARN(
-            "left out: ZooKeeper is not installed. install libzookeeper-java and "
-            "default-jre-headless");
+        skip_without("ZooKeeper (libzookeeper-java, default-jre-headless)");
         return false;
     }
 

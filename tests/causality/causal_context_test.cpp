@@ -241,7 +241,7 @@ TEST_CASE("bytes of a causal context, and what is none") {
     CHECK(said({0, 0, 0}) == "bytes left over after the value");
 }
 
-TEST_CASE("bytes that were cut or changed are an error, or another context") {
+TEST_CASE("bytes that were cut or changed are an error, or another context", "[slow]") {
     std::mt19937_64 random(test::seed());
     using context = causality::causal_context<std::uint8_t>;
     for (int round = 0; round < 50; ++round) {

@@ -725,7 +725,8 @@ TEST_CASE("the word is loaded before the clock is read") {
     CHECK(is_in_order);
 }
 
-TEST_CASE("threads share a hybrid clock, and no two get the same timestamp", "[concurrent]") {
+TEST_CASE("threads share a hybrid clock, and no two get the same timestamp",
+          "[concurrent][optimised]") {
     atomic_hybrid_logical_clock<> clock;
     std::atomic<std::size_t> failed = 0;
     test::hunt_duplicates<hybrid_timestamp>([&](auto out) {

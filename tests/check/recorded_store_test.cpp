@@ -65,7 +65,7 @@ history random_history(rng& random) {
 
 }  // namespace
 
-TEST_CASE("what a store tells the search does not change the verdict") {
+TEST_CASE("what a store tells the search does not change the verdict", "[slow]") {
     rng random(test::seed(), "store");
     int good = 0, bad = 0;
     for (int round = 0; round < 20'000; ++round) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-#include "support/allocations.hpp"
+#include "support/allocation_counter.hpp"
 
 #include <coterie/consensus/quorum_config.hpp>
 
@@ -227,7 +227,7 @@ TEST_CASE("who elects by one configuration hears of all that was committed by it
     CHECK(neighbours > 2'000);
 }
 
-TEST_CASE("committed is the largest index that a quorum has") {
+TEST_CASE("committed is the largest index that a quorum has", "[slow]") {
     rng random(test::seed());
     for (int i = 0; i < 5000; ++i) {
         const auto names = letters(uniform_between(random, std::size_t{1}, std::size_t{20}));

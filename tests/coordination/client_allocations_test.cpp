@@ -6,7 +6,7 @@
 
 #include "coordination/one_store.hpp"
 #include "support/allocation_counter.hpp"
-#include "support/allocations.hpp"  // IWYU pragma: keep
+#include "support/allocation_counter.hpp"  // IWYU pragma: keep
 #include "support/catch.hpp"
 
 using namespace coterie::test;

@@ -283,7 +283,7 @@ TEST_CASE("A keyspace keeps to its limits") {
     CHECK(commit(k, {put("n", "11"), coordination::erase("k0")}) == store_errc::none);
 }
 
-TEST_CASE("A keyspace decodes no state that none can have") {
+TEST_CASE("A keyspace decodes no state that none can have", "[slow]") {
     keyspace k({.max_history = 20});
     specification s;
     requests source(test::seed(), s);

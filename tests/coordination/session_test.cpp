@@ -43,7 +43,7 @@ TEST_CASE("A client that no message misses is always told what became of its tra
     CHECK(!counts.contains(store_errc::no_answer));
 }
 
-TEST_CASE("Transactions are carried out once on very many bad ways", "[.]") {
+TEST_CASE("Transactions are carried out once on very many bad ways", "[.sweep]") {
     std::map<store_errc, int> counts;
     for (std::uint64_t i = 0; i < 100'000; ++i) {
         rng draw(test::seed() + i, "trouble");

@@ -1,20 +1,26 @@
 // SPDX-License-Identifier: BSL-1.0
 
 #include <cstdint>
-#include <cstdlib>
 
 #include "coordination/storm.hpp"
+#include "sim/scenarios/seeds.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie::test;
 
-TEST_CASE("Clients keep their promises in any storm") {
-    const char* const seeds = std::getenv("COTERIE_TEST_SEEDS");
-    const std::uint64_t count = seeds == nullptr ? 60 : std::strtoull(seeds, nullptr, 10);
-    for (std::uint64_t seed = 1; seed <= count; ++seed) {
+namespace {
+
+void check_storms(std::uint64_t count) {
+    for (std::uint64_t seed = first_seed(); seed < first_seed() + count; ++seed) {
         const coordination_storm s;
         const auto result = s.run(s.setup(seed), nullptr);
         INFO("seed " << seed << ": " << result.failure);
         CHECK(result.passed);
     }
 }
+
+}  // namespace
+
+TEST_CASE("Locks keep their promises in a few fault-injection runs") { check_storms(2); }
+
+TEST_CASE("Clients keep their promises in any storm", "[optimised]") { check_storms(seeds_or(60)); }

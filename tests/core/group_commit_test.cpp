@@ -16,7 +16,7 @@
 
 using namespace coterie;
 
-TEST_CASE("a group waits for room on the disk however often it is tried") {
+TEST_CASE("a group waits for room on the disk however often it is tried", "[slow]") {
     sim::disk disk{rng(test::seed())};
     auto opened =
         record_log<sim::disk>::open(disk, "log", {.max_collected_bytes = std::size_t{24} << 20});

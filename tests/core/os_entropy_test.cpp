@@ -367,7 +367,7 @@ TEST_CASE("os entropy fills any size, and nothing beside it") {
     STATIC_REQUIRE(sizeof(os_entropy) == sizeof(void*));
 }
 
-TEST_CASE("no two of a million draws are equal") {
+TEST_CASE("no two of a million draws are equal", "[slow]") {
     os_entropy random;
     std::vector<std::uint64_t> draws(1'000'000);
     for (auto& draw : draws) {

@@ -667,7 +667,7 @@ TEST_CASE(
     CHECK(crashes > 100);
 }
 
-TEST_CASE("in the same worlds each mistake with slow storage is found out") {
+TEST_CASE("in the same worlds each mistake with slow storage is found out", "[slow]") {
     // Messages leave before what they rest on is durable.
     CHECK(is_found_out([](courier::output& out, persist_token) {
         for (auto& m : out.messages) m.after = 0;

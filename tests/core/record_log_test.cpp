@@ -70,7 +70,7 @@ std::string crashes(int count, test::file_mistake mistake, double failure, std::
 
 TEST_CASE("a record log on a simulated disk") { test::record_log_cases<simulated>::run(); }
 
-TEST_CASE("10,000 crashes lose nothing that was acknowledged, and invent nothing") {
+TEST_CASE("10,000 crashes lose nothing that was acknowledged, and invent nothing", "[slow]") {
     for (std::uint64_t i = 0; i < 10; ++i) CHECK(crashes(1000, {}, i < 5 ? 0 : 0.01, i).empty());
 }
 

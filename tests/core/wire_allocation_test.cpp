@@ -2,7 +2,7 @@
 
 // How much a decoder allocates for bytes that lie.
 
-#include "support/allocations.hpp"
+#include "support/allocation_counter.hpp"
 
 #if COTERIE_COUNTS_ALLOCATIONS
 

@@ -515,7 +515,7 @@ TEST_CASE("encoding and decoding work in constant expressions") {
 
 // --- one spelling for each value ---------------------------------------------------------------------
 
-TEST_CASE("of all inputs of up to three bytes, exactly the canonical ones are accepted") {
+TEST_CASE("of all inputs of up to three bytes, exactly the canonical ones are accepted", "[slow]") {
     CHECK(accepted<std::uint64_t>(0) == 0);
     CHECK(accepted<std::uint64_t>(1) == 128);
     CHECK(accepted<std::uint64_t>(2) == 128 * 127);

@@ -277,7 +277,8 @@ struct change_with_any_function {
 
 }  // namespace
 
-TEST_CASE("where a copy of an element throws, every change is made or not, and no dot is lost") {
+TEST_CASE("where a copy of an element throws, every change is made or not, and no dot is lost",
+          "[slow]") {
     std::mt19937_64 random(test::seed());
     using namespace crdt;
     for_each<change_with_copies_that_throw, g_set<fragile>, two_phase_set<fragile>, fragile_set,
@@ -308,7 +309,7 @@ TEST_CASE(
                 const std::uint64_t large = random() % 2 == 0 ? all - random() % 9 : all / 3;
                 const std::uint64_t x = random() % 3 == 0 ? large : random() % 128;
                 const test::any_state delta = s.change(random() % 3 + 1, random() % 64, x);
-                const test::any_state both = joined(before, delta);
+                const test::any_state both = ::joined(before, delta);
                 REQUIRE(both == s);
                 REQUIRE(before <= s);
                 REQUIRE(both.encode() == s.encode());
@@ -317,7 +318,8 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("whatever a function does to a value of a map, the map and the delta tell the same") {
+TEST_CASE("whatever a function does to a value of a map, the map and the delta tell the same",
+          "[slow]") {
     std::mt19937_64 random(test::seed());
     using namespace crdt;
     using text = std::string;

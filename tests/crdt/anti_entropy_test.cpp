@@ -228,7 +228,8 @@ TEST_CASE("anti-entropy has the shape of a protocol") {
     STATIC_REQUIRE(encodable<node::message>);
 }
 
-TEST_CASE("in the experiment of Enes et al. no more entries are sent than with both rules") {
+TEST_CASE("in the experiment of Enes et al. no more entries are sent than with both rules",
+          "[slow]") {
     CHECK(entries_of_a_set(tree()) == 21'000);
     CHECK(entries_of_a_set(mesh()) == 69'000);
     CHECK(entries_of_a_counter(tree()) == 21'000);
@@ -239,11 +240,12 @@ TEST_CASE("in the experiment of Enes et al. no more entries are sent than with b
     }
 }
 
-TEST_CASE("in a mesh at least sixty times fewer entries are sent than without the two rules") {
+TEST_CASE("in a mesh at least sixty times fewer entries are sent than without the two rules",
+          "[slow]") {
     CHECK(entries_sent_without(mesh()) >= 60 * entries_of_a_set(mesh()));
 }
 
-TEST_CASE("messages are lost, repeated and reordered, and all agree in the end") {
+TEST_CASE("messages are lost, repeated and reordered, and all agree in the end", "[slow]") {
     std::mt19937_64 random(test::seed());
     for (int run = 0; run < 30; ++run) {
         const bool is_small = random() % 2 == 0;

@@ -3,7 +3,7 @@
 // What holds of every decoder of the library: it keeps to the limit of memory, it takes back what was encoded, and it
 // takes nothing but canonical bytes.
 
-#include "support/allocations.hpp"
+#include "support/allocation_counter.hpp"
 
 #include <algorithm>
 #include <array>

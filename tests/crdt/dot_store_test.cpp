@@ -85,7 +85,7 @@ void check() {
 
 }  // namespace
 
-TEST_CASE("small deltas do the same to a large state as whole ones") {
+TEST_CASE("small deltas do the same to a large state as whole ones", "[slow]") {
     using namespace crdt;
     check<or_set<number>>();
     check<rw_set<number>>();

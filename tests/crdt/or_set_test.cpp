@@ -84,7 +84,7 @@ TEST_CASE("an or_set has what was added and not removed by who saw that") {
     test::check_specification<or_set_case<std::string>>(30, 120);
 }
 
-TEST_CASE("columns and bitmaps are a map of dots, for sets of any size") {
+TEST_CASE("columns and bitmaps are a map of dots, for sets of any size", "[slow]") {
     std::mt19937_64 random(test::seed());
     for (int round = 0; round < 60; ++round) {
         const std::size_t replicas = 2 + random() % 3;
@@ -321,7 +321,7 @@ TEST_CASE("a set has an index from 65 elements on, and none again when it is cle
     CHECK(x.heap_bytes() < 65 * 8);
 }
 
-TEST_CASE("a million elements take 25 bytes each with the index, and 8.3 on the wire") {
+TEST_CASE("a million elements take 25 bytes each with the index, and 8.3 on the wire", "[slow]") {
     numbers x;
     std::mt19937_64 random(test::seed());
     constexpr std::size_t million = 1'000'000;
@@ -347,7 +347,7 @@ TEST_CASE("bytes of an or_set") {
     CHECK(encode(x) == wanted);
 }
 
-TEST_CASE("hostile bytes of or_sets") {
+TEST_CASE("hostile bytes of or_sets", "[slow]") {
     words x;
     for (const char* word : {"a", "bc", "", "def"}) (void)x.add(a, word);
     (void)x.add(b, "a");

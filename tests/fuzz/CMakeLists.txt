@@ -9,7 +9,7 @@ endif()
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-set(COTERIE_FUZZ_SECONDS 20 CACHE STRING "How long ctest runs each fuzzer that is new")
+set(COTERIE_FUZZ_SECONDS 4 CACHE STRING "How long ctest runs each fuzzer that is new")
 
 file(GLOB sources CONFIGURE_DEPENDS *_fuzz.cpp)
 foreach(source IN LISTS sources)

@@ -22,24 +22,24 @@ inline constexpr std::size_t ids_to_hunt = is_sanitized ? 1'000'000 : 10'000'000
 template <class Id, class Fill>
 void hunt_duplicates(Fill fill) {
     constexpr std::size_t threads = 4;
-    std::vector<Id> all(ids_to_hunt);
-    const std::size_t share = all.size() / threads;
+    std::vector<Id> made(ids_to_hunt);
+    const std::size_t share = made.size() / threads;
     {
         std::vector<std::jthread> running;
         for (std::size_t i = 0; i < threads; ++i) {
             running.emplace_back(
-                [&fill, mine = std::span(all).subspan(i * share, share)] { fill(mine); });
+                [&fill, mine = std::span(made).subspan(i * share, share)] { fill(mine); });
         }
     }
     bool grows = true;
     for (std::size_t i = 0; i < threads; ++i) {
-        const auto mine = std::span(all).subspan(i * share, share);
+        const auto mine = std::span(made).subspan(i * share, share);
         grows =
             grows && std::ranges::adjacent_find(mine, std::ranges::greater_equal{}) == mine.end();
     }
     CHECK(grows);
-    std::ranges::sort(all);
-    CHECK(std::ranges::adjacent_find(all) == all.end());
+    std::ranges::sort(made);
+    CHECK(std::ranges::adjacent_find(made) == made.end());
 }
 
 }  // namespace coterie::test

@@ -83,9 +83,9 @@ public:
 
 private:
     static uint128 fresh(std::byte chance, int bits) {
-        uint128 all = 0;
-        for (int i = 0; i < 16; ++i) all = all << 8 | static_cast<std::uint8_t>(chance);
-        return all & ((uint128{1} << bits) - 1);
+        uint128 every = 0;
+        for (int i = 0; i < 16; ++i) every = every << 8 | static_cast<std::uint8_t>(chance);
+        return every & ((uint128{1} << bits) - 1);
     }
 
     [[nodiscard]] int tail_bits() const { return shape_.high_bits + shape_.low_bits; }

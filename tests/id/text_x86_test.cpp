@@ -21,6 +21,7 @@
 #include "id/guarded.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
+#include "support/skip.hpp"
 
 namespace {
 
@@ -53,7 +54,8 @@ template <class Check>
 void at_each_level(Check check) {
     for (const auto level : {text_level::avx2, text_level::avx512_vbmi}) {
         if (level > detail::best_text_level()) {
-            WARN("this processor lacks level " << static_cast<int>(level) << ": not tested");
+            coterie::test::skip(level == text_level::avx2 ? "this processor lacks AVX2"
+                                                          : "this processor lacks AVX-512 VBMI");
             continue;
         }
         INFO("level " << static_cast<int>(level));
@@ -106,7 +108,7 @@ bool writes_alike(bits128 bits, text_level level) {
 }
 
 TEMPLATE_TEST_CASE("each level writes what the portable code writes, and nothing around it",
-                   "[id][text_x86]", ulid_text, uuid_text) {
+                   "[id][text_x86][slow]", ulid_text, uuid_text) {
     at_each_level([](text_level level) {
         for (unsigned i = 0; i < 256; ++i) {
             CAPTURE(i);
@@ -121,8 +123,8 @@ TEMPLATE_TEST_CASE("each level writes what the portable code writes, and nothing
     });
 }
 
-TEMPLATE_TEST_CASE("each level reads what the portable code reads", "[id][text_x86]", ulid_text,
-                   uuid_text) {
+TEMPLATE_TEST_CASE("each level reads what the portable code reads", "[id][text_x86][slow]",
+                   ulid_text, uuid_text) {
     at_each_level([](text_level level) {
         for (unsigned i = 0; i < 256; ++i) {
             const auto text = portable_text<TestType>(edge_bits(i));
@@ -142,7 +144,7 @@ TEMPLATE_TEST_CASE("each level reads what the portable code reads", "[id][text_x
 }
 
 TEMPLATE_TEST_CASE("each level takes every byte at every place as the portable code does",
-                   "[id][text_x86]", ulid_text, uuid_text) {
+                   "[id][text_x86][slow]", ulid_text, uuid_text) {
     at_each_level([](text_level level) {
         std::mt19937_64 random(coterie::test::seed());
         for (int round = 0; round < 10; ++round) {
@@ -159,8 +161,8 @@ TEMPLATE_TEST_CASE("each level takes every byte at every place as the portable c
     });
 }
 
-TEMPLATE_TEST_CASE("each level declines garbage, and any other length", "[id][text_x86]", ulid_text,
-                   uuid_text) {
+TEMPLATE_TEST_CASE("each level declines garbage, and any other length", "[id][text_x86][slow]",
+                   ulid_text, uuid_text) {
     at_each_level([](text_level level) {
         std::mt19937_64 random(coterie::test::seed());
         // Bytes of all kinds, then those that are nearly right.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // The engine without a leader in the simulated world: what clients may rely on while machines crash, links are cut and clocks differ.
-// To try more storms: kv_tests "[.sweep]".
+// To try more storms: kv_slow_tests "[.sweep]".
 
 #include <algorithm>
 #include <chrono>

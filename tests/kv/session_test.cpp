@@ -13,7 +13,7 @@
 
 #include "kv/reply.hpp"
 #include "local_session.hpp"
-#include "support/allocations.hpp"
+#include "support/allocation_counter.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
 

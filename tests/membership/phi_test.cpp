@@ -93,7 +93,7 @@ TEST_CASE("phi of the normal distribution is exact to 1e-10, up to phi = 300 and
     CHECK(worst < 1e-10);
 }
 
-TEMPLATE_TEST_CASE("phi is finite and never falls, from one double to the next", "", normal,
+TEMPLATE_TEST_CASE("phi is finite and never falls, from one double to the next", "[slow]", normal,
                    akka_compatible, exponential) {
     constexpr double largest = std::numeric_limits<double>::max();
     rng random(test::seed());

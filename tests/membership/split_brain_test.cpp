@@ -77,7 +77,7 @@ void try_all_strategies(trial& t, const two_sides& split, std::size_t size, std:
 }  // namespace
 
 // Everything, without any symmetry: each status, and members with and without the role.
-TEST_CASE("equal views never leave two sides: up to 4 members, all statuses and roles") {
+TEST_CASE("equal views never leave two sides: up to 4 members, all statuses and roles", "[slow]") {
     std::vector<sight> sights;
     for (int status = 0; status <= static_cast<int>(member_status::down); ++status)
         for (const std::uint64_t roles : {0U, 1U})
@@ -91,7 +91,7 @@ TEST_CASE("equal views never leave two sides: up to 4 members, all statuses and 
 
 // What stands for what: weakly up is the same as joining. A member without the role, exiting or down is in no count, so
 // that it only matters where its side has nobody else.
-TEST_CASE("equal views never leave two sides: up to 7 members") {
+TEST_CASE("equal views never leave two sides: up to 7 members", "[slow]") {
     const std::array sights{
         sight::same(member_status::joining, 1), sight::same(member_status::up, 1),
         sight::same(member_status::leaving, 1), sight::same(member_status::up, 0)};
@@ -161,7 +161,7 @@ TEST_CASE("a split into three sides leaves one at most") {
 }
 
 // Each set of links between 4 members, in each split.
-TEST_CASE("broken links never leave two sides, and never a member at their ends") {
+TEST_CASE("broken links never leave two sides, and never a member at their ends", "[slow]") {
     const std::array sights{sight::same(member_status::joining), sight::same(member_status::up),
                             sight::same(member_status::leaving)};
     std::vector<cluster_view::broken_link> all_links;

@@ -2,7 +2,7 @@
 
 // What `swim` allocates: for each member, and in a round.
 
-#include "support/allocations.hpp"
+#include "support/allocation_counter.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -178,7 +178,8 @@ TEST_CASE("copies are the beginning of the preference list, whatever the zones a
     }
 }
 
-TEST_CASE("a key goes to a node that comes, or stays; when one leaves, only its keys move") {
+TEST_CASE("a key goes to a node that comes, or stays; when one leaves, only its keys move",
+          "[slow]") {
     rng random(test::seed());
     for (int i = 0; i < 30; ++i) {
         auto nodes = random_nodes(random, uniform_between(random, 2uz, 30uz), 1, 1);

@@ -139,7 +139,6 @@ class Clients(nodes.NodeTest):
     async def test_ioredis(self):
         """Runs where node finds the package: after `npm install ioredis`, with NODE_PATH=$PWD/node_modules."""
         if not shutil.which("node") or subprocess.run(["node", "-e", "require('ioredis')"], capture_output=True).returncode:
-            print("test_ioredis is skipped: node does not find the package ioredis", flush=True)
             self.skipTest("node does not find the package ioredis")
         done = await asyncio.to_thread(subprocess.run, ["node", HERE / "kv_ioredis.cjs", str(self.port)],
                                        capture_output=True, text=True, timeout=nodes.PATIENCE)

@@ -101,7 +101,7 @@ TEST_CASE("a level is satisfied by the sets that its documentation says") {
     }
 }
 
-TEST_CASE("levels miss each other if and only if two of their sets do") {
+TEST_CASE("levels miss each other if and only if two of their sets do", "[slow]") {
     for (const auto& replicas : topologies()) {
         for_each_level(replicas, [&](level_at read) {
             for_each_level(replicas, [&](level_at write) {

@@ -114,8 +114,8 @@ void check_against_reference(const quorum_system& system, objective goal, const 
 
 }  // namespace
 
-TEST_CASE(
-    "ten thousand random systems have the certificate, and the best that the reference finds") {
+TEST_CASE("ten thousand random systems have the certificate, and the best that the reference finds",
+          "[slow]") {
     rng random(test::seed(), "optimize");
     for (int round = 0; round < 10'000; ++round) {
         const auto count = uniform_between(random, 1U, 5U);
@@ -130,7 +130,7 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("limits and failures: what can be kept is kept, and what cannot is refused") {
+TEST_CASE("limits and failures: what can be kept is kept, and what cannot is refused", "[slow]") {
     rng random(test::seed(), "limits");
     for (int round = 0; round < 1500; ++round) {
         const auto count = uniform_between(random, 2U, 5U);
@@ -158,7 +158,7 @@ TEST_CASE("limits and failures: what can be kept is kept, and what cannot is ref
     }
 }
 
-TEST_CASE("systems too large for the reference: certified, or refused for a reason") {
+TEST_CASE("systems too large for the reference: certified, or refused for a reason", "[slow]") {
     rng random(test::seed(), "large");
     for (int round = 0; round < 60; ++round) {
         const auto count = uniform_between(random, 6U, 40U);
@@ -238,7 +238,7 @@ TEST_CASE("programs full of ties come to an end") {
     CHECK(plan->cost.load == Approx(5.0 / 9).epsilon(1e-9));
 }
 
-TEST_CASE("quorums that survive failures are priced without a list of them") {
+TEST_CASE("quorums that survive failures are priced without a list of them", "[slow]") {
     const auto majority = quorum::optimize(majority_of(41), objective::load, {}, {.resilience = 2});
     REQUIRE(majority.has_value());
     CHECK(majority->cost.load == Approx(23.0 / 41).epsilon(1e-9));
@@ -322,7 +322,7 @@ void check_weak_nodes(std::uint64_t seed) {
     }
 }
 
-TEST_CASE("one node may be a million times as weak as another") {
+TEST_CASE("one node may be a million times as weak as another", "[slow]") {
     check_weak_nodes(test::seed());
     // Seeds at which unscaled rows lost too many digits, or broke the limit by 6e-8 of it.
     check_weak_nodes(11684826889469065666U);
@@ -459,7 +459,7 @@ TEST_CASE("limits that cannot be kept are named") {
     CHECK(slow.has_value());
 }
 
-TEST_CASE("what would take too long is refused, not awaited") {
+TEST_CASE("what would take too long is refused, not awaited", "[slow]") {
     rng random(3, "tangled");
     const auto nodes = quorum::numbered_nodes("n", 60);
     std::vector<expression> members;

@@ -64,7 +64,7 @@ TEST_CASE("replicas find out what they lack", "[copying]") {
     CHECK(*s.at("c", key(13)).value() == "old");
 }
 
-TEST_CASE("a replica with a new disk answers when it has copied its keys", "[copying]") {
+TEST_CASE("a replica with a new disk answers when it has copied its keys", "[copying][slow]") {
     small_texts s({"a", "b", "c"}, 3, comparing());
     s.pass(100ms);
     write_some(s, "a", 300, "red");
@@ -88,7 +88,7 @@ TEST_CASE("a replica with a new disk answers when it has copied its keys", "[cop
     CHECK(*s.read("c", key(1)).value.value() == "blue");
 }
 
-TEST_CASE("a ring changes while it is written", "[copying]") {
+TEST_CASE("a ring changes while it is written", "[copying][slow]") {
     const names four{"a", "b", "c", "d"}, other{"a", "c", "d", "e", "f"};
     const names all{"a", "b", "c", "d", "e", "f"};
     small_texts s(four, 3, comparing());
@@ -114,7 +114,7 @@ TEST_CASE("a ring changes while it is written", "[copying]") {
         CHECK(is_in_place(s, all, key(i), i < 50 ? "meanwhile" : "before"));
 }
 
-TEST_CASE("copying can be stopped, and goes on where it was", "[copying]") {
+TEST_CASE("copying can be stopped, and goes on where it was", "[copying][slow]") {
     small_texts s({"a", "b", "c"}, 3, comparing());
     s.pass(100ms);
     write_some(s, "a", 300, "red");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // Mistakes that log shipping invites, each planted in the library's own header: replication/leader_follower_mistake.hpp. Each one
-// stands with the seed that finds it. `replication_tests "[.first]"` finds these seeds again, and `replication_tests "[.sweep]"`
+// stands with the seed that finds it. `replication_slow_tests "[.first]"` finds these seeds again, and `replication_slow_tests "[.sweep]"`
 // says how many of 10,000 find each mistake.
 //
 // A few nodes go through a storm, and then through a calm. The outside chooses leaders as the header says. What was acknowledged is

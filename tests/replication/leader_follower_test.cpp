@@ -27,15 +27,15 @@ using replication::leader_follower_options;
 using replication::log_position;
 using replication::shipping_mode;
 using kind = shipping_cluster::kind;
-using texts = std::vector<std::string>;
+using strings = std::vector<std::string>;
 
 static_assert(persistent_protocol<replication::leader_follower>);
 static_assert(stream_protocol<replication::leader_follower>);
 static_assert(hostable_protocol<replication::leader_follower>);
 
-const texts three = {"a", "b", "c"};
+const strings three = {"a", "b", "c"};
 
-void check_equal(const shipping_cluster& c, const texts& expected) {
+void check_equal(const shipping_cluster& c, const strings& expected) {
     for (const std::string& name : c.members()) {
         CAPTURE(name);
         CHECK(c.state(name) == expected);
@@ -209,7 +209,7 @@ TEST_CASE("a follower that has applied what is discarded gets the new leader's s
     (void)c.append("a", "lost 1");
     (void)c.append("a", "lost 2");
     c.run(200ms);
-    CHECK(c.state("b") == texts{"x", "lost 1", "lost 2"});
+    CHECK(c.state("b") == strings{"x", "lost 1", "lost 2"});
     c.isolate("a");
     CHECK(c.fail_over(2, {"c"}) == "c");  // an asynchronous failover that asks too few
     c.heal();
@@ -237,7 +237,7 @@ TEST_CASE("an application that has undone discarded entries needs no other state
     c.run(200ms);
     c.isolate("a");
     (void)c.append("a", "lost");
-    CHECK(c.state("a") == texts{"x", "lost"});
+    CHECK(c.state("a") == strings{"x", "lost"});
     CHECK(c.fail_over(2, {"b", "c"}) == "b");
     c.settle();
     c.on_event([&](const std::string& name, const shipping_cluster::event& e) {
@@ -287,7 +287,7 @@ TEST_CASE("a follower catches up by the log, or by a snapshot where that is gone
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     c.crash("c");
-    texts all;
+    strings all;
     for (int i = 0; i < 20; ++i) {
         all.push_back("entry " + std::to_string(i));
         (void)c.append("a", all.back());
@@ -314,7 +314,7 @@ TEST_CASE("a snapshot survives lost parts, and a leader that changes") {
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     c.isolate("c");
-    texts all;
+    strings all;
     for (int i = 0; i < 20; ++i) {
         all.push_back("entry " + std::to_string(i));
         (void)c.append("a", all.back());
@@ -405,7 +405,7 @@ TEST_CASE("a synchronous leader waits for all, until the outside drops one") {
 TEST_CASE("a new node gets everything when it is admitted") {
     shipping_cluster c(three, small_parts(shipping_mode::semi_synchronous));
     REQUIRE(c.lead("a", 1).has_value());
-    for (const char* text : {"x", "y", "z"}) (void)c.append("a", text);
+    for (const char* word : {"x", "y", "z"}) (void)c.append("a", word);
     c.run(200ms);
     c.save_snapshot("a");
     c.add("d");
@@ -419,7 +419,7 @@ TEST_CASE("a new node gets everything when it is admitted") {
 TEST_CASE("a follower that has lost its disk starts from nothing") {
     shipping_cluster c(three);
     REQUIRE(c.lead("a", 1).has_value());
-    for (const char* text : {"x", "y", "z"}) (void)c.append("a", text);
+    for (const char* word : {"x", "y", "z"}) (void)c.append("a", word);
     c.run(200ms);
     c.lose_disk("b");
     c.run(1s);
@@ -552,7 +552,7 @@ TEST_CASE("a stream that is full or breaks loses nothing") {
     change(stream_state::broken);
     change(stream_state::broken);
     c.run(200ms);
-    CHECK(c.state("b") == texts{"x", "y"});
+    CHECK(c.state("b") == strings{"x", "y"});
 }
 
 TEST_CASE("messages that no correct node sends are refused") {
@@ -574,9 +574,9 @@ TEST_CASE("messages that no correct node sends are refused") {
     bad = {.kind = shipping_kind::append, .cluster = 7, .epoch = 1};
     CHECK_FALSE(c.deliver({"b", "a", bad}));  // a second leader of the epoch
     CHECK(c["a"].status().refused_messages == 5);
-    std::string text;
-    c["a"].status().append_to(text);
-    CHECK_THAT(text,
+    std::string word;
+    c["a"].status().append_to(word);
+    CHECK_THAT(word,
                Catch::Matchers::ContainsSubstring("role=leader epoch=1 leader=a committed=1"));
 }
 

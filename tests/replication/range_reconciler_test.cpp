@@ -77,7 +77,7 @@ struct replicas {
 
 }  // namespace
 
-TEST_CASE("a reconciliation names what either side lacks, whatever the sizes") {
+TEST_CASE("a reconciliation names what either side lacks, whatever the sizes", "[slow]") {
     rng random(test::seed(), "sizes");
     for (const std::uint64_t both : {0U, 1U, 30U, 100U, 1000U, 5000U, 40'000U}) {
         for (const std::uint64_t here : {0U, 1U, 50U, 3000U}) {
@@ -103,7 +103,7 @@ TEST_CASE("equal sets take one small message each way") {
     }
 }
 
-TEST_CASE("only a range of tokens is compared") {
+TEST_CASE("only a range of tokens is compared", "[slow]") {
     rng random(test::seed());
     replicas<8> r;
     r.fill(random, 20'000, 300, 300);
@@ -144,7 +144,7 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("short hashes that are those of other items cost a message and hide nothing") {
+TEST_CASE("short hashes that are those of other items cost a message and hide nothing", "[slow]") {
     rng random(test::seed());
     std::size_t messages = 0;
     for (int run = 0; run < 100; ++run) {
@@ -158,7 +158,7 @@ TEST_CASE("short hashes that are those of other items cost a message and hide no
     CHECK(messages > 6);
 }
 
-TEST_CASE("messages may be lost, repeated and late") {
+TEST_CASE("messages may be lost, repeated and late", "[slow]") {
     rng random(test::seed());
     for (const test::link_troubles& troubles :
          {test::link_troubles{.lost = 30}, {.repeated = 50, .late = 50}, {20, 30, 50}}) {
@@ -182,7 +182,8 @@ TEST_CASE("small messages end as large ones do") {
 }
 
 TEST_CASE(
-    "sets that change meanwhile: what does not change is named, and nothing that never differed") {
+    "sets that change meanwhile: what does not change is named, and nothing that never differed",
+    "[slow]") {
     rng random(test::seed());
     for (int run = 0; run < 20; ++run) {
         const unsigned hash_bytes = run % 2 == 0 ? 4 : 1;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// Mistakes in a replicated map that storms do not find (sim/replication_mistakes_test.cpp), each with a script that shows it.
+// Mistakes in a replicated map that storms do not find (replication_mistakes_test.cpp), each with a script that shows it.
 
 #include <algorithm>
 #include <chrono>

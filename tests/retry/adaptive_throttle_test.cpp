@@ -83,7 +83,8 @@ TEST_CASE("what is older than two minutes is forgotten") {
     CHECK(throttle.reject_probability(start + 120s) == 0.0);
 }
 
-TEST_CASE("a server that is asked for ten times what it can sees K times what it accepts") {
+TEST_CASE("a server that is asked for ten times what it can sees K times what it accepts",
+          "[slow]") {
     for (const double k : {1.1, 2.0}) {
         rng random(test::seed(), "overload");
         adaptive_throttle throttle({.k = k});

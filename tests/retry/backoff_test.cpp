@@ -223,7 +223,7 @@ TEST_CASE("the state after some delays is the one that they lead to") {
     }
 }
 
-TEST_CASE("clients do not pile up, at the cap or anywhere") {
+TEST_CASE("clients do not pile up, at the cap or anywhere", "[slow]") {
     constexpr std::size_t clients = 20'000;
     const auto largest_pile = [](const auto& backoff, std::size_t attempt) {
         rng random(test::seed(), "pile", attempt);

@@ -88,7 +88,7 @@ TEST_CASE("amplification: a server that is down is asked 1.2 times as often with
     CHECK(amplify(tokens, 1.0, 10'000, random).load == 1.0);
 }
 
-TEST_CASE("amplification: the table of budgets against failure rates") {
+TEST_CASE("amplification: the table of budgets against failure rates", "[slow]") {
     struct row {
         double failures;
         amplification none, tokens, ratio;
@@ -288,7 +288,8 @@ TEST_CASE("ratio: many calls at a large ratio are many retries") {
 }
 
 TEST_CASE(
-    "shares: of n calls and a ratio of k / 1000 the budgets grant k n / 1000, for all k and n") {
+    "shares: of n calls and a ratio of k / 1000 the budgets grant k n / 1000, for all k and n",
+    "[slow]") {
     // k / 1000 of n for all n up to 1,000; and k / m of m, 2 m, ... for smaller m
     const auto check = [](unsigned k, unsigned m, unsigned longest) {
         const double ratio = static_cast<double>(k) / m;

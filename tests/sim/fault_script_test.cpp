@@ -211,7 +211,7 @@ TEST_CASE("any script that is printed is read back", "[sim]") {
     }
 }
 
-TEST_CASE("damaged scripts are read or refused, and never half", "[sim]") {
+TEST_CASE("damaged scripts are read or refused, and never half", "[sim][slow]") {
     rng random(test::seed(), "damage");
     for (int round = 0; round < 20'000; ++round) {
         std::string text(everything);

@@ -271,7 +271,7 @@ TEST_CASE("a node that finds no room to start is started again until there is") 
     CHECK(without_room > 0);
 }
 
-TEST_CASE("a protocol whose records do not fit the disk is given no more messages") {
+TEST_CASE("a protocol whose records do not fit the disk is given no more messages", "[slow]") {
     world_cluster nodes;
     const auto add_archive = [](host& node) { (void)node.add("archive", archive()); };
     nodes.start("a", add_archive);
@@ -300,8 +300,8 @@ TEST_CASE("a protocol whose records do not fit the disk is given no more message
     CHECK_FALSE(nodes.at("b").status().is_disk_full);
 }
 
-TEST_CASE(
-    "a state that is taken over is durable before what follows it, whenever the node crashes") {
+TEST_CASE("a state that is taken over is durable before what follows it, whenever the node crashes",
+          "[slow]") {
     world_cluster nodes;
     std::uint64_t told = 0;
     nodes.start("a", [&](host& node) {
@@ -434,7 +434,7 @@ TEST_CASE("a stream that was refused behind a cut is broken after it") {
     CHECK(at_b.back().content.number == 2);
 }
 
-TEST_CASE("answers that wait for the disk are bounded, also where they need no record") {
+TEST_CASE("answers that wait for the disk are bounded, also where they need no record", "[slow]") {
     world_cluster nodes;
     nodes.start("a", [](host& node) { (void)node.add("echo", echo()); });
     nodes.start("b", [](host& node) { (void)node.add("echo", echo()); });

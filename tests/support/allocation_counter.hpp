@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// What a program allocates, where one of its files includes support/allocations.hpp. Where the thread sanitizer brings an
+// What a program allocates, where it is linked with coterie_test_allocations. Where the thread sanitizer brings an
 // operator new of its own there is nothing to count, and COTERIE_COUNTS_ALLOCATIONS is 0.
 
 #ifndef __has_feature
@@ -23,7 +23,8 @@ struct allocations {
     std::ptrdiff_t live = 0;  ///< what was given back, also by others, is subtracted
     std::ptrdiff_t peak = 0;  ///< of `live`
 };
-inline thread_local constinit allocations counted;
+/// It is defined beside the operator new, so that a program without that does not link, and cannot count zero.
+extern thread_local constinit allocations counted;
 
 /// What a function allocates. In `peak` is what it had at once.
 template <class F>

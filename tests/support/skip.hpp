@@ -13,6 +13,10 @@ inline constexpr int skipped_status = 77;
 /// Prints "SKIPPED: <reason>" and marks the run as skipped. The caller returns from its test case.
 void skip(std::string_view reason);
 
+/// Skips because a server or another program is not installed. Where the variable CI is set this throws, which fails the
+/// test case: CI installs them all.
+void skip_without(std::string_view program);
+
 /// Whether `skip` was called.
 [[nodiscard]] bool has_skipped() noexcept;
 

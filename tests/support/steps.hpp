@@ -3,7 +3,7 @@
 
 // Counts the steps that code takes, so that a test can tell what a cost grows like without a clock. A step is a
 // basic block that is run, or 16 bytes that are copied, moved, set or compared at once. The count is the same in
-// each run of one build. It works in the program cost_tests alone, which is compiled to count; its files are
+// each run of one build. It works in the programs <room>_cost_tests alone, which are compiled to count; their files are
 // <room>/*_cost_test.cpp.
 
 #include <cmath>

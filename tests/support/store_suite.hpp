@@ -32,10 +32,10 @@ struct store_content {
     friend bool operator==(const store_content&, const store_content&) = default;
 };
 
-inline stored_text text_of(std::string text, std::uint64_t number) {
+inline stored_text text_of(std::string characters, std::uint64_t number) {
     stored_text made{.value = {}, .life = number, .is_held = number % 2 == 0};
     REQUIRE(made.value
-                .apply(std::move(text),
+                .apply(std::move(characters),
                        {.time = causality::hybrid_timestamp::from_word(number), .writer = {}})
                 .has_value());
     return made;

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import unittest.mock
 
 FUZZ = pathlib.Path(__file__).resolve().parents[2] / "tools" / "fuzz.py"
 
@@ -58,6 +59,12 @@ class Fuzz(unittest.TestCase):
         self.assertEqual(self.run_for(), (0, 20))
         self.program("exit 0 # changed")
         self.assertEqual([self.run_for() for _ in range(2)], [(0, 20), (0, 5)])
+
+    def test_the_seed_of_the_tests_seeds_the_fuzzer(self):
+        for given, told in ("7", 7), (str(2**32 + 7), 7), ("0", 1), ("", 0):
+            with unittest.mock.patch.dict(os.environ, COTERIE_TEST_SEED=given):
+                self.run_for()
+            self.assertIn(f"-seed={told}", (self.root / "arguments").read_text().split())
 
     def test_no_time_is_refused(self):
         self.assertEqual(self.run_for(seconds=0), (1, 0))

@@ -37,7 +37,7 @@ std::vector<std::vector<bool>> reachable(const test::toy_run& run) {
 
 }  // namespace
 
-TEST_CASE("happened_before is reachability along lanes and messages") {
+TEST_CASE("happened_before is reachability along lanes and messages", "[slow]") {
     const auto seed = test::seed();
     const auto nodes = static_cast<trace::node_id>(GENERATE(1, 2, 3, 5, 9));
     const test::toy_faults faults =

@@ -200,10 +200,10 @@ struct count_op {
 };
 
 /// A change of a counter itself.
-inline auto counted(crdt::g_counter<>& c, const replica_id& me, std::int64_t n) {
+inline auto count_by(crdt::g_counter<>& c, const replica_id& me, std::int64_t n) {
     return c.increment(me, static_cast<std::uint64_t>(n < 0 ? -n : n));
 }
-inline auto counted(crdt::pn_counter<>& c, const replica_id& me, std::int64_t n) {
+inline auto count_by(crdt::pn_counter<>& c, const replica_id& me, std::int64_t n) {
     return n < 0 ? c.decrement(me, static_cast<std::uint64_t>(-n))
                  : c.increment(me, static_cast<std::uint64_t>(n));
 }
@@ -218,7 +218,7 @@ struct counters_in_a_map<crdt::or_map<std::uint32_t, Counter>> {
     static map apply(map& s, const replica_id& me, const count_op& o) {
         switch (o.what) {
             case count_op::count:
-                return s.update(me, o.outer, [&](Counter& c) { return counted(c, me, o.n); })
+                return s.update(me, o.outer, [&](Counter& c) { return count_by(c, me, o.n); })
                     .value();
             case count_op::clear: return s.clear(me);
             default: return s.remove(me, o.outer);
@@ -227,8 +227,8 @@ struct counters_in_a_map<crdt::or_map<std::uint32_t, Counter>> {
     /// Which counter an operation is about.
     static std::string place(const count_op& o) { return std::to_string(o.outer); }
     /// Whether a remove is about a counter.
-    static bool removes(const count_op& remove, const count_op& counted) {
-        return remove.what == count_op::clear || remove.outer == counted.outer;
+    static bool removes(const count_op& remove, const count_op& count) {
+        return remove.what == count_op::clear || remove.outer == count.outer;
     }
     static std::map<std::string, std::int64_t> read(const map& s) {
         std::map<std::string, std::int64_t> all;
@@ -251,7 +251,7 @@ struct counters_in_a_map<crdt::or_map<std::uint32_t, crdt::or_map<std::uint32_t,
                     .update(me, o.outer,
                             [&](map& m) {
                                 return m.update(me, o.inner,
-                                                [&](Counter& c) { return counted(c, me, o.n); });
+                                                [&](Counter& c) { return count_by(c, me, o.n); });
                             })
                     .value();
             case count_op::remove:
@@ -264,10 +264,10 @@ struct counters_in_a_map<crdt::or_map<std::uint32_t, crdt::or_map<std::uint32_t,
     static std::string place(const count_op& o) {
         return std::to_string(o.outer) + "." + std::to_string(o.inner);
     }
-    static bool removes(const count_op& remove, const count_op& counted) {
+    static bool removes(const count_op& remove, const count_op& count) {
         return remove.what == count_op::clear ||
-               (remove.outer == counted.outer &&
-                (remove.what == count_op::remove_outer || remove.inner == counted.inner));
+               (remove.outer == count.outer &&
+                (remove.what == count_op::remove_outer || remove.inner == count.inner));
     }
     static std::map<std::string, std::int64_t> read(const maps& s) {
         std::map<std::string, std::int64_t> all;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// With how many seeds a scenario is tried.
+// With which seeds a scenario is tried.
 
 #include <charconv>
 #include <cstdint>
@@ -10,13 +10,21 @@
 
 namespace coterie::test {
 
+/// The number that an environment variable says, or else `number`.
+[[nodiscard]] inline std::uint64_t variable_or(const char* name, std::uint64_t number) {
+    const char* const given = std::getenv(name);
+    if (given == nullptr) return number;
+    const std::string_view text = given;
+    std::from_chars(text.data(), text.data() + text.size(), number);
+    return number;
+}
+
 /// COTERIE_TEST_SEEDS, where it says a number, or else `count`.
 [[nodiscard]] inline std::uint64_t seeds_or(std::uint64_t count) {
-    const char* const given = std::getenv("COTERIE_TEST_SEEDS");
-    if (given == nullptr) return count;
-    const std::string_view text = given;
-    std::from_chars(text.data(), text.data() + text.size(), count);
-    return count;
+    return variable_or("COTERIE_TEST_SEEDS", count);
 }
+
+/// Where the seeds of a scenario that must pass begin: COTERIE_FIRST_SEED, or else 1.
+[[nodiscard]] inline std::uint64_t first_seed() { return variable_or("COTERIE_FIRST_SEED", 1); }
 
 }  // namespace coterie::test

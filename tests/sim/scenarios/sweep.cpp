@@ -27,13 +27,14 @@ void check_same_twice_with(const any_scenario& s, std::uint64_t seed) {
 
 void check_holds(const any_scenario& s, std::uint64_t seeds) {
     const std::uint64_t count = seeds_or(seeds);
+    const std::uint64_t first = first_seed();
     const sim::exploration found =
-        sim::explore(s, {.first = 1, .count = count}, {.threads = 1, .report = nullptr});
+        sim::explore(s, {.first = first, .count = count}, {.threads = 1, .report = nullptr});
     if (found.failure)
         FAIL_CHECK(found.failure->result.failure << "\nseed " << found.failure->setup.seed
                                                  << ", which shrinks to\n"
                                                  << to_string(found.failure->shrunk.setup));
-    for (std::uint64_t seed = 1; seed <= count; seed += 64) check_same_twice_with(s, seed);
+    for (std::uint64_t i = 0; i < count; i += 64) check_same_twice_with(s, first + i);
 }
 
 void check_same_twice(const any_scenario& s, std::uint64_t seeds) {

@@ -11,7 +11,7 @@
 
 namespace coterie::test {
 
-/// The scenario passes with all of the first seeds, and one in 64 of them gives the same run twice.
+/// The scenario passes with that many seeds from first_seed() on, and one in 64 of them gives the same run twice.
 void check_holds(const any_scenario& s, std::uint64_t seeds);
 
 /// With each of the first seeds, the run is the same twice.

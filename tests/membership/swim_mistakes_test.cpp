@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // Mistakes that others have made with SWIM, each planted in the library's own header: membership/swim_mistake.hpp. Each one
-// stands with the seed that finds it. `sim_tests "[.sweep]"` finds these seeds again, and says how many of 10,000 do it.
+// stands with the seed that finds it. `membership_slow_tests "[.sweep]"` finds these seeds again, and says how many of 10,000 do it.
 //
 // A small cluster runs swim through a storm, and then through a calm with small troubles, each with a promise that must hold.
 // `operations` of the setup is how many troubles there are.
@@ -678,11 +678,14 @@ std::vector<planted> all_mistakes() {
 
 using namespace coterie::test;
 
-TEST_CASE("members agree after any storm, and keep their promises in the calm") {
+TEST_CASE("SWIM keeps its promises in a few fault-injection runs") { check_holds(members{}, 3); }
+
+TEST_CASE("members agree after any storm, and keep their promises in the calm", "[optimised]") {
     check_holds(members{}, 100);
 }
 
-TEST_CASE("each mistake in swim is found by its seed, and by nothing but the mistake") {
+TEST_CASE("each mistake in swim is found by its seed, and by nothing but the mistake",
+          "[optimised]") {
     check_caught(all_mistakes());
 }
 

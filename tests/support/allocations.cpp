@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
-#pragma once
 
-// Counts what a program allocates, by an operator new of its own. One file of a program includes this; all may ask, by
-// support/allocation_counter.hpp.
+// An operator new that counts what a program allocates. Tests ask by support/allocation_counter.hpp.
 
-#include "support/allocation_counter.hpp"  // IWYU pragma: export
+#include "support/allocation_counter.hpp"
 
 #if COTERIE_COUNTS_ALLOCATIONS
 
@@ -13,6 +11,8 @@
 #include <new>
 
 namespace coterie::test {
+
+thread_local constinit allocations counted;
 
 namespace detail {
 

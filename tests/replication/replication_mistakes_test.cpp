@@ -2,8 +2,8 @@
 
 // Mistakes that others have made in stores without a leader, each planted in the library's own headers:
 // replication/replication_mistake.hpp. Each one stands with the seed that finds it; four more are found by
-// replication/replicated_map_mistakes_test.cpp. `sim_tests "[.first]"` finds these seeds again,
-// and `sim_tests "[.sweep]"` says how many of 10,000 find each mistake.
+// replication/replicated_map_mistakes_test.cpp. `replication_slow_tests "[.first]"` finds these seeds again,
+// and `replication_slow_tests "[.sweep]"` says how many of 10,000 find each mistake.
 //
 // A few nodes hold three copies of a few keys, through a storm and then through a calm. Clients go from node to node. What was
 // promised depends on the seed (`promise`), and is judged at each answer: values are lattices, so "sees a write" is <=.
@@ -815,12 +815,17 @@ std::vector<planted> all_mistakes() {
 
 using namespace coterie::test;
 
-TEST_CASE("a replicated map keeps its promises in any storm") {
+TEST_CASE("a replicated map keeps its promises in a few fault-injection runs") {
+    check_holds(store_storm{}, 5);
+}
+
+TEST_CASE("a replicated map keeps its promises in any storm", "[optimised]") {
     check_holds(store_storm{}, 150);
     check_holds(store_storm{.keeps_siblings = true}, 150);
 }
 
-TEST_CASE("each mistake in a replicated map is found by its seed, and by nothing but the mistake") {
+TEST_CASE("each mistake in a replicated map is found by its seed, and by nothing but the mistake",
+          "[optimised]") {
     check_caught(all_mistakes());
 }
 

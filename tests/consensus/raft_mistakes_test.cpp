@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // Mistakes that others have made with Raft, each planted in the library's own header: consensus/raft_mistake.hpp. Each one
-// stands with the seed that finds it; three more are found by consensus/member_scenarios_test.cpp. `sim_tests "[.first]"` finds these
-// seeds again, and `sim_tests "[.sweep]"` says how many of 10,000 find each mistake.
+// stands with the seed that finds it; three more are found by consensus/member_scenarios_test.cpp. `consensus_slow_tests "[.first]"` finds these
+// seeds again, and `consensus_slow_tests "[.sweep]"` says how many of 10,000 find each mistake.
 //
 // A cluster replicates a few texts through a storm, while its members change, and then through a calm. After each call of a
 // node the properties of Raft's proof are checked (scenarios/raft_proof.hpp), at the end what clients were told.
@@ -961,12 +961,17 @@ std::vector<planted> all_mistakes() {
 
 using namespace coterie::test;
 
-TEST_CASE("a replicated state keeps its promises in any storm, and all of them in the calm") {
+TEST_CASE("Raft keeps its promises in a few fault-injection runs") {
+    check_holds(raft_storm{}, 10);
+}
+
+TEST_CASE("a replicated state keeps its promises in any storm, and all of them in the calm",
+          "[optimised]") {
     check_holds(raft_storm{}, 1'000);
 }
 
-TEST_CASE(
-    "a leader is back within two election timeouts of the calm in the median, and within ten") {
+TEST_CASE("a leader is back within two election timeouts of the calm in the median, and within ten",
+          "[optimised]") {
     std::vector<double> times;
     for (std::uint64_t seed = 1; seed <= 300; ++seed) {
         const raft_storm s;
@@ -980,12 +985,13 @@ TEST_CASE(
     CHECK(times.back() < 10);
 }
 
-TEST_CASE("clocks that are worse than said break reads by lease, and no others") {
+TEST_CASE("clocks that are worse than said break reads by lease, and no others", "[optimised]") {
     CHECK(first_caught(raft_storm{.clocks_lie = true}, 200) != 0);
     check_holds(raft_storm{.clocks_lie = true, .reads_by_lease = false}, 200);
 }
 
-TEST_CASE("each mistake in raft is found by its seed, and by nothing but the mistake") {
+TEST_CASE("each mistake in raft is found by its seed, and by nothing but the mistake",
+          "[optimised]") {
     check_caught(all_mistakes());
 }
 
