@@ -26,7 +26,7 @@ namespace coordinate {
 namespace {
 
 template <class... Args>
-auto fail(fmt::format_string<Args...> text, Args&&... args) {
+auto refusal(fmt::format_string<Args...> text, Args&&... args) {
     return std::unexpected(fmt::format(text, std::forward<Args>(args)...));
 }
 
@@ -46,7 +46,8 @@ bool is_address(std::string_view kind, std::string_view text) {
 }
 
 [[maybe_unused]] link_or_error missing(const store_address& at, std::string_view library) {
-    return fail("--{}: expected a program that was built where {} is installed", at.kind, library);
+    return refusal("--{}: expected a program that was built where {} is installed", at.kind,
+                   library);
 }
 
 }  // namespace
@@ -61,22 +62,23 @@ std::expected<store_address, std::string> read_store_arguments(const store_argum
     for (const auto& [kind, servers] :
          {std::pair("etcd", &a.etcd), {"zookeeper", &a.zookeeper}, {"raft", &a.raft}}) {
         if (servers->empty()) continue;
-        if (!at.kind.empty()) return fail("--{}: expected one store, not --{} too", kind, at.kind);
+        if (!at.kind.empty())
+            return refusal("--{}: expected one store, not --{} too", kind, at.kind);
         at.kind = kind;
         at.servers = *servers;
         for (const std::string& server : at.servers)
             if (!is_address(kind, server))
-                return fail("--{} {}: expected HOST:PORT, as 127.0.0.1:2379", kind, server);
+                return refusal("--{} {}: expected HOST:PORT, as 127.0.0.1:2379", kind, server);
     }
     if (at.kind.empty())
-        return fail("expected a store: --etcd, --zookeeper or --raft HOST:PORT,...");
+        return refusal("expected a store: --etcd, --zookeeper or --raft HOST:PORT,...");
     if (a.user.empty() != a.password_file.empty())
-        return fail("--{}: expected --{} too", a.user.empty() ? "password" : "user",
-                    a.user.empty() ? "user" : "password");
+        return refusal("--{}: expected --{} too", a.user.empty() ? "password" : "user",
+                       a.user.empty() ? "user" : "password");
     if (!a.user.empty() && at.kind == "raft")
-        return fail("--user {}: expected --key FILE instead, with --raft", a.user);
+        return refusal("--user {}: expected --key FILE instead, with --raft", a.user);
     if (!a.key_file.empty() && at.kind != "raft")
-        return fail("--key {}: expected --raft beside it", a.key_file);
+        return refusal("--key {}: expected --raft beside it", a.key_file);
     at.user = a.user;
     auto password = examples::read_password(a.password_file);
     if (!password.has_value()) return std::unexpected(std::move(password.error()));

@@ -26,7 +26,7 @@ namespace kv {
 
 namespace {
 
-using seconds = std::chrono::duration<double>;
+using real_seconds = std::chrono::duration<double>;
 
 class clock_guard final : public engine {
 public:
@@ -100,7 +100,7 @@ private:
     /// As "1.2 s ahead of".
     [[nodiscard]] std::string difference() const {
         const auto offset = watch_->protocol().offset(node_->now());
-        return fmt::format("{:.1f} s {}", seconds(std::chrono::abs(offset)).count(),
+        return fmt::format("{:.1f} s {}", real_seconds(std::chrono::abs(offset)).count(),
                            offset.count() < 0 ? "behind" : "ahead of");
     }
     [[nodiscard]] std::string refusal() const {

@@ -38,17 +38,17 @@ using coterie::steady_time;
 using coterie::adapt::store_server;
 using coterie::consensus::change_kind;
 using coterie::coordination::replicated_keys;
-using names = std::vector<std::string>;
+using name_list = std::vector<std::string>;
 
 /// Who belongs to a replicated state, as its leader knows.
 struct membership {
     std::string leader;
-    names voters, learners;
+    name_list voters, learners;
 
     [[nodiscard]] bool contains(const std::string& node) const {
         return has(voters, node) || has(learners, node);
     }
-    static bool has(const names& all, const std::string& node) {
+    static bool has(const name_list& all, const std::string& node) {
         return std::ranges::find(all, node) != all.end();
     }
 };
@@ -121,9 +121,9 @@ private:
         membership m;
         for (const auto& [name, value] : commands_->status()) {
             std::istringstream all(value);
-            names* const into = name == "voters"     ? &m.voters
-                                : name == "learners" ? &m.learners
-                                                     : nullptr;
+            name_list* const into = name == "voters"     ? &m.voters
+                                    : name == "learners" ? &m.learners
+                                                         : nullptr;
             if (name == "leader") m.leader = value;
             for (std::string node; into != nullptr && all >> node;) into->push_back(node);
         }
@@ -176,7 +176,7 @@ private:
                     return k.change_member(what, name, now, out).has_value();
                 });
         };
-        for (const names& all : {own.voters, own.learners})
+        for (const name_list& all : {own.voters, own.learners})
             for (const std::string& name : all)
                 if (name != node_->name() && !m.contains(name) && change(change_kind::remove, name))
                     return;

@@ -30,7 +30,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using coterie::steady_time;
-using asked = std::expected<answer, std::string>;
+using reply_or_error = std::expected<answer, std::string>;
 
 /// Nodes that are asked again until they answer, or it takes too long.
 class patient_nodes {
@@ -40,9 +40,9 @@ public:
 
     [[nodiscard]] bool has_time() const { return coterie::steady_clock::now() < end_; }
 
-    asked ask(std::size_t at, const words& command) {
+    reply_or_error ask(std::size_t at, const words& command) {
         for (;;) {
-            asked a = ask_once(at, command);
+            reply_or_error a = ask_once(at, command);
             if (a.has_value() && a->what == answer::kind::error)
                 a = std::unexpected(target_->nodes[at] + ": " + a->text);
             if (a.has_value() || !has_time()) return a;
@@ -51,7 +51,7 @@ public:
     }
 
 private:
-    asked ask_once(std::size_t at, const words& command) {
+    reply_or_error ask_once(std::size_t at, const words& command) {
         std::optional<client>& node = nodes_[at];
         if (!node.has_value()) {
             auto connected =
@@ -59,7 +59,7 @@ private:
             if (!connected.has_value()) return std::unexpected(connected.error());
             node = *std::move(connected);
         }
-        asked a = node->call(command);
+        reply_or_error a = node->call(command);
         if (a.has_value()) return a;
         node.reset();
         return std::unexpected(target_->nodes[at] + ": " + a.error());
@@ -76,7 +76,7 @@ std::expected<std::string, std::string> compare_copies(patient_nodes& nodes, std
     std::set<std::string> different;
     std::size_t found = 0;
     for (std::size_t i = 0; i < count; ++i) {
-        const asked copy = nodes.ask(i, {"KV", "COPY", key});
+        const reply_or_error copy = nodes.ask(i, {"KV", "COPY", key});
         if (!copy.has_value()) return std::unexpected(copy.error());
         if (copy->what != answer::kind::text) continue;
         different.insert(copy->text);
@@ -90,7 +90,7 @@ std::expected<std::string, std::string> compare_copies(patient_nodes& nodes, std
 std::expected<load_remains, std::string> read_key(patient_nodes& nodes, load_type type,
                                                   const std::string& key) {
     load_remains r;
-    const asked found =
+    const reply_or_error found =
         nodes.ask(0, type == load_type::set ? words{"SMEMBERS", key} : words{"GET", key});
     if (!found.has_value()) return std::unexpected(found.error());
     if (type == load_type::set) {
@@ -99,7 +99,7 @@ std::expected<load_remains, std::string> read_key(patient_nodes& nodes, load_typ
         std::from_chars(found->text.data(), found->text.data() + found->text.size(), r.number);
     } else if (found->what == answer::kind::text) {
         r.text = unfilled(found->text);
-        const asked stamp = nodes.ask(0, {"KV", "STAMP", key});
+        const reply_or_error stamp = nodes.ask(0, {"KV", "STAMP", key});
         if (!stamp.has_value()) return std::unexpected(stamp.error());
         r.stamp = stamp->text;
     }
@@ -117,7 +117,7 @@ std::expected<std::map<load_key, load_remains>, std::string> read_remains(
         if (r.call.what != load_action::read && r.answer.outcome == load_outcome::done)
             written.emplace(r.call.type, r.call.key);
     for (std::size_t i = 0; i < target.nodes.size(); ++i)
-        if (const asked begun = nodes.ask(i, {"KV", "REPAIR"}); !begun.has_value())
+        if (const reply_or_error begun = nodes.ask(i, {"KV", "REPAIR"}); !begun.has_value())
             return std::unexpected(begun.error());
     for (const auto& [type, key] : written) {
         for (;;) {

@@ -67,16 +67,17 @@ ordered_json side(const solution& s, const quorum::expression& e,
     return {{"expression", e.to_string()}, {"asked", asked}};
 }
 
-constexpr int steps = 40;
-constexpr double width = 640;
-constexpr double height = 360;
+constexpr int chart_steps = 40;
+constexpr double chart_width = 640;
+constexpr double chart_height = 360;
 constexpr double margin = 60;
 
 std::string curve(const std::vector<double>& loads, double largest, std::string_view colour) {
     std::string points;
-    for (int i = 0; i <= steps; ++i) {
-        points += fmt::format("{:.1f},{:.1f} ", margin + width * i / steps,
-                              margin + height * (1 - loads[static_cast<std::size_t>(i)] / largest));
+    for (int i = 0; i <= chart_steps; ++i) {
+        points +=
+            fmt::format("{:.1f},{:.1f} ", margin + chart_width * i / chart_steps,
+                        margin + chart_height * (1 - loads[static_cast<std::size_t>(i)] / largest));
     }
     return fmt::format("<polyline fill='none' stroke='{}' stroke-width='2' points='{}'/>\n", colour,
                        points);
@@ -120,9 +121,9 @@ std::string to_json(const solution& s) {
 std::string draw_load(const solution& s) {
     std::vector<double> chosen;
     std::vector<double> best;
-    for (int i = 0; i <= steps; ++i) {
+    for (int i = 0; i <= chart_steps; ++i) {
         quorum::workload work = s.work;
-        work.reads = {{static_cast<double>(i) / steps}};
+        work.reads = {{static_cast<double>(i) / chart_steps}};
         chosen.push_back(quorum::evaluate(s.system, work, s.best.chosen).load);
         const auto plan = quorum::optimize(s.system, quorum::objective::load, work);
         best.push_back(plan.has_value() ? plan->cost.load : chosen.back());
@@ -133,15 +134,17 @@ std::string draw_load(const solution& s) {
         "font-family='sans-serif' font-size='13'>\n<rect width='100%' height='100%' "
         "fill='white'/>\n"
         "<path d='M{2},{2} V{3} H{4}' fill='none' stroke='black'/>\n",
-        width + 2 * margin, height + 2 * margin, margin, margin + height, margin + width);
+        chart_width + 2 * margin, chart_height + 2 * margin, margin, margin + chart_height,
+        margin + chart_width);
     svg += curve(chosen, largest, "#c0392b") + curve(best, largest, "#2471a3");
     svg += label(margin, margin - 30, "start", "#c0392b", "load of this strategy");
     svg += label(margin, margin - 12, "start", "#2471a3", "load of the best for each fraction");
     svg += label(margin - 8, margin + 4, "end", "black", fmt::format("{:.3g}", largest));
-    svg += label(margin - 8, margin + height, "end", "black", "0");
-    svg += label(margin, margin + height + 20, "middle", "black", "0");
-    svg += label(margin + width, margin + height + 20, "middle", "black", "1");
-    svg += label(margin + width / 2, margin + height + 36, "middle", "black", "fraction of reads");
+    svg += label(margin - 8, margin + chart_height, "end", "black", "0");
+    svg += label(margin, margin + chart_height + 20, "middle", "black", "0");
+    svg += label(margin + chart_width, margin + chart_height + 20, "middle", "black", "1");
+    svg += label(margin + chart_width / 2, margin + chart_height + 36, "middle", "black",
+                 "fraction of reads");
     return svg + "</svg>\n";
 }
 

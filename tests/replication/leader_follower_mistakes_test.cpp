@@ -350,7 +350,7 @@ struct planted_here {
     std::uint64_t seed;  // the first that finds it
 };
 
-std::vector<planted_here> all_mistakes() {
+std::vector<planted_here> shipping_mistakes() {
     using enum leader_follower_mistake;
     return {
         {epoch_not_durable, "epoch_not_durable", 235},
@@ -380,7 +380,7 @@ TEST_CASE("log shipping loses nothing that was acknowledged, through storms") {
 }
 
 TEST_CASE("each mistake in log shipping is found by its seed, and by nothing but the mistake") {
-    for (const planted_here& p : all_mistakes()) {
+    for (const planted_here& p : shipping_mistakes()) {
         CAPTURE(p.name, p.seed);
         CHECK(run_storm(p.seed, std::nullopt).empty());
         CHECK_FALSE(run_storm(p.seed, p.what).empty());
@@ -389,7 +389,7 @@ TEST_CASE("each mistake in log shipping is found by its seed, and by nothing but
 
 // In a minute: what is needed after a change of the protocol.
 TEST_CASE("the first seeds that find the mistakes in log shipping", "[.first]") {
-    for (const planted_here& p : all_mistakes()) {
+    for (const planted_here& p : shipping_mistakes()) {
         std::uint64_t seed = 1;
         std::string found;
         while (seed <= seeds_or(10'000) && (found = run_storm(seed, p.what)).empty()) ++seed;
@@ -402,7 +402,7 @@ TEST_CASE("the first seeds that find the mistakes in log shipping", "[.first]") 
 
 TEST_CASE("how many seeds find each mistake in log shipping", "[.sweep]") {
     const std::uint64_t count = seeds_or(10'000);
-    for (const planted_here& p : all_mistakes()) {
+    for (const planted_here& p : shipping_mistakes()) {
         std::uint64_t found = 0;
         for (std::uint64_t seed = 1; seed <= count; ++seed)
             if (!run_storm(seed, p.what).empty()) ++found;
