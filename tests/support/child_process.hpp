@@ -18,6 +18,7 @@
 #include <fstream>
 #include <iterator>
 #include <random>
+#include <set>
 #include <sstream>
 #include <string>
 #include <system_error>
@@ -40,6 +41,8 @@ inline bool is_installed(const std::string& program) {
 /// A TCP port of 127.0.0.1 that nobody listens on now. It is none of those that the system gives to clients: a client that tries to
 /// reach a server there before it listens could be given the same port, and would then be connected to itself.
 inline std::uint16_t find_free_port() {
+    // The servers of a cluster get their ports before any of them listens, so none may be given twice.
+    static std::set<std::uint16_t> given;
     std::random_device random;
     for (;;) {
         const auto port = static_cast<std::uint16_t>(10'000 + random() % 20'000);
@@ -51,7 +54,7 @@ inline std::uint16_t find_free_port() {
         at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
         const bool is_free = ::bind(s, reinterpret_cast<sockaddr*>(&at), sizeof at) == 0;
         ::close(s);
-        if (is_free) return port;
+        if (is_free && given.insert(port).second) return port;
     }
 }
 
