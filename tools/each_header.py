@@ -29,6 +29,9 @@ from remembered import RememberedUnits
 OF_MAIN_FILE = ("bugprone-suspicious-include", "misc-include-cleaner", "misc-unused-alias-decls",
                 "misc-unused-using-decls")
 
+# These two search the whole unit, which costs as much as parsing it. They run where the header has what they look for.
+NEEDS = {"misc-unused-alias-decls": r"\bnamespace\s+\w+\s*=", "misc-unused-using-decls": r"\busing\s[^=;]*;"}
+
 BARE = ["-fno-exceptions", "-fno-rtti"]
 
 
@@ -82,6 +85,7 @@ def tidy(tool, flags, names, marks, judge):
     def main_file(name):
         # The headers of rooms include what they do not use.
         checks = [check for check in OF_MAIN_FILE if "/" in name or check != "misc-include-cleaner"]
+        checks = [check for check in checks if re.search(NEEDS.get(check, ""), (headers.LIBRARY / name).read_text())]
         bare = [] if "exceptions" in marks.get(name, ()) else BARE
         return memory.judge(
             lambda: run([*command, f"--checks=-*,clang-diagnostic-*,{','.join(checks)}",
