@@ -33,7 +33,7 @@ target_include_directories(coterie_test_scenarios PRIVATE ${CMAKE_CURRENT_SOURCE
 target_link_libraries(coterie_test_scenarios PRIVATE coterie::coterie Catch2::Catch2 coterie_warnings)
 coterie_use_precompiled_catch(coterie_test_scenarios coterie_test_support)
 
-# These run for every simulated message, of which there are millions.
+# These run for every step or simulated message, of which there are millions.
 set_source_files_properties(membership/cluster.cpp support/steps.cpp PROPERTIES COMPILE_OPTIONS -O2)
 set_source_files_properties(
     support/interleave.cpp PROPERTIES COMPILE_OPTIONS "$<TARGET_PROPERTY:coterie_optimised,INTERFACE_COMPILE_OPTIONS>"
@@ -85,7 +85,8 @@ add_executable(
                           ${planted}/coterie/coordination/mistakes.inc
 )
 target_include_directories(coordination_mistakes BEFORE PRIVATE ${planted})
-target_link_libraries(coordination_mistakes PRIVATE coterie_test_support coterie_warnings coterie_optimised)
+target_link_libraries(coordination_mistakes PRIVATE coterie_test_support coterie_warnings)
+target_compile_options(coordination_mistakes PRIVATE -O1 -g0)
 coterie_add_test(coordination.mistakes coordination coordination_mistakes)
 coterie_module_needs(coordination coordination_mistakes)
 

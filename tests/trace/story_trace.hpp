@@ -8,6 +8,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <list>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,9 +43,10 @@ public:
     }
 
     void play(trace::trace& t) {
-        std::stable_sort(events_.begin(), events_.end(),
-                         [](const auto& a, const auto& b) { return a.at < b.at; });
-        for (const trace::trace_event& e : events_)
+        // A list sorts stably too, and clang 19 calls a part of libstdc++ 12's std::stable_sort deprecated.
+        std::list<trace::trace_event> ordered(events_.begin(), events_.end());
+        ordered.sort([](const auto& a, const auto& b) { return a.at < b.at; });
+        for (const trace::trace_event& e : ordered)
             t.record(e.at, e.kind, e.node, e.peer, e.message, e.text);
     }
 
