@@ -90,6 +90,12 @@ target_compile_options(coordination_mistakes PRIVATE -O1 -g0)
 coterie_add_test(coordination.mistakes coordination coordination_mistakes)
 coterie_module_needs(coordination coordination_mistakes)
 
+# No case may fall between the tiers.
+coterie_add_test(
+    tiers.complete tiers ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/unreached_tests.py ${CMAKE_CTEST_COMMAND}
+    ${PROJECT_BINARY_DIR}
+)
+
 # A sanitizer's own code would be counted among the steps.
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
     include(${PROJECT_SOURCE_DIR}/cmake/cost_tests.cmake)
