@@ -49,7 +49,7 @@ struct coterie::codec<collection> {
 };
 
 TEST_CASE("a command is applied once though its client sends it again to the next leader") {
-    using node = basic_replicated<collection, test::planted>;
+    using node = basic_replicated<collection, test::scripted_mistake>;
     const auto goes_wrong = [](std::optional<raft_mistake> mistake) {
         return with_mistake(mistake, [] {
             replicated_options options;

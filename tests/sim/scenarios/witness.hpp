@@ -16,8 +16,8 @@ class witness {
 public:
     /// Says that something must hold, and what it means if it does not.
     template <class Text>
-    void require(bool holds, Text&& text) {
-        if (!holds && failure_.empty()) failure_ = std::forward<Text>(text)();
+    void require(bool holds, Text&& explain) {
+        if (!holds && failure_.empty()) failure_ = std::forward<Text>(explain)();
     }
     [[nodiscard]] sim::scenario_result verdict(const sim::world& w) const {
         return {failure_.empty(), failure_, w.hash(), w.events()};
