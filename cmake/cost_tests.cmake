@@ -11,6 +11,7 @@ endif()
 add_library(coterie_test_steps OBJECT support/steps.cpp)
 target_include_directories(coterie_test_steps PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(coterie_test_steps PRIVATE coterie::coterie coterie_warnings)
+target_compile_options(coterie_test_steps PRIVATE -O2)  # It runs for every step.
 foreach(function IN ITEMS memcpy memmove memset memcmp)
     target_link_options(coterie_test_steps INTERFACE LINKER:--wrap=${function})
 endforeach()

@@ -23,7 +23,7 @@ function(coterie_precompile_catch target)
         target_sources(${target} PRIVATE support/precompiled.cpp)
         target_precompile_headers(
             ${target} PRIVATE <support/catch.hpp> <algorithm> <chrono> <deque> <expected> <filesystem> <fstream>
-                              <functional> <map> <random> <set> <span> <thread>
+                              <functional> <map> <nlohmann/json.hpp> <random> <set> <span> <thread>
         )
         return()
     endif()

@@ -16,17 +16,21 @@ endif()
 
 set(CMAKE_CXX_EXTENSIONS OFF)
 
-# What would run long without optimisation links this. A release build keeps its own level.
-add_library(coterie_optimised INTERFACE)
-if(NOT CMAKE_BUILD_TYPE MATCHES "Rel")
-    target_compile_options(coterie_optimised INTERFACE -Og -DXXH_NO_INLINE_HINTS)
+# -Og inlines the small functions of templates, which makes the tests about five times as fast as with -O0. Without the passes
+# below, which mostly tune machine code, GCC also compiles no longer than with -O0.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_FLAGS_DEBUG MATCHES "-Og")
+    add_compile_options(
+        -fno-combine-stack-adjustments -fno-compare-elim -fno-cprop-registers -fno-dce -fno-dse -fno-forward-propagate
+        -fno-guess-branch-probability -fno-ipa-profile -fno-ipa-reference -fno-ipa-reference-addressable -fno-reorder-blocks
+        -fno-shrink-wrap -fno-split-wide-types -fno-thread-jumps -fira-region=one --param=ira-max-conflict-table-size=0
+    )
 endif()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # GCC takes the files of a unity build for headers, in which a type of an anonymous namespace would be a mistake.
     # Its garbage collector finds little to free in them, so it starts late.
     target_compile_options(coterie_warnings INTERFACE -Wno-subobject-linkage --param=ggc-min-heapsize=1048576)
-    # Without optimisation each use of std::move and std::forward would be a function to compile.
+    # Each use of std::move and std::forward would otherwise be a function to instantiate and inline.
     target_compile_options(coterie_warnings INTERFACE -ffold-simple-inlines)
     include(CheckLinkerFlag)
     check_linker_flag(CXX -fuse-ld=gold COTERIE_HAS_GOLD)
@@ -76,6 +80,7 @@ endfunction()
 # ccache, where it is installed. A compilation in another checkout of the same sources is found as well: paths
 # below the source folder do not count, and what the compiler writes names them relative to it. Beside a
 # precompiled header ccache can only help when it may ignore that header's time stamp and its macros.
+# The launcher also has malloc ask for huge pages, which makes the compilers 5 to 10% faster.
 find_program(CCACHE ccache)
 mark_as_advanced(CCACHE)
 if(CCACHE AND UNIX AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
@@ -85,7 +90,7 @@ if(CCACHE AND UNIX AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
         OUTPUT ${CMAKE_CXX_COMPILER_LAUNCHER}
         CONTENT
             "#!/bin/sh
-CCACHE_BASEDIR='${PROJECT_SOURCE_DIR}' CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 \\
+GLIBC_TUNABLES=glibc.malloc.hugetlb=1 CCACHE_BASEDIR='${PROJECT_SOURCE_DIR}' CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 \\
 CCACHE_SLOPPINESS=pch_defines,time_macros exec '${CCACHE}' \"$@\"
 "
     )

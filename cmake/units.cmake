@@ -12,7 +12,7 @@ option(COTERIE_UNITY "Compile the files of a test module, or of an example, as o
 #
 # Sets the variable to the translation units that hold the sources. These are relative to the current folder, which must
 # be on the include path. With NAMESPACES each file is put into a namespace of its own, and its #include lines are
-# repeated ahead of that.
+# repeated ahead of that. A file that defines a macro, or has SKIP_UNITY_BUILD_INCLUSION, is a unit of its own.
 function(coterie_units variable name)
     cmake_parse_arguments(PARSE_ARGV 2 arg NAMESPACES "" SOURCES)
     set(units)
@@ -23,8 +23,8 @@ function(coterie_units variable name)
         set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
         file(READ ${source} text)
         set(body "#include \"${source}\"\n")
-        if(NOT COTERIE_UNITY OR text MATCHES "\n#define |\n#include \"[^\"]*\\.cpp\"|\n// The line between keeps the order")
-            # Its macros, or the order of its includes, would not survive beside other files.
+        get_source_file_property(alone ${source} SKIP_UNITY_BUILD_INCLUSION)
+        if(NOT COTERIE_UNITY OR alone OR text MATCHES "\n#define ")
             list(APPEND units ${source})
             continue()
         endif()
@@ -35,8 +35,10 @@ function(coterie_units variable name)
             string(REGEX REPLACE "include \"(\\.\\./|[a-z_]+\\.hpp)" "include \"${folder}/\\1" directives "${directives}")
             string(APPEND includes ${directives})
         endif()
-        if(NOT arg_NAMESPACES OR text MATCHES "\n(namespace (coterie|std)[ :]|(template[^\n]* )?struct (coterie|std)::)")
-            # A file that adds to another namespace cannot be enclosed. It comes last, where the others do not see it.
+        if(NOT arg_NAMESPACES OR NOT source MATCHES "_(test|fuzz)\\.cpp$"
+           OR text MATCHES "\n(namespace (coterie|std)[ :]|(template[^\n]* )?struct (coterie|std)::)")
+            # Shared code cannot be enclosed, nor can a file that adds to another namespace. It comes last, where the
+            # others do not see it.
             string(APPEND global "${body}")
             continue()
         endif()

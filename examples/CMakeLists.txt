@@ -6,25 +6,11 @@ set(COTERIE_EXAMPLES_DIR ${CMAKE_CURRENT_BINARY_DIR}/bin CACHE PATH "The folder 
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${COTERIE_EXAMPLES_DIR})
 add_custom_target(examples)
 
-# These would run long without optimisation, so they get some in every build. They come first in their program: of a
-# template that others instantiate as well, the linker takes the first copy.
-set(slow_to_run "^(common/herd|kv/engine_.*|lost_updates/main|tour/how_many_must_answer)\\.cpp$")
-
-# Sets the variable to the translation units of these sources.
-function(coterie_example_units variable name)
-    set(optimised ${ARGN})
-    set(others ${ARGN})
-    list(FILTER optimised INCLUDE REGEX "${slow_to_run}")
-    list(FILTER others EXCLUDE REGEX "${slow_to_run}")
-    set_source_files_properties(
-        ${optimised} PROPERTIES COMPILE_OPTIONS "$<TARGET_PROPERTY:coterie_optimised,INTERFACE_COMPILE_OPTIONS>"
-    )
-    coterie_units(units ${name} SOURCES ${others})
-    set(${variable} ${optimised} ${units} PARENT_SCOPE)
-endfunction()
+# Their local names collide with those of the other files of kv.
+set_source_files_properties(kv/engine_dynamo.cpp kv/engine_raft.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} common/*.cpp)
-coterie_example_units(units common ${sources})
+coterie_units(units common SOURCES ${sources})
 add_library(examples_common STATIC ${units})
 target_include_directories(examples_common PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(
@@ -37,7 +23,7 @@ set(sockets coterie::asio coterie::sodium)
 coterie_find_missing(missing ${sockets})
 if(NOT missing)
     file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} common/sockets/*.cpp)
-    coterie_example_units(units sockets ${sources})
+    coterie_units(units sockets SOURCES ${sources})
     add_library(examples_sockets STATIC ${units})
     target_link_libraries(examples_sockets PUBLIC examples_common ${sockets} PRIVATE coterie_warnings)
 endif()
@@ -84,14 +70,14 @@ foreach(program IN LISTS programs)
     # What has tests of its own is a library for them.
     if(EXISTS ${PROJECT_SOURCE_DIR}/tests/${program}/ AND NOT EXISTS ${PROJECT_SOURCE_DIR}/include/coterie/${program})
         list(REMOVE_ITEM sources ${program}/main.cpp)
-        coterie_example_units(units ${program}_parts ${sources})
+        coterie_units(units ${program}_parts SOURCES ${sources})
         add_library(${program}_parts STATIC ${units})
         target_link_libraries(${program}_parts PUBLIC ${libraries})
         target_compile_definitions(${program}_parts PRIVATE ${definitions})
         set(sources ${program}/main.cpp)
         set(libraries ${program}_parts)
     endif()
-    coterie_example_units(units ${program} ${sources})
+    coterie_units(units ${program} SOURCES ${sources})
     add_executable(example_${program} ${units})
     set_target_properties(example_${program} PROPERTIES OUTPUT_NAME ${program})
     target_link_libraries(example_${program} PRIVATE ${libraries})

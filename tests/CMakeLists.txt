@@ -5,11 +5,11 @@ include(${PROJECT_SOURCE_DIR}/cmake/precompiled_catch.cmake)
 include(${PROJECT_SOURCE_DIR}/cmake/module_tests.cmake)
 
 # main() and the functions of support/*.hpp, compiled once; and Catch2's header, precompiled once.
-set(support support/main.cpp support/data.cpp support/interleave.cpp support/skip.cpp)
+set(support support/main.cpp support/data.cpp support/interleave.cpp support/json.cpp support/skip.cpp)
 add_library(coterie_test_support OBJECT ${support})
 target_include_directories(coterie_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(
-    coterie_test_support PUBLIC coterie::coterie Catch2::Catch2 PRIVATE coterie_warnings
+    coterie_test_support PUBLIC coterie::coterie Catch2::Catch2 nlohmann_json::nlohmann_json PRIVATE coterie_warnings
 )
 coterie_precompile_catch(coterie_test_support)
 if(rapidcheck_FOUND)
@@ -24,30 +24,31 @@ set_source_files_properties(
 # The operator new that counts, for the modules whose tests ask (support/allocation_counter.hpp).
 add_library(coterie_test_allocations OBJECT support/allocations.cpp)
 target_include_directories(coterie_test_allocations PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(coterie_test_allocations PRIVATE coterie::coterie coterie_warnings coterie_optimised)
+target_link_libraries(coterie_test_allocations PRIVATE coterie::coterie coterie_warnings)
 
 # What runs a scenario of sim/scenarios/ with many seeds, for the simulations of all modules.
 coterie_units(units scenarios SOURCES sim/scenarios/planted.cpp sim/scenarios/sweep.cpp)
 add_library(coterie_test_scenarios STATIC ${units})
 target_include_directories(coterie_test_scenarios PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(coterie_test_scenarios PRIVATE coterie::coterie Catch2::Catch2 coterie_warnings)
+target_link_libraries(
+    coterie_test_scenarios PRIVATE coterie::coterie Catch2::Catch2 nlohmann_json::nlohmann_json coterie_warnings
+)
 coterie_use_precompiled_catch(coterie_test_scenarios coterie_test_support)
 
-# These run for every step or simulated message, of which there are millions.
-set_source_files_properties(membership/cluster.cpp support/steps.cpp PROPERTIES COMPILE_OPTIONS -O2)
+# The first two test an order of includes. The third includes source files of the example kv.
 set_source_files_properties(
-    support/interleave.cpp PROPERTIES COMPILE_OPTIONS "$<TARGET_PROPERTY:coterie_optimised,INTERFACE_COMPILE_OPTIONS>"
+    adapt/fmt_after_ranges_test.cpp adapt/fmt_before_ranges_test.cpp fuzz/kv_session_fuzz.cpp
+    PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
 )
 
-set(json nlohmann_json::nlohmann_json)
 foreach(module IN ITEMS causality check id placement quorum replication retry sim trace)
-    coterie_add_module_tests(${module} LIBRARIES ${json})
+    coterie_add_module_tests(${module})
 endforeach()
 foreach(module IN ITEMS coordination crdt membership)
-    coterie_add_module_tests(${module} LIBRARIES ${json} coterie_test_allocations)
+    coterie_add_module_tests(${module} LIBRARIES coterie_test_allocations)
 endforeach()
-coterie_add_module_tests(core LIBRARIES ${json} coterie_test_allocations coterie::xxhash)
-coterie_add_module_tests(consensus LIBRARIES ${json} coterie_test_allocations OPTIONAL interactions ZLIB::ZLIB)
+coterie_add_module_tests(core LIBRARIES coterie_test_allocations coterie::xxhash)
+coterie_add_module_tests(consensus LIBRARIES coterie_test_allocations OPTIONAL interactions ZLIB::ZLIB)
 coterie_add_module_tests(
     adapt LIBRARIES coterie::fmt coterie_test_allocations
     OPTIONAL sodium coterie::sodium sqlite coterie::sqlite asio coterie::asio etcd coterie::etcd zookeeper coterie::zookeeper
@@ -136,7 +137,7 @@ if(TARGET coterie::asio)
                                             RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/processes
         )
         target_include_directories(processes_${program} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-        target_link_libraries(processes_${program} PRIVATE coterie_warnings coterie::asio coterie_optimised)
+        target_link_libraries(processes_${program} PRIVATE coterie_warnings coterie::asio)
         coterie_module_needs(processes processes_${program})
     endforeach()
     set(environment COTERIE_PROGRAMS=${CMAKE_CURRENT_BINARY_DIR}/processes)

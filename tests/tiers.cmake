@@ -1,28 +1,38 @@
 # SPDX-License-Identifier: BSL-1.0
 #
-# Which tests wait for `./dev test all`. Every other test is in the quick tier, `./dev test`, and is compiled without
-# optimisation. A name here is a regular expression for tests/<name>_test.cpp.
+# The test files that wait for `./dev test all`, because they take long to compile or to run, or need sockets and servers.
+# Every other file is in the quick tier, `./dev test`. A name is a regular expression for tests/<name>_test.cpp.
 #
-# A single case needs no line here. Tag it [slow] if it takes more than a second. Tag it [optimised] if it takes more than
-# about fifteen: its file is then compiled a second time, with optimisation.
+# A single case needs no line here: tag it [slow].
 
-# These files run long, so they are compiled with optimisation.
-set(slow_to_run
+set(slow_files
+    adapt/asio_.*
+    adapt/coordinator
+    adapt/etcd.*
+    adapt/store_link
+    adapt/zookeeper
+    adapt/zookeeper_questions
     causality/hybrid_clocks
     causality/sessions
     causality/shared_clocks
     check/all_orders
+    consensus/large_commands
     consensus/raft_hostile
+    coordinate/.*
     coordination/holders
     coordination/session
     core/crashing_world
     core/sharing
+    crdt/all_or_nothing
     crdt/anti_entropy_traffic
+    crdt/dot_store
     crdt/replicated_.*
     id/shared_types
+    id/snowflake_adoption
+    id/snowflake_retry_after
     id/snowflake_world
     id/sortable_ids
-    kv/engine_.*
+    kv/.*
     membership/broken_links
     membership/detection
     membership/dissemination
@@ -33,35 +43,18 @@ set(slow_to_run
     quorum/quorum_mistakes
     quorum/replicated_register
     quorum/split_brain
+    replication/copying_holes
+    replication/holes
     replication/leader_follower_mistakes
+    replication/lost_updates
+    replication/replicated_map_mistakes
+    replication/replicated_map_world
     replication/traffic
+    replication/traps
     retry/chaos
     retry/contention
     retry/payments
     retry/shared_types
     sim/scripted_faults
-)
-
-# These files take long to compile, or wait for sockets and servers. Optimisation would not shorten them.
-set(slow_to_build
-    adapt/asio_.*
-    adapt/coordinator
-    adapt/etcd.*
-    adapt/store_link
-    adapt/zookeeper
-    adapt/zookeeper_questions
-    consensus/large_commands
-    coordinate/.*
-    crdt/all_or_nothing
-    crdt/dot_store
-    id/snowflake_adoption
-    id/snowflake_retry_after
-    kv/.*
-    replication/copying_holes
-    replication/holes
-    replication/lost_updates
-    replication/replicated_map_mistakes
-    replication/replicated_map_world
-    replication/traps
     trace/shiviz
 )

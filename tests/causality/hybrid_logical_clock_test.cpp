@@ -36,6 +36,7 @@
 #include "support/catch.hpp"
 #include "support/clocks.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 #include "support/seed.hpp"
 
 using namespace std::chrono_literals;
@@ -147,7 +148,7 @@ TEMPLATE_TEST_CASE("a hybrid clock gives what the event tables say", "", owned, 
     INFO("file " << path.string());
     std::ifstream in(path);
     REQUIRE(in.good());
-    const auto file = nlohmann::json::parse(in);
+    const auto file = test::parse_json(in);
     std::size_t rows = 0;
     for (const auto& row : file.at("rows")) {
         INFO(row.at("name") << ", from " << row.at("provenance"));
@@ -725,8 +726,7 @@ TEST_CASE("the word is loaded before the clock is read") {
     CHECK(is_in_order);
 }
 
-TEST_CASE("threads share a hybrid clock, and no two get the same timestamp",
-          "[concurrent][optimised]") {
+TEST_CASE("threads share a hybrid clock, and no two get the same timestamp", "[concurrent][slow]") {
     atomic_hybrid_logical_clock<> clock;
     std::atomic<std::size_t> failed = 0;
     test::hunt_duplicates<hybrid_timestamp>([&](auto out) {

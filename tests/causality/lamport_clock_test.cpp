@@ -173,8 +173,7 @@ TEST_CASE("what happened before has a smaller Lamport time, in random runs") {
     }
 }
 
-TEST_CASE("threads share a Lamport clock, and no two get the same time",
-          "[concurrent][optimised]") {
+TEST_CASE("threads share a Lamport clock, and no two get the same time", "[concurrent][slow]") {
     atomic_lamport_clock clock;
     coterie::test::hunt_duplicates<std::uint64_t>([&clock](auto out) {
         std::uint64_t seen = 0;

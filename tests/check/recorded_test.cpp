@@ -28,6 +28,7 @@
 #include "check/generated_history.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 
 using namespace coterie;
 using check::recorded_errc;
@@ -90,7 +91,7 @@ void check_text(std::string_view text, bool is_linearizable) {
 
 /// Checks every file that the folder's verdicts.json names.
 void check_folder(const std::filesystem::path& folder) {
-    const auto verdicts = nlohmann::json::parse(read_file(folder / "verdicts.json")).at("verdicts");
+    const auto verdicts = test::parse_json(read_file(folder / "verdicts.json")).at("verdicts");
     REQUIRE(verdicts.size() > 0);
     for (const auto& [name, is_linearizable] : verdicts.items()) {
         INFO(name);

@@ -23,6 +23,7 @@
 #include "consensus/gzip_lines.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 
 // Runs scripts command by command: the project's own, and recorded runs of etcd's Raft. tests/data/README.md explains the
 // commands under raft_scripts.txt.
@@ -526,7 +527,7 @@ void read_recordings(const std::filesystem::path& path, std::map<std::string, re
     const std::vector<std::string> lines = test::gzip_lines(path);
     // The first line describes the file.
     for (std::size_t i = 1; i < lines.size(); ++i) {
-        json row = json::parse(lines[i]);
+        json row = test::parse_json(lines[i]);
         const auto script = row.at("script").get<std::string>();
         scripts[script].push_back(std::move(row));
     }
@@ -668,7 +669,7 @@ TEST_CASE("published runs lead to the published state after every command, or di
     }
     std::ifstream file(test::project_data_dir() / "raft_known_differences.json");
     REQUIRE(file.good());
-    const json differences = json::parse(file);
+    const json differences = test::parse_json(file);
     for (const auto& known : differences.items()) CHECK(scripts.contains(known.key()));
     std::size_t compared = 0;
     for (const auto& [script, rows] : scripts) {

@@ -11,6 +11,7 @@
 
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 
 namespace coterie::test {
 
@@ -18,7 +19,7 @@ namespace coterie::test {
 inline nlohmann::json rows_of(const std::filesystem::path& path, const char* part) {
     std::ifstream file(path);
     REQUIRE(file.good());
-    nlohmann::json rows = nlohmann::json::parse(file).at(part);
+    nlohmann::json rows = test::parse_json(file).at(part);
     REQUIRE(!rows.empty());
     return rows;
 }

@@ -966,12 +966,12 @@ TEST_CASE("Raft keeps its promises in a few fault-injection runs") {
 }
 
 TEST_CASE("a replicated state keeps its promises in any storm, and all of them in the calm",
-          "[optimised]") {
+          "[slow]") {
     check_holds(raft_storm{}, 1'000);
 }
 
 TEST_CASE("a leader is back within two election timeouts of the calm in the median, and within ten",
-          "[optimised]") {
+          "[slow]") {
     std::vector<double> times;
     for (std::uint64_t seed = 1; seed <= 300; ++seed) {
         const raft_storm s;
@@ -985,13 +985,12 @@ TEST_CASE("a leader is back within two election timeouts of the calm in the medi
     CHECK(times.back() < 10);
 }
 
-TEST_CASE("clocks that are worse than said break reads by lease, and no others", "[optimised]") {
+TEST_CASE("clocks that are worse than said break reads by lease, and no others", "[slow]") {
     CHECK(first_caught(raft_storm{.clocks_lie = true}, 200) != 0);
     check_holds(raft_storm{.clocks_lie = true, .reads_by_lease = false}, 200);
 }
 
-TEST_CASE("each mistake in raft is found by its seed, and by nothing but the mistake",
-          "[optimised]") {
+TEST_CASE("each mistake in raft is found by its seed, and by nothing but the mistake", "[slow]") {
     check_caught(all_mistakes());
 }
 

@@ -23,6 +23,7 @@
 #include "coordination/world_bench.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 
 using namespace coterie;
 using namespace std::chrono_literals;
@@ -257,8 +258,8 @@ const std::map<std::string, void (*)()> scenarios = {
 
 TEST_CASE("What went wrong elsewhere does not go wrong here") {
     std::size_t known = 0;
-    const auto data = nlohmann::json::parse(
-        std::ifstream(test::project_data_dir() / "coordination_scenarios.json"));
+    std::ifstream file(test::project_data_dir() / "coordination_scenarios.json");
+    const auto data = test::parse_json(file);
     for (const auto& row : data.at("scenarios")) {
         if (row.at("test") != "tests/coordination/scenarios_test.cpp") continue;
         const std::string id = row.at("id");

@@ -23,4 +23,4 @@ void check_storms(std::uint64_t count) {
 
 TEST_CASE("Locks keep their promises in a few fault-injection runs") { check_storms(2); }
 
-TEST_CASE("Clients keep their promises in any storm", "[optimised]") { check_storms(seeds_or(60)); }
+TEST_CASE("Clients keep their promises in any storm", "[slow]") { check_storms(seeds_or(60)); }

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "support/catch.hpp"
+#include "support/json.hpp"
 #include "support/seed.hpp"
 
 using namespace coterie;
@@ -87,7 +88,7 @@ TEST_CASE("Random bytes become JSON that holds one printable line") {
         const std::string line = printable(text);
         REQUIRE(line == printable(line));
         REQUIRE(line.find('\n') == std::string::npos);
-        REQUIRE(nlohmann::json::parse(json(text)).get<std::string>() == line);
+        REQUIRE(test::parse_json(json(text)).get<std::string>() == line);
     }
 }
 

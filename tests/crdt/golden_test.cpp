@@ -17,6 +17,7 @@
 #include "crdt/any_state.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 
 using namespace coterie;
 using nlohmann::json;
@@ -62,7 +63,7 @@ void check_row(const any_state& empty, const json& row) {
 TEST_CASE("replicated values have the bytes that they have always had") {
     std::ifstream in(test::data_dir() / file_name);
     REQUIRE(in.good());
-    const json file = json::parse(in);
+    const json file = test::parse_json(in);
     std::set<std::string> known, used;
     for (const auto& [name, empty] : test::every_type()) {
         known.insert(name);

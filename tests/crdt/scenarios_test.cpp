@@ -24,6 +24,7 @@
 
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 
 namespace {
 
@@ -202,7 +203,7 @@ json read_file() {
     std::ifstream in(path);
     INFO("file " << path.string());
     REQUIRE(in.good());
-    return json::parse(in);
+    return test::parse_json(in);
 }
 
 }  // namespace

@@ -208,7 +208,7 @@ TEMPLATE_TEST_CASE("Snowflakes on the clock schedules, under each policy, as the
     }
 }
 
-TEMPLATE_TEST_CASE("Snowflakes on any clock under any policy, as the model says", "[optimised]",
+TEMPLATE_TEST_CASE("Snowflakes on any clock under any policy, as the model says", "[slow]",
                    id::layouts::discord, id::layouts::sonyflake_v2, id::layouts::mastodon, tiny,
                    no_sequence, upside_down) {
     std::mt19937_64 random(test::seed());
@@ -994,7 +994,7 @@ TEST_CASE("Snowflakes on a coarse clock are a tick ahead of the truth at most") 
 // --- threads ---------------------------------------------------------------------------------------
 
 TEST_CASE("four threads share a generator and make ten million different ids",
-          "[concurrent][optimised]") {
+          "[concurrent][slow]") {
     snowflake_generator<id::layouts::discord> ids(static_lease(1));
     test::hunt_duplicates<id::snowflake<id::layouts::discord>>([&ids](auto out) {
         // A loaded machine may hold a thread up for longer than the default of a second.
@@ -1006,7 +1006,7 @@ TEST_CASE("four threads share a generator and make ten million different ids",
     });
 }
 
-TEST_CASE("blocks of four threads make ten million different ids", "[concurrent][optimised]") {
+TEST_CASE("blocks of four threads make ten million different ids", "[concurrent][slow]") {
     snowflake_generator<id::layouts::mastodon, coarse_clock> ids(static_lease(0));
     test::hunt_duplicates<id::snowflake<id::layouts::mastodon>>([&ids](auto out) {
         id::snowflake_block<id::layouts::mastodon> block;

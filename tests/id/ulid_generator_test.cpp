@@ -133,8 +133,7 @@ TEST_CASE("with headroom a fresh tail has its top bit clear, without it any") {
     CHECK(set < 150);
 }
 
-TEST_CASE("generators of four threads make ten million different ULIDs",
-          "[concurrent][optimised]") {
+TEST_CASE("generators of four threads make ten million different ULIDs", "[concurrent][slow]") {
     test::hunt_duplicates<ulid>([](std::span<ulid> out) {
         id::ulid_generator ids;
         for (auto& x : out) x = ids.next().value();

@@ -55,17 +55,17 @@ TEMPLATE_TEST_CASE("UUIDv7 on the clock schedules, under each policy, as the mod
     test::check_clock_schedules<TestType>();
 }
 
-TEMPLATE_TEST_CASE("UUIDv7 on any clock under any policy, as the model says", "[optimised]",
-                   by_counter, by_chance, by_precision) {
+TEMPLATE_TEST_CASE("UUIDv7 on any clock under any policy, as the model says", "[slow]", by_counter,
+                   by_chance, by_precision) {
     test::check_against_model<TestType>();
 }
 
-TEMPLATE_TEST_CASE("retry_after is when there is a UUIDv7 again, and no earlier", "[optimised]",
+TEMPLATE_TEST_CASE("retry_after is when there is a UUIDv7 again, and no earlier", "[slow]",
                    by_counter, by_chance, by_precision) {
     test::check_retry_after<TestType>();
 }
 
-TEMPLATE_TEST_CASE("who waits for UUIDs, and for how long", "[optimised]", by_counter, by_chance,
+TEMPLATE_TEST_CASE("who waits for UUIDs, and for how long", "[slow]", by_counter, by_chance,
                    by_precision) {
     test::check_waiting<TestType>();
 }
@@ -131,8 +131,7 @@ TEST_CASE("a counter leaves its other bits fresh") {
     }
 }
 
-TEST_CASE("generators of four threads make ten million different UUIDs",
-          "[concurrent][optimised]") {
+TEST_CASE("generators of four threads make ten million different UUIDs", "[concurrent][slow]") {
     test::hunt_duplicates<uuid>([](std::span<uuid> out) {
         id::uuid_v7_generator ids;
         for (auto& x : out) x = ids.next().value();

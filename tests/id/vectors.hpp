@@ -32,6 +32,7 @@
 
 #include "id/oracle.hpp"
 #include "id/outcome.hpp"
+#include "support/json.hpp"
 
 namespace coterie::test {
 
@@ -650,7 +651,7 @@ inline void check_row(const std::string& kind, row& r) {
         return report;
     }
     try {
-        return check_vectors(nlohmann::json::parse(in));
+        return check_vectors(test::parse_json(in));
     } catch (const nlohmann::json::parse_error& error) {
         report.failures.push_back(path.string() + " is no JSON: " + error.what());
         return report;

@@ -16,6 +16,7 @@
 
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 
 namespace {
 
@@ -66,7 +67,7 @@ TEST_CASE(
                                      "reason", "text",   "stated_time", "verified"};
     std::ifstream in(project_data_dir() / "id_vectors.json");
     REQUIRE(in.good());
-    const json file = json::parse(in);
+    const json file = coterie::test::parse_json(in);
     std::size_t changes = 0;
     for (const json& row : file.at("rows")) {
         if (check_vectors(file_of(row)).checked == 0) continue;

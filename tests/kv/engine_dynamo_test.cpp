@@ -36,6 +36,7 @@
 #include "kv/engine_dynamo.hpp"
 #include "kv/entry.hpp"
 #include "kv/operation.hpp"
+#include "sim/scenarios/seeds.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -475,8 +476,7 @@ void try_storms(std::uint64_t first, std::uint64_t count) {
 TEST_CASE("no acknowledged command is lost in a storm", "[engine_dynamo]") { try_storms(1, 100); }
 
 TEST_CASE("more storms over the engine without a leader", "[.sweep]") {
-    const char* const first = std::getenv("COTERIE_FIRST_SEED");
-    try_storms(first == nullptr ? 1000 : std::stoull(first), 3000);
+    try_storms(coterie::test::variable_or("COTERIE_FIRST_SEED", 1000), 3000);
 }
 
 TEST_CASE("commands answer as Redis does", "[engine_dynamo]") {

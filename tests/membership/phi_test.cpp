@@ -15,6 +15,7 @@
 
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 #include "support/seed.hpp"
 
 using namespace coterie;
@@ -45,7 +46,7 @@ double any_between(rng& random, double low, double high) {
 TEST_CASE("phi is what was computed independently, to 1e-9") {
     std::ifstream file(test::data_dir() / "membership.json");
     REQUIRE(file);
-    const auto rows = nlohmann::json::parse(file).at("phi_accrual").at("computed");
+    const auto rows = test::parse_json(file).at("phi_accrual").at("computed");
     REQUIRE(!rows.empty());
     for (const auto& row : rows) {
         CAPTURE(row.dump());

@@ -13,6 +13,7 @@
 
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 #include "support/sanitized.hpp"
 
 namespace coterie::test {
@@ -21,7 +22,7 @@ namespace coterie::test {
 inline nlohmann::json published(const char* entry) {
     std::ifstream file(data_dir() / "membership.json");
     REQUIRE(file);
-    return nlohmann::json::parse(file).at(entry);
+    return test::parse_json(file).at(entry);
 }
 
 /// A number that may be written as a text.

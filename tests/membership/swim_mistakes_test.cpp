@@ -680,12 +680,11 @@ using namespace coterie::test;
 
 TEST_CASE("SWIM keeps its promises in a few fault-injection runs") { check_holds(members{}, 3); }
 
-TEST_CASE("members agree after any storm, and keep their promises in the calm", "[optimised]") {
+TEST_CASE("members agree after any storm, and keep their promises in the calm", "[slow]") {
     check_holds(members{}, 100);
 }
 
-TEST_CASE("each mistake in swim is found by its seed, and by nothing but the mistake",
-          "[optimised]") {
+TEST_CASE("each mistake in swim is found by its seed, and by nothing but the mistake", "[slow]") {
     check_caught(all_mistakes());
 }
 

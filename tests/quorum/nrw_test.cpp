@@ -18,6 +18,7 @@
 
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 
 using namespace coterie::quorum;
 using coterie::to_string;
@@ -341,7 +342,7 @@ TEST_CASE("every kind of finding, every guarantee has words") {
 
 TEST_CASE("published probabilities of reading within k versions") {
     std::ifstream file(coterie::test::data_dir() / "pbs.json");
-    const auto rows = nlohmann::json::parse(file).at("k_staleness").at("computed");
+    const auto rows = coterie::test::parse_json(file).at("k_staleness").at("computed");
     REQUIRE_FALSE(rows.empty());
     for (const auto& row : rows) {
         const nrw c{row.at("N"), row.at("R"), row.at("W")};

@@ -26,6 +26,7 @@
 
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 #include "support/seed.hpp"
 
 using namespace coterie::quorum;
@@ -125,7 +126,7 @@ TEST_CASE("the distance between replicas may be drawn from a distribution") {
 }
 
 TEST_CASE("the simulation does what the model says, for all N up to 4 and across distance",
-          "[optimised]") {
+          "[slow]") {
     constexpr std::size_t count = 500;
     const auto check = [&](const nrw& c, const auto& model) {
         const staleness seen = run(c, model, count);
@@ -198,7 +199,7 @@ TEST_CASE("a seed gives the same simulation everywhere") {
     CHECK(seen.write_latency(.99).value.count() == 0x1.a8ff02e6e94cap+2);
 }
 
-TEST_CASE("of the intervals nineteen in twenty have the true number in them", "[optimised]") {
+TEST_CASE("of the intervals nineteen in twenty have the true number in them", "[slow]") {
     // Two replicas and one random delay. The write is acknowledged by the earlier one, after an exponential
     // delay of twice the rate. The other has it later, by an exponential delay; a read asks either.
     const wars model{exponential{1}, constant_delay{}, constant_delay{}, constant_delay{}};
@@ -301,12 +302,12 @@ file_model read_model(const json& fits, const std::string& model) {
 
 json read_file() {
     std::ifstream file(coterie::test::data_dir() / "pbs.json");
-    return json::parse(file);
+    return coterie::test::parse_json(file);
 }
 
 }  // namespace
 
-TEST_CASE("the paper's latencies, within its own error", "[optimised]") {
+TEST_CASE("the paper's latencies, within its own error", "[slow]") {
     const json file = read_file();
     int rows = 0;
     for (const auto& [name, table] : file.at("table_lat_stale").at("rows").items()) {
@@ -326,7 +327,7 @@ TEST_CASE("the paper's latencies, within its own error", "[optimised]") {
     REQUIRE(rows > 0);
 }
 
-TEST_CASE("an independent simulation, with the time to 99.9 % as a quantile", "[optimised]") {
+TEST_CASE("an independent simulation, with the time to 99.9 % as a quantile", "[slow]") {
     const json file = read_file();
     int rows = 0;
     for (const auto& [name, table] : file.at("independent_simulation_2M_trials").items()) {
@@ -350,7 +351,7 @@ TEST_CASE("an independent simulation, with the time to 99.9 % as a quantile", "[
     REQUIRE(rows > 0);
 }
 
-TEST_CASE("the paper's time to 99.9 % is too short where it is not zero", "[optimised]") {
+TEST_CASE("the paper's time to 99.9 % is too short where it is not zero", "[slow]") {
     // It takes the first of many noisy estimates that reaches .999.
     const json rows = read_file().at("table_lat_stale").at("rows");
     coterie::rng random(1);  // always the same: near the margin chance would decide
@@ -362,7 +363,7 @@ TEST_CASE("the paper's time to 99.9 % is too short where it is not zero", "[opti
     CHECK(low({3, 1, 1}, on_ssd) > rows.at("LNKD-SSD").at("R1W1").at(2).get<double>());
 }
 
-TEST_CASE("the first estimate of many to reach 99.9 % is the paper's", "[optimised]") {
+TEST_CASE("the first estimate of many to reach 99.9 % is the paper's", "[slow]") {
     // As the authors did it: a new simulation of 50,000 trials for each time, in steps.
     coterie::rng random(coterie::test::seed());
     double sum = 0;
@@ -377,7 +378,7 @@ TEST_CASE("the first estimate of many to reach 99.9 % is the paper's", "[optimis
 }
 
 TEST_CASE("the paper's table was made with another tail of the writes of YMMR than it prints",
-          "[optimised]") {
+          "[slow]") {
     const json fits = read_file().at("fits_ms");
     fitted model = read_fits(fits, "YMMR");
     const staleness printed = run({3, 1, 1}, model);
@@ -390,7 +391,7 @@ TEST_CASE("the paper's table was made with another tail of the writes of YMMR th
     CHECK(printed.consistency(0ms).value < used.consistency(0ms).value);
 }
 
-TEST_CASE("probabilities in the paper's text", "[optimised]") {
+TEST_CASE("probabilities in the paper's text", "[slow]") {
     const auto at = [](const nrw& c, const auto& model, delay t) {
         return run(c, model).consistency(t);
     };
@@ -404,7 +405,7 @@ TEST_CASE("probabilities in the paper's text", "[optimised]") {
     CHECK(agrees(at({3, 1, 1}, wars{exponential{.1}, each, each, each}, 0ms), .41, .03));
 }
 
-TEST_CASE("across the world, as the paper has it", "[optimised]") {
+TEST_CASE("across the world, as the paper has it", "[slow]") {
     const staleness seen = run({3, 1, 1}, wan{on_disk, 75ms});
     CHECK(agrees(seen.consistency(0ms), .33, .015));
     CHECK(agrees(seen.read_latency(.999), delay(3.4), .03));
@@ -412,7 +413,7 @@ TEST_CASE("across the world, as the paper has it", "[optimised]") {
     CHECK(agrees(seen.time_to(.999), delay(116), .03));
 }
 
-TEST_CASE("the r-th answer of the simulation is the exact one", "[optimised]") {
+TEST_CASE("the r-th answer of the simulation is the exact one", "[slow]") {
     // A round trip of one random delay: its distribution is known, so both ways must agree.
     const wars model{disk, constant_delay{}, ssd, constant_delay{}};
     for (unsigned k = 1; k <= 3; ++k) {

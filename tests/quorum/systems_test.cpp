@@ -23,6 +23,7 @@
 
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 
 namespace {
 
@@ -162,7 +163,7 @@ TEST_CASE("quorum systems of the data file") {
     const auto file = test::data_dir() / "quorum_systems.json";
     std::ifstream in(file);
     REQUIRE(in.is_open());
-    const json data = json::parse(in);
+    const json data = test::parse_json(in);
     REQUIRE_FALSE(data.at("cases").empty());
     for (const json& row : data.at("cases")) {
         INFO(row.at("name").get<std::string>());

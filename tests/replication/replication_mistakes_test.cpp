@@ -819,13 +819,13 @@ TEST_CASE("a replicated map keeps its promises in a few fault-injection runs") {
     check_holds(store_storm{}, 5);
 }
 
-TEST_CASE("a replicated map keeps its promises in any storm", "[optimised]") {
+TEST_CASE("a replicated map keeps its promises in any storm", "[slow]") {
     check_holds(store_storm{}, 150);
     check_holds(store_storm{.keeps_siblings = true}, 150);
 }
 
 TEST_CASE("each mistake in a replicated map is found by its seed, and by nothing but the mistake",
-          "[optimised]") {
+          "[slow]") {
     check_caught(all_mistakes());
 }
 

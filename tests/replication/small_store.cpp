@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
 
-#define COTERIE_TEST_MAKES_STORES
 #include "replication/small_store.hpp"
 
 COTERIE_TEST_STORES(, coterie::test::text)

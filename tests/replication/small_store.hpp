@@ -389,7 +389,5 @@ using small_texts = small_store<text>;
     extern_or_not template class coterie::test::small_store<value>;
 // NOLINTEND(bugprone-macro-parentheses)
 
-#ifndef COTERIE_TEST_MAKES_STORES
 COTERIE_TEST_STORES(extern, coterie::test::text)
 COTERIE_TEST_STORES(extern, coterie::test::texts)
-#endif

@@ -16,6 +16,7 @@
 
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 #include "support/seed.hpp"
 
 using namespace std::chrono_literals;
@@ -33,7 +34,7 @@ constexpr steady_time start(1000s);
 json rule(const char* name) {
     std::ifstream file(test::data_dir() / "retry_rules.json");
     REQUIRE(file);
-    return json::parse(file).at(name);
+    return test::parse_json(file).at(name);
 }
 
 steady_time at(double s) { return start + std::chrono::nanoseconds(std::llround(s * 1e9)); }

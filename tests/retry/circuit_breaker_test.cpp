@@ -24,6 +24,7 @@
 #include "support/catch.hpp"
 #include "support/data.hpp"
 #include "support/interleave.hpp"
+#include "support/json.hpp"
 #include "support/preempted.hpp"
 #include "support/seed.hpp"
 
@@ -325,7 +326,7 @@ TEST_CASE("a slice of time stops counting rather than overflow") {
 
 TEST_CASE("the defaults are resilience4j's") {
     std::ifstream file(test::data_dir() / "retry_rules.json");
-    const auto rule = nlohmann::json::parse(file).at("resilience4j_circuit_defaults");
+    const auto rule = test::parse_json(file).at("resilience4j_circuit_defaults");
     const breaker_options<> o;
     CHECK(o.failure_rate * 100 == rule.at("failure_rate").get<double>());
     CHECK(o.slow_rate * 100 == rule.at("slow_call_rate").get<double>());

@@ -17,6 +17,7 @@
 #include "retry/contention.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 
 using namespace coterie;
 using nlohmann::json;
@@ -64,7 +65,7 @@ void check_near(double measured, const json& row, const std::string& column) {
 TEST_CASE("contention costs as many calls, and as long, as published") {
     std::ifstream file(test::data_dir() / "backoff_contention.json");
     REQUIRE(file);
-    const json data = json::parse(file);
+    const json data = test::parse_json(file);
     const json& model = data.at("provenance").at("model");
     std::uint64_t number = 0;
     std::size_t known = 0;

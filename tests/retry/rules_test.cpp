@@ -22,6 +22,7 @@
 
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 #include "support/seed.hpp"
 
 using namespace coterie;
@@ -34,7 +35,7 @@ namespace {
 json rule(const char* name) {
     std::ifstream file(test::data_dir() / "retry_rules.json");
     REQUIRE(file);
-    return json::parse(file).at(name);
+    return test::parse_json(file).at(name);
 }
 
 nanoseconds seconds(double s) { return nanoseconds(std::llround(s * 1e9)); }

@@ -17,6 +17,7 @@
 
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/json.hpp"
 #include "support/seed.hpp"
 
 using namespace coterie;
@@ -78,10 +79,8 @@ TEST_CASE("every sequence of numbers is judged by Kafka's rule") {
 
 TEST_CASE("as many duplicates are known as Kafka's brokers retain") {
     std::ifstream file(test::data_dir() / "retry_rules.json");
-    const auto retained = nlohmann::json::parse(file)
-                              .at("kafka_dedup")
-                              .at("num_batches_to_retain")
-                              .get<std::uint64_t>();
+    const auto retained =
+        test::parse_json(file).at("kafka_dedup").at("num_batches_to_retain").get<std::uint64_t>();
     sequence_window<> window;
     for (std::uint64_t i = 0; i < 20; ++i)
         CHECK(window.accept({1, i}) == sequence_verdict::accepted);

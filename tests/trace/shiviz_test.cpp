@@ -13,6 +13,7 @@
 
 #include "support/catch.hpp"
 #include "support/golden.hpp"
+#include "support/json.hpp"
 #include "support/seed.hpp"
 #include "trace/hostile_trace.hpp"
 #include "trace/story_trace.hpp"
@@ -39,7 +40,7 @@ std::vector<entry> read(const std::string& log) {
     for (std::sregex_iterator i(log.begin(), log.end(), pattern), none; i != none; ++i) {
         REQUIRE(static_cast<std::size_t>(i->position()) == end);
         end += static_cast<std::size_t>(i->length());
-        entry e{(*i)[1], (*i)[3], nlohmann::json::parse((*i)[2].str())};
+        entry e{(*i)[1], (*i)[3], test::parse_json((*i)[2].str())};
         REQUIRE_FALSE(e.host.empty());
         REQUIRE(e.clock.at(e.host) == ++last[e.host]);
         for (const auto& [host, count] : e.clock) REQUIRE(count <= last[host]);

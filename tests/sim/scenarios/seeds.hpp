@@ -14,8 +14,8 @@ namespace coterie::test {
 [[nodiscard]] inline std::uint64_t variable_or(const char* name, std::uint64_t number) {
     const char* const given = std::getenv(name);
     if (given == nullptr) return number;
-    const std::string_view text = given;
-    std::from_chars(text.data(), text.data() + text.size(), number);
+    const std::string_view digits = given;
+    std::from_chars(digits.data(), digits.data() + digits.size(), number);
     return number;
 }
 
