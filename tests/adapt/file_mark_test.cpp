@@ -28,7 +28,6 @@
 #include "core/child.hpp"
 #include "support/catch.hpp"
 #include "support/clocks.hpp"
-#include "support/seed.hpp"
 
 using namespace std::chrono_literals;
 using namespace coterie;
@@ -42,7 +41,7 @@ namespace fs = std::filesystem;
 
 /// A new folder, which goes when the test ends.
 struct scratch {
-    fs::path path = fs::temp_directory_path() / ("coterie-mark-" + std::to_string(test::seed()));
+    fs::path path = fs::temp_directory_path() / ("coterie-mark-" + std::to_string(::getpid()));
     scratch() {
         fs::remove_all(path);
         fs::create_directory(path);

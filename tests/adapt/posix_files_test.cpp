@@ -43,7 +43,7 @@ namespace fs = std::filesystem;
 
 /// A new folder, which goes when the test ends.
 struct scratch {
-    fs::path path = fs::temp_directory_path() / ("coterie-files-" + std::to_string(test::seed()));
+    fs::path path = fs::temp_directory_path() / ("coterie-files-" + std::to_string(::getpid()));
     scratch() {
         fs::remove_all(path);
         fs::create_directory(path);

@@ -2,6 +2,7 @@
 #include <coterie/adapt/sqlite_store.hpp>
 
 #include <sqlite3.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -42,7 +43,7 @@ static_assert(
 
 /// A new folder, which goes when the test ends.
 struct scratch {
-    fs::path path = fs::temp_directory_path() / ("coterie-sqlite-" + std::to_string(test::seed()));
+    fs::path path = fs::temp_directory_path() / ("coterie-sqlite-" + std::to_string(::getpid()));
     scratch() {
         fs::remove_all(path);
         fs::create_directory(path);

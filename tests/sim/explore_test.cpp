@@ -2,6 +2,8 @@
 
 #include <coterie/sim/explore.hpp>
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -30,7 +32,6 @@
 
 #include "sim/failover.hpp"
 #include "support/catch.hpp"
-#include "support/seed.hpp"
 
 namespace {
 
@@ -381,7 +382,7 @@ TEST_CASE("the shrunk run is drawn where it is asked for", "[sim]") {
         return text;
     };
     const auto path = std::filesystem::temp_directory_path() /
-                      ("coterie-explore-" + std::to_string(test::seed()) + ".svg");
+                      ("coterie-explore-" + std::to_string(::getpid()) + ".svg");
     CHECK(report_of(path.string()).ends_with("drawn in " + path.string() + "\n"));
     std::ifstream file(path);
     const std::string svg(std::istreambuf_iterator<char>(file), {});
