@@ -6,6 +6,8 @@
 #include <sstream>
 #include <string>
 
+#include <nlohmann/json_fwd.hpp>
+
 namespace coterie::test {
 
 nlohmann::json parse_json(std::istream& in) { return nlohmann::json::parse(in); }

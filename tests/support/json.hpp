@@ -4,8 +4,10 @@
 // nlohmann::json::parse, compiled once. Each translation unit that calls it directly spends seconds on the parser.
 
 #include <istream>
-#include <nlohmann/json.hpp>  // IWYU pragma: export
 #include <string>
+
+#include <nlohmann/json.hpp>  // IWYU pragma: export
+#include <nlohmann/json_fwd.hpp>
 
 namespace coterie::test {
 
