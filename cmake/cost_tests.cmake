@@ -35,10 +35,7 @@ foreach(module IN LISTS modules)
     coterie_units(units ${module}_cost NAMESPACES SOURCES ${counted})
     set_source_files_properties(${units} PROPERTIES COMPILE_OPTIONS "${count_steps}")
     add_executable(${program} ${units})
-    target_link_libraries(
-        ${program} PRIVATE coterie_test_support coterie_test_steps coterie_warnings coterie::xxhash
-                           nlohmann_json::nlohmann_json
-    )
+    target_link_libraries(${program} PRIVATE coterie_test_support coterie_test_steps coterie_warnings coterie::xxhash)
     coterie_module_needs(${module} ${program})
     foreach(test IN LISTS tests)
         coterie_add_entry(${test} plain ${program} cost)
