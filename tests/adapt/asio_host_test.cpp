@@ -38,6 +38,7 @@
 #include "support/catch.hpp"
 #include "support/host_protocols.hpp"
 #include "support/seed.hpp"
+#include "support/temporary_folder.hpp"
 
 using namespace std::chrono_literals;
 using namespace coterie;
@@ -55,20 +56,6 @@ using test::stream_peer;
 namespace {
 
 using texts = std::vector<std::string>;
-
-/// An empty directory, until the test ends.
-struct temporary_directory {
-    temporary_directory() {
-        std::string name = (std::filesystem::temp_directory_path() / "coterie-XXXXXX").string();
-        REQUIRE(::mkdtemp(name.data()) != nullptr);
-        path = name;
-    }
-    temporary_directory(const temporary_directory&) = delete;
-    temporary_directory& operator=(const temporary_directory&) = delete;
-    ~temporary_directory() { std::filesystem::remove_all(path); }
-
-    std::string path;
-};
 
 /// A seal that only hosts with the same key can open. What is secret about it does not matter here.
 struct keyed {
@@ -593,11 +580,12 @@ TEST_CASE("bytes that no peer has sent change nothing") {
 // --- records ---------------------------------------------------------------------------------------
 
 TEST_CASE("a node that is started again knows what it has written") {
-    const temporary_directory place;
+    const test::temporary_folder place;
     asio::io_context io;
     const auto open = [&] {
-        return asio_host::open(
-                   io, {.name = "a", .listen = "127.0.0.1:0", .directory = place.path + "/a"})
+        return asio_host::open(io, {.name = "a",
+                                    .listen = "127.0.0.1:0",
+                                    .directory = (place.path() / "a").string()})
             .value();
     };
     auto a = open();
@@ -627,10 +615,11 @@ TEST_CASE("a node that is started again knows what it has written") {
 }
 
 TEST_CASE("a log that a protocol could not read is free for another one") {
-    const temporary_directory place;
+    const test::temporary_folder place;
     asio::io_context io;
     const auto open = [&] {
-        return asio_host::open(io, {.name = "a", .listen = "127.0.0.1:0", .directory = place.path})
+        return asio_host::open(
+                   io, {.name = "a", .listen = "127.0.0.1:0", .directory = place.path().string()})
             .value();
     };
     auto a = open();

@@ -28,6 +28,7 @@
 #include "core/child.hpp"
 #include "support/catch.hpp"
 #include "support/clocks.hpp"
+#include "support/temporary_folder.hpp"
 
 using namespace std::chrono_literals;
 using namespace coterie;
@@ -38,16 +39,6 @@ using coterie::adapt::file_mark;
 namespace {
 
 namespace fs = std::filesystem;
-
-/// A new folder, which goes when the test ends.
-struct scratch {
-    fs::path path = fs::temp_directory_path() / ("coterie-mark-" + std::to_string(::getpid()));
-    scratch() {
-        fs::remove_all(path);
-        fs::create_directory(path);
-    }
-    ~scratch() { fs::remove_all(path); }
-};
 
 void write(const fs::path& path, const std::string& text) {
     std::ofstream(path, std::ios::binary) << text;
@@ -63,8 +54,8 @@ std::string read(const fs::path& path) {
 TEST_CASE("a file keeps a mark") {
     STATIC_REQUIRE(high_water_mark<file_mark>);
     STATIC_REQUIRE(high_water_mark<const file_mark&>);
-    const scratch dir;
-    const fs::path path = dir.path / "worker-3.mark";
+    const test::temporary_folder dir;
+    const fs::path path = dir.path() / "worker-3.mark";
     const file_mark mark = file_mark::create(path.string()).value();
     CHECK(mark.path() == path.string());
     CHECK(mark.load() == sys_milliseconds::min());
@@ -79,12 +70,12 @@ TEST_CASE("a file keeps a mark") {
     REQUIRE(mark.store(sys_milliseconds(1770076800000ms)).has_value());
     CHECK(read(path) == "1770076800000\n");
     // Nothing is left beside it.
-    CHECK(std::distance(fs::directory_iterator(dir.path), {}) == 1);
+    CHECK(std::distance(fs::directory_iterator(dir.path()), {}) == 1);
 }
 
 TEST_CASE("a file that holds anything else than a mark is no mark") {
-    const scratch dir;
-    const fs::path path = dir.path / "mark";
+    const test::temporary_folder dir;
+    const fs::path path = dir.path() / "mark";
     const std::string whole = "1770076800000\n";
     for (std::size_t size = 0; size < whole.size(); ++size) {
         write(path, whole.substr(0, size));
@@ -104,16 +95,16 @@ TEST_CASE("a file that holds anything else than a mark is no mark") {
 }
 
 TEST_CASE("a file that cannot be read or written is an error") {
-    const scratch dir;
-    const file_mark nowhere((dir.path / "no" / "such" / "folder").string());
+    const test::temporary_folder dir;
+    const file_mark nowhere((dir.path() / "no" / "such" / "folder").string());
     CHECK(nowhere.load() == std::unexpected(mark_errc::load_failed));
     CHECK(nowhere.store({}) == std::unexpected(mark_errc::store_failed));
     // A folder is opened, and cannot be read.
-    const file_mark folder(dir.path.string());
+    const file_mark folder(dir.path().string());
     CHECK(folder.load() == std::unexpected(mark_errc::load_failed));
     CHECK(folder.store({}) == std::unexpected(mark_errc::store_failed));
-    CHECK_FALSE(fs::exists(dir.path.string() + ".new"));
-    CHECK(file_mark((dir.path / std::string(300, 'x')).string()).load() ==
+    CHECK_FALSE(fs::exists(dir.path().string() + ".new"));
+    CHECK(file_mark((dir.path() / std::string(300, 'x')).string()).load() ==
           std::unexpected(mark_errc::load_failed));
 }
 
@@ -178,19 +169,19 @@ std::string listing(const fs::path& folder) {
 TEST_CASE("whatever is in a mark's place and is none is an error, and stays as it is") {
     for (const auto& thing : things) {
         INFO(thing.name);
-        const scratch dir;
-        const fs::path folder = dir.path / "folder";
+        const test::temporary_folder dir;
+        const fs::path folder = dir.path() / "folder";
         fs::create_directory(folder);
         thing.put(folder / "mark");
         const file_mark mark((folder / "mark").string());
-        const std::string before = listing(dir.path);
+        const std::string before = listing(dir.path());
         const auto loaded = mark.load();
         if (thing.is_mark) {
             CHECK(loaded == sys_milliseconds(1770076800000ms));
         } else {
             CHECK(loaded == std::unexpected(mark_errc::load_failed));
         }
-        CHECK(listing(dir.path) == before);
+        CHECK(listing(dir.path()) == before);
 
         // What is made anew is only what is not there.
         const bool is_free = std::string_view(thing.name) == "nothing";
@@ -199,7 +190,7 @@ TEST_CASE("whatever is in a mark's place and is none is an error, and stays as i
             const bool is_taken = fs::exists(fs::symlink_status(mark.path(), none));
             CHECK(file_mark::create(mark.path()).error() ==
                   (is_taken ? mark_errc::exists : mark_errc::store_failed));
-            CHECK(listing(dir.path) == before);
+            CHECK(listing(dir.path()) == before);
         }
 
         // What is replaced is only a file.
@@ -208,7 +199,7 @@ TEST_CASE("whatever is in a mark's place and is none is an error, and stays as i
         if (is_file) {
             CHECK(mark.load() == sys_milliseconds(9ms));
         } else {
-            CHECK(listing(dir.path) == before);
+            CHECK(listing(dir.path()) == before);
         }
 
         // No ids, but under a mark.
@@ -219,8 +210,8 @@ TEST_CASE("whatever is in a mark's place and is none is an error, and stays as i
 }
 
 TEST_CASE("a mark whose volume goes while ids are made is not begun anew in its place") {
-    const scratch dir;
-    const fs::path folder = dir.path / "volume", away = dir.path / "away";
+    const test::temporary_folder dir;
+    const fs::path folder = dir.path() / "volume", away = dir.path() / "away";
     fs::create_directory(folder);
     const file_mark mark = file_mark::create((folder / "mark").string()).value();
     REQUIRE(mark.store(sys_milliseconds(5ms)).has_value());
@@ -238,46 +229,46 @@ TEST_CASE("a mark whose volume goes while ids are made is not begun anew in its 
 }
 
 TEST_CASE("links among the folders of a mark are followed") {
-    const scratch dir;
-    fs::create_directory(dir.path / "volume");
-    fs::create_directory_symlink("volume", dir.path / "link");
-    const file_mark mark = file_mark::create((dir.path / "link" / "mark").string()).value();
+    const test::temporary_folder dir;
+    fs::create_directory(dir.path() / "volume");
+    fs::create_directory_symlink("volume", dir.path() / "link");
+    const file_mark mark = file_mark::create((dir.path() / "link" / "mark").string()).value();
     REQUIRE(mark.store(sys_milliseconds(5ms)).has_value());
-    CHECK(read(dir.path / "volume" / "mark") == "5\n");
-    CHECK(fs::is_symlink(dir.path / "link"));
+    CHECK(read(dir.path() / "volume" / "mark") == "5\n");
+    CHECK(fs::is_symlink(dir.path() / "link"));
 }
 
 TEST_CASE("what a crash left beside a mark is replaced, unless it is no file") {
-    const scratch dir;
-    const file_mark mark = file_mark::create((dir.path / "mark").string()).value();
-    write(dir.path / "mark.new", "17700");
+    const test::temporary_folder dir;
+    const file_mark mark = file_mark::create((dir.path() / "mark").string()).value();
+    write(dir.path() / "mark.new", "17700");
     REQUIRE(mark.store(sys_milliseconds(5ms)).has_value());
-    CHECK(read(dir.path / "mark") == "5\n");
-    CHECK_FALSE(fs::exists(dir.path / "mark.new"));
-    write(dir.path / "other", "dear");
-    fs::create_symlink("other", dir.path / "mark.new");
+    CHECK(read(dir.path() / "mark") == "5\n");
+    CHECK_FALSE(fs::exists(dir.path() / "mark.new"));
+    write(dir.path() / "other", "dear");
+    fs::create_symlink("other", dir.path() / "mark.new");
     CHECK(mark.store(sys_milliseconds(6ms)) == std::unexpected(mark_errc::store_failed));
-    CHECK(read(dir.path / "other") == "dear");
+    CHECK(read(dir.path() / "other") == "dear");
     CHECK(mark.load() == sys_milliseconds(5ms));
 }
 
 TEST_CASE("a mark that nobody may read or write is an error") {
     if (::geteuid() == 0) return;  // who may do all
-    const scratch dir;
-    const file_mark mark = file_mark::create((dir.path / "mark").string()).value();
-    fs::permissions(dir.path / "mark", fs::perms::none);
+    const test::temporary_folder dir;
+    const file_mark mark = file_mark::create((dir.path() / "mark").string()).value();
+    fs::permissions(dir.path() / "mark", fs::perms::none);
     CHECK(mark.load() == std::unexpected(mark_errc::load_failed));
-    fs::permissions(dir.path / "mark", fs::perms::owner_all);
-    fs::permissions(dir.path, fs::perms::owner_read | fs::perms::owner_exec);
+    fs::permissions(dir.path() / "mark", fs::perms::owner_all);
+    fs::permissions(dir.path(), fs::perms::owner_read | fs::perms::owner_exec);
     CHECK(mark.store(sys_milliseconds(5ms)) == std::unexpected(mark_errc::store_failed));
-    CHECK_FALSE(file_mark::create((dir.path / "mark2").string()).has_value());
-    fs::permissions(dir.path, fs::perms::owner_all);
+    CHECK_FALSE(file_mark::create((dir.path() / "mark2").string()).has_value());
+    fs::permissions(dir.path(), fs::perms::owner_all);
     CHECK(mark.load() == sys_milliseconds::min());
 }
 
 TEST_CASE("a disk that is full leaves the old mark") {
-    const scratch dir;
-    const file_mark mark = file_mark::create((dir.path / "mark").string()).value();
+    const test::temporary_folder dir;
+    const file_mark mark = file_mark::create((dir.path() / "mark").string()).value();
     REQUIRE(mark.store(sys_milliseconds(5ms)).has_value());
     const auto child = test::in_child([&](int descriptor) {
         std::signal(SIGXFSZ, SIG_IGN);
@@ -289,25 +280,25 @@ TEST_CASE("a disk that is full leaves the old mark") {
     });
     CHECK(child.output == "y");
     CHECK(mark.load() == sys_milliseconds(5ms));
-    CHECK(std::distance(fs::directory_iterator(dir.path), {}) == 1);
+    CHECK(std::distance(fs::directory_iterator(dir.path()), {}) == 1);
 }
 
 TEST_CASE("a mark in the working directory needs no slash") {
-    const scratch dir;
+    const test::temporary_folder dir;
     const auto child = test::in_child([&](int descriptor) {
-        fs::current_path(dir.path);
+        fs::current_path(dir.path());
         const auto mark = file_mark::create("mark").value();
         const bool works =
             mark.store(sys_milliseconds(7ms)).has_value() && mark.load() == sys_milliseconds(7ms);
         test::write_all(descriptor, works ? "y" : "n", 1);
     });
     CHECK(child.output == "y");
-    CHECK(read(dir.path / "mark") == "7\n");
+    CHECK(read(dir.path() / "mark") == "7\n");
 }
 
 TEST_CASE("a generator that is restarted on a clock that went back begins beyond its file") {
-    const scratch dir;
-    const std::string path = (dir.path / "mark").string();
+    const test::temporary_folder dir;
+    const std::string path = (dir.path() / "mark").string();
     REQUIRE(file_mark::create(path).has_value());
     constexpr std::chrono::sys_days day{std::chrono::year{2026} / 2 / 3};
     manual_clock clock(day + 1s);

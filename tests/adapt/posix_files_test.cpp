@@ -32,6 +32,7 @@
 #include "core/record_log_crashes.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
+#include "support/temporary_folder.hpp"
 
 using namespace coterie;
 using adapt::posix_files;
@@ -41,20 +42,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// A new folder, which goes when the test ends.
-struct scratch {
-    fs::path path = fs::temp_directory_path() / ("coterie-files-" + std::to_string(::getpid()));
-    scratch() {
-        fs::remove_all(path);
-        fs::create_directory(path);
-    }
-    ~scratch() { fs::remove_all(path); }
-};
-
 struct real_storage {
-    scratch folder;
+    test::temporary_folder folder;
     posix_files all;
-    std::string directory = (folder.path / "log").string();
+    std::string directory = (folder.path() / "log").string();
 
     posix_files& files() { return all; }
 };
@@ -174,8 +165,8 @@ std::uint64_t killed_after(std::uint64_t reports, const std::string& directory) 
 TEST_CASE("a record log on real files", "[slow]") { test::record_log_cases<real_storage>::run(); }
 
 TEST_CASE("200 processes are killed, and nothing that they reported is lost", "[slow]") {
-    const scratch folder;
-    const std::string directory = (folder.path / "log").string();
+    const test::temporary_folder folder;
+    const std::string directory = (folder.path() / "log").string();
     rng random(test::seed(), "kills");
     std::uint64_t reported = 0;
     for (int kill = 0; kill < 200; ++kill) {
@@ -195,8 +186,8 @@ TEST_CASE("200 processes are killed, and nothing that they reported is lost", "[
 }
 
 TEST_CASE("a loss of power leaves real files with all that was acknowledged") {
-    const scratch folder;
-    const std::string directory = (folder.path / "log").string();
+    const test::temporary_folder folder;
+    const std::string directory = (folder.path() / "log").string();
     for (const auto mistake : {test::file_mistake::none, test::file_mistake::no_sync,
                                test::file_mistake::no_directory_sync}) {
         fs::remove_all(directory);
@@ -210,8 +201,8 @@ TEST_CASE("a loss of power leaves real files with all that was acknowledged") {
 }
 
 TEST_CASE("a directory belongs to one") {
-    const scratch folder;
-    const std::string directory = (folder.path / "log").string();
+    const test::temporary_folder folder;
+    const std::string directory = (folder.path() / "log").string();
     const auto in_use = std::unexpected(file_errc::in_use);
     {
         posix_files files;
@@ -233,8 +224,8 @@ TEST_CASE("a directory belongs to one") {
 }
 
 TEST_CASE("a full disk loses nothing that was appended to real files") {
-    const scratch folder;
-    const std::string directory = (folder.path / "log").string();
+    const test::temporary_folder folder;
+    const std::string directory = (folder.path() / "log").string();
     // The limit ends the process that it is for.
     const auto child = test::in_child([&](int report_to) {
         posix_files files;
@@ -261,10 +252,10 @@ TEST_CASE("a full disk loses nothing that was appended to real files") {
 }
 
 TEST_CASE("real files fail as the system says") {
-    const scratch folder;
-    const std::string nowhere = (folder.path / "no" / "such").string();
-    const std::string link = (folder.path / "link").string();
-    const std::string file = (folder.path / "file").string();
+    const test::temporary_folder folder;
+    const std::string nowhere = (folder.path() / "no" / "such").string();
+    const std::string link = (folder.path() / "link").string();
+    const std::string file = (folder.path() / "file").string();
     posix_files files;
     const auto not_found = std::unexpected(file_errc::not_found);
     std::array<std::byte, 4> buffer{};
@@ -280,30 +271,30 @@ TEST_CASE("real files fail as the system says") {
 
     REQUIRE(files.append(file, bytes_of("abcdef")));
     fs::create_symlink("file", link);
-    fs::create_directory(folder.path / "folder");
+    fs::create_directory(folder.path() / "folder");
     CHECK(files.append(link, {}) == std::unexpected(file_errc::not_allowed));
-    CHECK(files.list(folder.path.string()).value() == std::vector<file_entry>{{"file", 6}});
+    CHECK(files.list(folder.path().string()).value() == std::vector<file_entry>{{"file", 6}});
     CHECK(files.read(file, 4, buffer) == 2);
     CHECK(files.read(file, 9, buffer) == 0);
     // A file that is written keeps its name, and loses it.
-    const std::string renamed = (folder.path / "renamed").string();
+    const std::string renamed = (folder.path() / "renamed").string();
     REQUIRE(files.rename(file, renamed));
     REQUIRE(files.append(renamed, bytes_of("g")));
     REQUIRE(files.sync(renamed));
     REQUIRE(files.append(file, bytes_of("new")));
     REQUIRE(files.rename(file, renamed));
     REQUIRE(files.append(renamed, bytes_of("er")));
-    CHECK(files.list(folder.path.string()).value() == std::vector<file_entry>{{"renamed", 5}});
+    CHECK(files.list(folder.path().string()).value() == std::vector<file_entry>{{"renamed", 5}});
 }
 
 TEST_CASE("files that were synced are not kept open") {
-    const scratch folder;
+    const test::temporary_folder folder;
     posix_files files;
     const auto open_files = [] {
         return std::distance(fs::directory_iterator("/proc/self/fd"), {});
     };
     if (!fs::exists("/proc/self/fd")) return;
-    file_log l = opened(files, (folder.path / "log").string());
+    file_log l = opened(files, (folder.path() / "log").string());
     const auto before = open_files();
     for (int i = 0; i < 100; ++i) {
         REQUIRE(l.append(std::vector<std::byte>(3000)));

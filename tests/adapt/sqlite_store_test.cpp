@@ -2,7 +2,6 @@
 #include <coterie/adapt/sqlite_store.hpp>
 
 #include <sqlite3.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -24,6 +23,7 @@
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 #include "support/store_suite.hpp"
+#include "support/temporary_folder.hpp"
 
 using namespace coterie;
 using adapt::sqlite_errc;
@@ -41,18 +41,9 @@ using store = adapt::sqlite_store<std::string, replication::last_writer_wins<std
 static_assert(
     replication::key_value_store<store, std::string, replication::last_writer_wins<std::string>>);
 
-/// A new folder, which goes when the test ends.
-struct scratch {
-    fs::path path = fs::temp_directory_path() / ("coterie-sqlite-" + std::to_string(::getpid()));
-    scratch() {
-        fs::remove_all(path);
-        fs::create_directory(path);
-    }
-    ~scratch() { fs::remove_all(path); }
-    [[nodiscard]] std::string file(const char* name = "copies.sqlite") const {
-        return (path / name).string();
-    }
-};
+std::string file_in(const test::temporary_folder& folder, const char* name = "copies.sqlite") {
+    return (folder.path() / name).string();
+}
 
 store opened(const std::string& file, const sqlite_options& options = {}) {
     auto made = store::open(file, options);
@@ -78,12 +69,12 @@ void run(const std::string& file, const char* sql) {
 }  // namespace
 
 TEST_CASE("an SQLite store does what stores do", "[sqlite_store]") {
-    const scratch folder;
-    test::check_store(opened(folder.file()), test::seed(), [&](store old) {
+    const test::temporary_folder folder;
+    test::check_store(opened(file_in(folder)), test::seed(), [&](store old) {
         {
             const store gone = std::move(old);
         }
-        return opened(folder.file());
+        return opened(file_in(folder));
     });
 }
 
@@ -242,31 +233,31 @@ TEST_CASE("an SQLite store with a damaged log is as it was at some sync", "[sqli
 }
 
 TEST_CASE("an SQLite store says why it takes a file not", "[sqlite_store]") {
-    const scratch folder;
+    const test::temporary_folder folder;
     const auto why = [](const std::string& file, const sqlite_options& options = {}) {
         const auto made = store::open(file, options);
         REQUIRE(!made.has_value());
         CHECK(made.error().file == file);
         return made.error().code;
     };
-    CHECK(why(folder.file("no/such/folder")) == sqlite_errc::cannot_open);
-    CHECK(why(folder.path.string()) == sqlite_errc::cannot_open);
+    CHECK(why(file_in(folder, "no/such/folder")) == sqlite_errc::cannot_open);
+    CHECK(why(folder.path().string()) == sqlite_errc::cannot_open);
 
-    std::ofstream(folder.file("text")) << std::string(1000, 'x');
-    CHECK(why(folder.file("text")) == sqlite_errc::foreign);
-    run(folder.file("other"), "CREATE TABLE prices (a)");
-    CHECK(why(folder.file("other")) == sqlite_errc::foreign);
+    std::ofstream(file_in(folder, "text")) << std::string(1000, 'x');
+    CHECK(why(file_in(folder, "text")) == sqlite_errc::foreign);
+    run(file_in(folder, "other"), "CREATE TABLE prices (a)");
+    CHECK(why(file_in(folder, "other")) == sqlite_errc::foreign);
 
     {
-        const store s = opened(folder.file());
-        CHECK(why(folder.file()) == sqlite_errc::in_use);
+        const store s = opened(file_in(folder));
+        CHECK(why(file_in(folder)) == sqlite_errc::in_use);
     }
-    run(folder.file(), "CREATE TRIGGER t AFTER INSERT ON mark BEGIN DELETE FROM copies; END");
-    CHECK(why(folder.file()) == sqlite_errc::damaged);
-    run(folder.file(), "DROP TRIGGER t; PRAGMA user_version = 2");
-    CHECK(why(folder.file()) == sqlite_errc::unsupported_version);
-    run(folder.file(), "PRAGMA user_version = 1");
-    CHECK(store::open(folder.file()).has_value());
+    run(file_in(folder), "CREATE TRIGGER t AFTER INSERT ON mark BEGIN DELETE FROM copies; END");
+    CHECK(why(file_in(folder)) == sqlite_errc::damaged);
+    run(file_in(folder), "DROP TRIGGER t; PRAGMA user_version = 2");
+    CHECK(why(file_in(folder)) == sqlite_errc::unsupported_version);
+    run(file_in(folder), "PRAGMA user_version = 1");
+    CHECK(store::open(file_in(folder)).has_value());
 
     sqlite_disk disk(test::seed());
     (void)opened(on_disk, on(disk));

@@ -21,11 +21,11 @@
 #include <set>
 #include <sstream>
 #include <string>
-#include <system_error>
 #include <utility>
 #include <vector>
 
 #include "support/catch.hpp"
+#include "support/temporary_folder.hpp"
 
 namespace coterie::test {
 
@@ -57,27 +57,6 @@ inline std::uint16_t find_free_port() {
         if (is_free && given.insert(port).second) return port;
     }
 }
-
-/// A new folder, which goes with all that is in it.
-class temporary_folder {
-public:
-    temporary_folder() {
-        REQUIRE(::mkdtemp(name_.data()) != nullptr);
-        path_ = name_;
-    }
-    temporary_folder(const temporary_folder&) = delete;
-    temporary_folder& operator=(const temporary_folder&) = delete;
-    ~temporary_folder() {
-        std::error_code ignored;
-        std::filesystem::remove_all(path_, ignored);
-    }
-
-    [[nodiscard]] const std::filesystem::path& path() const noexcept { return path_; }
-
-private:
-    std::string name_ = (std::filesystem::temp_directory_path() / "coterie-XXXXXX").string();
-    std::filesystem::path path_;
-};
 
 /// A program that runs until this ends, or until the thread ends that has started it.
 class child_process {
