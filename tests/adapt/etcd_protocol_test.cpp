@@ -265,6 +265,7 @@ TEST_CASE("All requests wait for one token, and for a new one when it is too old
     for (const auto& m : all) CHECK(m.headers.back().second == "first");
     x.tell(all[0], old_token);
     const auto login = x.sent_one("/v3/auth/authenticate");
+    for (const auto& header : login.headers) CHECK(header.first != "Authorization");
     x.tell(
         all[1],
         R"({"result":{"created":true,"canceled":true,"cancel_reason":"etcdserver: invalid auth token"}})",

@@ -262,7 +262,9 @@ inline void etcd_protocol::send(std::uint64_t number, call& c, output& out) {
                    .text = std::move(to_etcd.text)};
     // A server without a leader refuses at once, and ends its watches.
     m.headers.emplace_back("Grpc-Metadata-hasleader", "true");
-    if (!token_.empty()) m.headers.emplace_back("Authorization", token_);
+    // etcd may refuse a login that carries an expired token.
+    if (!token_.empty() && c.what != purpose::login)
+        m.headers.emplace_back("Authorization", token_);
     out.messages.push_back({.to = c.server, .message = std::move(m), .via = channel::stream});
 }
 
