@@ -653,11 +653,15 @@ TEST_CASE("a node whose own records find no room breaks the stream to itself") {
                     {.to = "a", .message = std::string(15 << 20, 'x'), .via = channel::stream});
         });
     };
-    for (int i = 0; i < 4; ++i) {
+    for (int i = 0; i < 4 && a.host->status().overloaded == 0; ++i) {
+        // The queue has room for two of these messages, so the next ones wait until it is empty.
+        const std::uint64_t received = a.host->status().received + 2;
         send(2);
-        run_for(io, 1ms);
+        CHECK(run_until(io, [&] {
+            return a.host->status().received >= received || a.host->status().overloaded > 0;
+        }));
     }
-    REQUIRE(run_until(io, [&] { return a.host->status().overloaded > 0; }));
+    CHECK(a.host->status().overloaded > 0);
     CHECK(notes->protocol().streams == std::vector{stream_state::broken});
     disk.let_go();
 }

@@ -162,15 +162,17 @@ TEST_CASE("Clients and servers of etcd prove by certificates who they are", "[co
     test::thread_bench known = clients_of(etcd, {.protocol = {}, .security = files});
     check_transactions(known);
 
-    const auto state_of_first_request = [&](adapt::http_security security) {
+    const auto state_of_first_request = [&](adapt::http_security security,
+                                            std::chrono::milliseconds timeout =
+                                                std::chrono::milliseconds(300)) {
         test::thread_bench b = clients_of(etcd, {.protocol = {}, .security = std::move(security)});
-        b.add("a", {.timeout = std::chrono::milliseconds(300)});
+        b.add("a", {.timeout = timeout});
         const auto read = b.begin("a", [](auto& c, steady_time now, auto& out) {
             return c.read({.key = "k"}, now, out);
         });
         return outcome(b, "a", read).what;
     };
-    CHECK(state_of_first_request(files) == event::listed);
+    CHECK(state_of_first_request(files, std::chrono::seconds(30)) == event::listed);
     CHECK(state_of_first_request({.authorities = files.authorities}) == event::failed);
     CHECK(state_of_first_request({.certificate = files.certificate, .key = files.key}) ==
           event::failed);

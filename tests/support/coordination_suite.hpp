@@ -83,15 +83,35 @@ public:
     /// Waits for an event of a kind about a number. Returns: the first one.
     event wait_for(const std::string& name, std::uint64_t number, event::kind what) {
         event found;
-        INFO(name << " waits for " << describe(what) << " of " << number);
-        REQUIRE(run_until([&] {
-            const auto all = events(name);
-            const auto at = std::ranges::find_if(
-                all, [&](const event& e) { return e.number == number && e.what == what; });
-            if (at != all.end()) found = *at;
-            return at != all.end();
-        }));
+        std::string others;
+        const bool has_come = run_until([&] {
+            others.clear();
+            for (const event& e : events(name)) {
+                if (e.number != number) continue;
+                found = e;
+                if (e.what == what) return true;
+                others.append(" ").append(describe(e.what));
+            }
+            return false;
+        });
+        INFO(name << " waits for " << describe(what) << " of " << number << ", and got:" << others);
+        REQUIRE(has_come);
         return found;
+    }
+    /// Waits until a client sees that this many hold a lock or wait for it.
+    void wait_for_queue(const std::string& name, const std::string& lock, std::size_t length) {
+        const auto watch = begin(name, [&](client& c, steady_time now, auto& out) {
+            return c.watch(coordination::queue_of(lock), 0, now, out);
+        });
+        REQUIRE(run_until([&] { return watched(name, watch).keys().size() == length; }));
+        end(name, watch);
+    }
+    /// The keys that a watch has told of so far.
+    coordination::configuration watched(const std::string& name, std::uint64_t watch) {
+        coordination::configuration copy;
+        for (const event& e : events(name))
+            if (e.number == watch) copy.take(e, {});
+        return copy;
     }
 };
 
@@ -104,11 +124,14 @@ inline void check_lock(coordination_bench& b) {
     const auto first = b.wait_for("a", at_a, acquired);
     CHECK(b.holds("a", at_a));
     const auto at_b = b.lock("b", "jobs/nightly");
+    // A server that has just started may be slow to grant a lease. So b has its place before c
+    // asks, and c has its lease before it waits for a short time: without one, the wait fails.
+    b.wait_for_queue("a", "jobs/nightly", 2);
+    const coordination::lock_options only_if_free{.wait = std::chrono::nanoseconds(0)};
+    b.wait_for("c", b.lock("c", "jobs/hourly", only_if_free), acquired);
+    b.wait_for("c", b.lock("c", "jobs/nightly", only_if_free), timed_out);
     const auto given_up = b.lock("c", "jobs/nightly", {.wait = std::chrono::milliseconds(300)});
     b.wait_for("c", given_up, timed_out);
-    const coordination::lock_options only_if_free{.wait = std::chrono::nanoseconds(0)};
-    b.wait_for("c", b.lock("c", "jobs/nightly", only_if_free), timed_out);
-    b.wait_for("c", b.lock("c", "jobs/hourly", only_if_free), acquired);
     const auto at_c = b.lock("c", "jobs/nightly");
     CHECK_FALSE(b.holds("b", at_b));
     b.end("a", at_a);
@@ -175,9 +198,7 @@ inline void check_transactions(coordination_bench& b) {
                committed);
     coordination::configuration copy;
     REQUIRE(b.run_until([&] {
-        copy = {};
-        for (const auto& e : b.events("b"))
-            if (e.number == watch) copy.take(e, {});
+        copy = b.watched("b", watch);
         const auto* x = copy.find("limits/x");
         return x != nullptr && x->value == "3";
     }));
