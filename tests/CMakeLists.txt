@@ -41,6 +41,14 @@ set_source_files_properties(
     PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
 )
 
+# The clusters of a thousand nodes spend their time in this file, which runs twice as fast with -O2. As a unit of its own it is
+# linked first, so the linker takes its copies of inline functions.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    set_source_files_properties(
+        membership/cluster.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -O2
+    )
+endif()
+
 foreach(module IN ITEMS causality check id placement quorum replication retry sim trace)
     coterie_add_module_tests(${module})
 endforeach()
