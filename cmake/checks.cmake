@@ -122,9 +122,14 @@ coterie_add_check(links ${Python3_EXECUTABLE} ${tools}/links.py)
 coterie_add_check(reference ${Python3_EXECUTABLE} ${tools}/reference.py)
 coterie_add_check(single_include ${Python3_EXECUTABLE} ${tools}/amalgamate.py --check)
 coterie_add_check(format ${Python3_EXECUTABLE} ${tools}/format.py --check)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # Each program of the docs is one file. GCC compiles it a quarter faster when it knows that.
+    set(one_file -fwhole-program)
+endif()
+get_directory_property(link_options LINK_OPTIONS)
 coterie_add_check(
     snippets ${Python3_EXECUTABLE} ${tools}/snippets.py --compiler ${CMAKE_CXX_COMPILER} --link sodium --link sqlite3 --link cpp-httplib --link ssl --link crypto --link zookeeper_mt -- ${flags} ${warnings}
-    -Werror
+    -Werror ${one_file} ${link_options}
 )
 
 coterie_add_check(
