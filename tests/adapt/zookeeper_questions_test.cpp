@@ -10,6 +10,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -262,7 +263,15 @@ TEST_CASE("ZooKeeper answers each question as every store does", "[concurrent]")
                   .commit({.when = {{.key = "q/~a.1", .modified = first}}, .then = {put("t", "2")}})
                   .error == store_errc::refused);
         CHECK(b.commit({.then = {coordination::erase("q/~b.1")}}).error == store_errc::none);
+        // Every 200 ms the server removes the folders of queues that have become empty.
+        std::this_thread::sleep_for(std::chrono::seconds(1));
         CHECK(a.list(all_below("q")) == "q=key");
+        INFO("such a key can be erased, come again, and get a lease");
+        CHECK(a.commit({.then = {coordination::erase("q")}}).error == store_errc::none);
+        CHECK(b.commit({.then = {put("q", "again")}}).error == store_errc::none);
+        CHECK(a.list(all_below("q")) == "q=again");
+        CHECK(a.commit({.then = {put("q", "leased", a.lease(8))}}).error == store_errc::none);
+        CHECK(b.list(all_below("q")) == "q=leased");
     }
     {
         INFO("who may not");

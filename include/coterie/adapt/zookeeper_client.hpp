@@ -138,6 +138,7 @@ private:
     bool know_nodes(std::uint64_t id, task& t);
     void read(std::uint64_t id, task& t, const std::set<std::string>& keys);
     void read_node(std::uint64_t id, const std::string& key, const std::string& path);
+    void find_keeper(std::uint64_t id, const std::string& key, const std::string& path);
     void committed(std::uint64_t id, task& t, answer&& a);
     void make_folders(std::uint64_t id, const task& t);
     void find_revision(std::uint64_t id, const task& t, std::vector<std::string> paths);
@@ -574,7 +575,18 @@ inline void zookeeper_client::read_node(std::uint64_t id, const std::string& key
                          n.is_read = true;
                          n.value = std::move(a.data).value_or(std::string());
                          t.nodes.insert_or_assign(key, std::move(n));
+                         if (a.code == ZOK && a.stat.numChildren > 0) find_keeper(id, key, path);
                      }));
+}
+
+inline void zookeeper_client::find_keeper(std::uint64_t id, const std::string& key,
+                                          const std::string& path) {
+    connection_->exists(zookeeper_child(path, zookeeper_keeper), false,
+                        for_task(id, [this, id, key](task& t, const answer& a) {
+                            if (a.code != ZOK && a.code != ZNONODE)
+                                return finish(id, {.error = error_of(a.code, false)});
+                            t.nodes.at(key).has_keeper = a.code == ZOK;
+                        }));
 }
 
 inline void zookeeper_client::commit(std::uint64_t id, task& t) {
@@ -600,7 +612,9 @@ inline void zookeeper_client::committed(std::uint64_t id, task& t, answer&& a) {
         return finish_commit(id, t, static_cast<std::uint64_t>(a.stat.mzxid), a.names);
     }
     t.is_sent = false;
-    const bool is_old = a.code == ZNONODE || a.code == ZNODEEXISTS || a.code == ZBADVERSION;
+    // A node that was not read may have a keeper, which goes with it.
+    const bool is_old = a.code == ZNONODE || a.code == ZNODEEXISTS || a.code == ZBADVERSION ||
+                        (a.code == ZNOTEMPTY && !t.must_read);
     if (!is_old || ++t.rounds > max_rounds) return finish(id, {.error = error_of(a.code, !is_old)});
     if (a.code == ZNONODE) make_folders(id, t);
     for (const auto& [key, n] : t.nodes)

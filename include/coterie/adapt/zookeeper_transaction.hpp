@@ -30,7 +30,7 @@ struct zookeeper_node {
     bool exists = false;
     bool has_data =
         false;  ///< without it there is no such key: the node is a folder, or the key was removed
-    bool is_container = false;
+    bool has_keeper = false;  ///< as far as is known; only a node that is read tells it
     int version = 0;
     std::uint64_t created = 0;
     std::uint64_t modified = 0;
@@ -56,7 +56,6 @@ using zookeeper_nodes = std::map<std::string, zookeeper_node>;
     return {.path = std::move(path),
             .exists = true,
             .has_data = has_data,
-            .is_container = is_container(s),
             .version = s.version,
             .created = static_cast<std::uint64_t>(s.czxid),
             .modified = static_cast<std::uint64_t>(s.mzxid),
@@ -120,7 +119,6 @@ inline void zookeeper_plan::remove(const std::string& key, zookeeper_node n) {
         n.exists = false;
     } else {
         add(op::set, n.path, n.version);
-        if (n.is_container) add(op::remove, zookeeper_child(n.path, zookeeper_keeper), -1);
         ++n.version;
         n.has_data = false;
     }
@@ -133,11 +131,13 @@ inline void zookeeper_plan::put(const coordination::change& c, const zookeeper_n
     result r{.key = c.key, .node = n};
     if (n.exists && n.owner == owner) {
         add(op::set, n.path, n.version, c.value);
-        // ZooKeeper would remove it with the last key below it.
-        if (n.is_container && !n.has_data)
+        // A node that never had data may be a container, which ZooKeeper removes with its last
+        // child. The server does not tell containers from other nodes.
+        if (!n.has_data && n.version == 0)
             add(op::create, zookeeper_child(n.path, zookeeper_keeper), 0);
         ++r.node.version;
     } else {
+        if (n.has_keeper) add(op::remove, zookeeper_child(n.path, zookeeper_keeper), -1);
         if (n.exists) add(op::remove, n.path, n.version);
         const bool is_place = coordination::is_place(c.key);
         const std::string path =
@@ -147,7 +147,7 @@ inline void zookeeper_plan::put(const coordination::change& c, const zookeeper_n
             (owner == 0 ? ZOO_PERSISTENT : ZOO_EPHEMERAL) | (is_place ? ZOO_SEQUENCE : 0));
         r.node.version = 0;
         r.node.owner = owner;
-        r.node.is_container = false;
+        r.node.has_keeper = false;
     }
     r.node.exists = r.node.has_data = true;
     results_.push_back(std::move(r));

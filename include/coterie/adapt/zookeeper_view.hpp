@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <map>
 
 #include <optional>
@@ -27,15 +26,9 @@
 
 namespace coterie::inline v0::adapt::detail {
 
-/// Whether a node is removed when it has no children any more.
-[[nodiscard]] inline bool is_container(const Stat& s) noexcept {
-    return s.ephemeralOwner == std::numeric_limits<std::int64_t>::min();
-}
-/// The session that a node ends with; 0: none.
+/// The session that a node ends with; 0: none. The server also reports 0 for containers and for nodes with a time to live.
 [[nodiscard]] inline std::uint64_t owner_of(const Stat& s) noexcept {
-    const auto owner = static_cast<std::uint64_t>(s.ephemeralOwner);
-    const bool has_time_to_live = owner >> 56U == 0xFFU;
-    return is_container(s) || has_time_to_live ? 0 : owner;
+    return static_cast<std::uint64_t>(s.ephemeralOwner);
 }
 /// A key as a node has it. A node without data is no key: it is a folder, or the key was removed.
 [[nodiscard]] inline coordination::key_value key_of(std::string key, const Stat& s,
