@@ -14,6 +14,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/folder_format.hpp"
 #include "kv/node.hpp"
 
 namespace kv {
@@ -33,6 +34,7 @@ std::expected<store_folder, std::string> store_folder::take(const node_options& 
     };
     if (::mkdir(options.store.c_str(), 0700) != 0 && errno != EEXIST)
         return fail(std::string("expected a folder that can be made: ") + std::strerror(errno));
+    if (const auto newer = find_newer_format(options.store)) return std::unexpected(*newer);
     const std::string path = options.store + "/whose";
     // NOLINTNEXTLINE(cppcoreguidelines-pro-type-vararg)
     store_folder taken(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));

@@ -16,7 +16,8 @@ namespace kv {
 /// A folder that this process has to itself.
 class store_folder {
 public:
-    /// Makes the folder, if it is not there, and takes it. Errors: a line that says who has it, or whose data are in it.
+    /// Makes the folder, if it is not there, and takes it. Errors: a line that says who has it, whose data are in it,
+    /// or which file has a newer format.
     static std::expected<store_folder, std::string> take(const node_options& options);
 
     store_folder(const store_folder&) = delete;

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: BSL-1.0
+#include "kv/folder_format.hpp"
+
+#include <cstddef>
+#include <filesystem>
+#include <fstream>
+#include <ios>
+#include <optional>
+#include <sstream>
+#include <string>
+#include <string_view>
+#include <system_error>
+
+#include <fmt/core.h>
+
+#include <coterie/core/record_frame.hpp>
+
+namespace kv {
+
+namespace {
+
+std::string newer_format_message(const std::filesystem::path& file, std::string_view found,
+                                 unsigned newest) {
+    return fmt::format(
+        "{}: unsupported format version {}; expected at most {}; start the release of kv that "
+        "wrote it",
+        file.string(), found, newest);
+}
+
+std::optional<std::string> check_folder_version(const std::filesystem::path& file) {
+    constexpr std::string_view prefix = "format=";
+    std::string line;
+    std::getline(std::ifstream(file), line);
+    std::istringstream fields(line);
+    for (std::string field; fields >> field;) {
+        if (!field.starts_with(prefix)) continue;
+        const std::string version = field.substr(prefix.size());
+        if (unsigned number = 0;
+            !(std::istringstream(version) >> number) || number > newest_folder_format)
+            return newer_format_message(file, version, newest_folder_format);
+    }
+    return std::nullopt;
+}
+
+// A damaged header is left to the record log, which reports it.
+std::optional<std::string> check_log_version(const std::filesystem::path& file) {
+    using header = coterie::detail::log_file_header;
+    constexpr std::size_t version_offset = 7;
+    header::bytes bytes{};
+    std::ifstream in(file, std::ios::binary);
+    in.read(reinterpret_cast<char*>(bytes.data()), header::size);
+    if (!in || !header::is_whole(bytes) || bytes[version_offset] <= header::version)
+        return std::nullopt;
+    return newer_format_message(file,
+                                std::to_string(std::to_integer<unsigned>(bytes[version_offset])),
+                                std::to_integer<unsigned>(header::version));
+}
+
+}  // namespace
+
+// The engine dynamo has one store, so the check of its version is left to adapt::sqlite_store.
+std::optional<std::string> find_newer_format(const std::string& folder) {
+    if (auto newer = check_folder_version(std::filesystem::path(folder) / "whose")) return newer;
+    std::error_code error;
+    std::filesystem::recursive_directory_iterator files(
+        folder, std::filesystem::directory_options::skip_permission_denied, error);
+    for (; !error && files != end(files); files.increment(error)) {
+        const std::filesystem::path& file = files->path();
+        if (file.extension() != ".log" && file.extension() != ".snapshot") continue;
+        // Opening a pipe would wait for its writer.
+        if (std::error_code ignored; !files->is_regular_file(ignored)) continue;
+        if (auto newer = check_log_version(file)) return newer;
+    }
+    return std::nullopt;
+}
+
+}  // namespace kv

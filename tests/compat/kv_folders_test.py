@@ -1,0 +1,211 @@
+# SPDX-License-Identifier: BSL-1.0
+"""Today's kv opens the folders that releases wrote (write_kv_folders.py), and refuses folders of a newer format."""
+
+import asyncio
+import contextlib
+import hashlib
+import json
+import pathlib
+import re
+import shutil
+import sqlite3
+import struct
+import tarfile
+import tempfile
+import time
+import unittest
+
+from kv_cluster import NAMES, PATIENCE, Cluster
+from kv_model import Model
+from release_build import RELEASES, TODAY
+
+BAD_INPUT = 2
+LOCK_NOT_TAKEN = 75
+
+
+class FolderTest(unittest.IsolatedAsyncioTestCase):
+    def setUp(self):
+        self.maxDiff = 2000
+
+    async def asyncSetUp(self):
+        asyncio.get_running_loop().set_debug(False)
+
+    def archives(self, engine):
+        found = sorted(RELEASES.glob(f"*/kv-{engine}.tar.xz"))
+        self.assertTrue(found, f"{RELEASES} has no folders of the engine {engine}")
+        return found
+
+    @contextlib.asynccontextmanager
+    async def unpacked(self, engine, path):
+        with tempfile.TemporaryDirectory(prefix="coterie_") as scratch:
+            with tarfile.open(path) as archive:
+                archive.extractall(scratch)
+            async with Cluster(engine, pathlib.Path(scratch)) as cluster:
+                # The stored addresses may belong to other programs by now.
+                unused = "%s:%d" % cluster.network.nowhere[0].getsockname()
+                for book in cluster.folder.glob("*.data/nodes"):
+                    book.write_text(re.sub(r"127\.0\.0\.1:\d+", unused, book.read_text()))
+                yield cluster
+
+
+class ReleasedFolders(FolderTest):
+    async def assert_values(self, cluster, name, model):
+        async def compare(key, value):
+            where = f"{key!r} at {name}"
+            if isinstance(value, list):
+                self.assertEqual(sorted(await cluster.insist(name, "SMEMBERS", key)), value, where)
+            else:
+                self.assertEqual(await cluster.insist(name, "GET", key), value, where)
+            left = await cluster.insist(name, "PTTL", key)
+            if key in model.deadlines:
+                # The deadlines are a day apart, so an hour is exact enough for any slow machine.
+                self.assertAlmostEqual(time.time() * 1000 + left, model.deadlines[key], delta=3_600_000, msg=where)
+            else:
+                self.assertEqual(left, -2 if value is None else -1, where)
+
+        results = await asyncio.gather(*(compare(*item) for item in model.values.items()), return_exceptions=True)
+        if wrong := [result for result in results if result is not None]:
+            raise wrong[0]
+
+    async def assert_coordination(self, cluster, expected):
+        status, output = await cluster.coordinate(TODAY, "config", "get", "config/", "--json")
+        self.assertEqual(status, 0, output)
+        self.assertEqual({row.pop("key"): row for row in map(json.loads, output.splitlines())}, expected["config"])
+        for lock in expected["held_locks"]:
+            status, output = await cluster.coordinate(TODAY, "lock", lock, "--try", "--", "true")
+            self.assertEqual(status, LOCK_NOT_TAKEN, output)
+        status, output = await cluster.coordinate(TODAY, "lock", "locks/free", "--", "printenv", "COORDINATE_TOKEN")
+        self.assertEqual(status, 0, output)
+        self.assertGreater(int(output), expected["token"])
+        expected["token"] = int(output)
+
+    async def change_coordination(self, cluster, expected):
+        key = "config/early/limit"
+        before = expected["config"][key]["revision"]
+        status, output = await cluster.coordinate(TODAY, "config", "set", key, "3", "--if", str(before))
+        self.assertEqual(status, 0, output)
+        self.assertGreater(int(output), max(row["revision"] for row in expected["config"].values()))
+        expected["config"][key] = {"value": "3", "revision": int(output)}
+
+    async def change_values(self, cluster, model):
+        for age in ("early/", "late/"):
+            for name, (command, key, *rest) in zip(NAMES * 2, [
+                    ("INCRBY", "counter", 11), ("SREM", "set", "blue"), ("SADD", "set", "white"),
+                    ("SET", "string:7", "upgraded"), ("DEL", "string:8"), ("SET", "deleted string", "back")]):
+                await cluster.insist(name, "SET", "can write", "yes")  # the next write must not be repeated
+                await cluster.call(name, command, age + key, *rest)
+                model.apply(command, age + key, *rest)
+
+    async def open_and_write_on(self, engine, path):
+        async with self.unpacked(engine, path) as cluster:
+            expected = json.loads((cluster.folder / "expected.json").read_text())
+            model = Model(expected["values"], expected["deadlines"])
+            if engine == "dynamo":
+                # A node runs alone first, because the others would replace what it fails to read.
+                for name in NAMES:
+                    await cluster.start(name, TODAY, "--r", "1")
+                    await self.assert_values(cluster, name, model)
+                    await cluster.kill(name)
+            for is_first_start in (True, False):
+                await cluster.start(NAMES, TODAY)
+                for name in NAMES:
+                    await self.assert_values(cluster, name, model)
+                if engine == "raft":
+                    await self.assert_coordination(cluster, expected)
+                if is_first_start:
+                    await self.change_values(cluster, model)
+                    if engine == "raft":
+                        await self.change_coordination(cluster, expected)
+                await cluster.kill(*NAMES)
+
+    async def test_raft(self):
+        for path in self.archives("raft"):
+            with self.subTest(release=path.parent.name):
+                await self.open_and_write_on("raft", path)
+
+    async def test_dynamo(self):
+        for path in self.archives("dynamo"):
+            with self.subTest(release=path.parent.name):
+                await self.open_and_write_on("dynamo", path)
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
+    return crc ^ 0xFFFFFFFF
+
+
+NEWER = 200
+
+
+def make_log_newer(file):
+    """Changes the version in the header of a segment or a snapshot, as core/record_frame.hpp lays it out."""
+    with file.open("r+b") as stream:
+        header = bytearray(stream.read(20))
+        header[7] = NEWER
+        stream.seek(0)
+        stream.write(header + struct.pack("<I", crc32c(header)))
+
+
+def make_folder_newer(file):
+    file.write_text(file.read_text().replace("\n", f" format={NEWER}\n"))
+
+
+def make_sqlite_newer(file):
+    with contextlib.closing(sqlite3.connect(file)) as store:
+        store.execute(f"PRAGMA user_version = {NEWER}")
+
+
+def make_sqlite_newer_and_crash(file):
+    """Leaves the new version in the write-ahead log, as a process does that is killed after its migration."""
+    with tempfile.TemporaryDirectory(prefix="coterie_") as scratch:
+        with contextlib.closing(sqlite3.connect(file)) as store:
+            store.execute("PRAGMA locking_mode = EXCLUSIVE")
+            store.execute(f"PRAGMA user_version = {NEWER}")
+            shutil.copytree(file.parent, scratch, dirs_exist_ok=True)
+        shutil.copytree(scratch, file.parent, dirs_exist_ok=True)
+
+
+def digests(folder):
+    return {str(path.relative_to(folder)): path.is_file() and hashlib.sha256(path.read_bytes()).hexdigest()
+            for path in folder.rglob("*")}
+
+
+class NewerFolders(FolderTest):
+    async def assert_refused(self, engine, changes):
+        """Each change makes the last file that matches its pattern newer, in the folder of a node that was killed."""
+        async with self.unpacked(engine, self.archives(engine)[0]) as cluster:
+            data = cluster.data("b")
+            original = data.rename(cluster.folder / "original")
+            # A crash during a snapshot leaves this file, and opening its log would remove it.
+            for log in original.glob("*/"):
+                if log.is_dir():
+                    (log / "snapshot.new").write_text("unfinished")
+            for pattern, make_newer in changes:
+                with self.subTest(pattern, change=make_newer.__name__):
+                    shutil.rmtree(data, ignore_errors=True)
+                    file = max(shutil.copytree(original, data).glob(pattern))
+                    make_newer(file)
+                    before = digests(data)
+                    node = await cluster.launch("b", TODAY)
+                    await asyncio.wait_for(node.changed.wait(), PATIENCE)
+                    await cluster.kill("b") if node.port else await node.end()
+                    self.assertEqual(node.process.returncode, BAD_INPUT, node.complaints)
+                    self.assertEqual(digests(data), before)
+                    self.assertRegex(node.complaints, re.escape(f"{file}: unsupported format version") + f".*{NEWER}")
+
+    async def test_raft(self):
+        logs = [(f"{log}/*.{kind}", make_log_newer) for log in ("keys", "coordination-keys")
+                for kind in ("log", "snapshot")]
+        await self.assert_refused("raft", [("whose", make_folder_newer), *logs])
+
+    async def test_dynamo(self):
+        await self.assert_refused("dynamo", [("whose", make_folder_newer), ("copies.sqlite", make_sqlite_newer),
+                                             ("copies.sqlite", make_sqlite_newer_and_crash)])
+
+
+if __name__ == "__main__":
+    unittest.main()
