@@ -71,7 +71,7 @@ set(twice ${PROJECT_BINARY_DIR}/generated/linked_twice)
 file(CONFIGURE OUTPUT ${twice}/every_header.cpp CONTENT "${includes}")
 file(CONFIGURE OUTPUT ${twice}/main.cpp CONTENT "int main() {}\n")
 add_library(every_header OBJECT ${twice}/every_header.cpp)
-target_compile_options(every_header PRIVATE -O0)
+target_compile_options(every_header PRIVATE -O0 -DCOTERIE_NO_DEPRECATION_WARNINGS)
 target_link_libraries(
     every_header PRIVATE coterie::asio coterie::etcd coterie::fmt coterie::sodium coterie::sqlite coterie::xxhash
                          coterie::zookeeper coterie_warnings

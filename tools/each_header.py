@@ -76,7 +76,8 @@ def alone(tool, flags, names, marks, judge, modules=None):
 
 def tidy(tool, flags, names, marks, judge):
     config = headers.ROOT / ".clang-tidy"
-    every = "".join(f"#include <coterie/{name}>\n" for name in names)
+    every = "#define COTERIE_NO_DEPRECATION_WARNINGS\n" + "".join(
+        f"#include <coterie/{name}>\n" for name in (*names, *headers.forwarders()))
     compiler = tool.replace("clang-tidy", "clang++")
     memory = RememberedUnits("tidy", __file__, tool, [compiler, *flags, "-E", "-P", "-x", "c++", "-"], [every],
                              config.read_text())

@@ -66,12 +66,14 @@ def may_include(room, other):
         {room_of(other), other} & set(ROOMS[room].split()))
 
 
-def check_includes(header, apart):
+def check_includes(header, apart, forwarders):
     room = room_of(header)
     for included in headers.includes(header):
         if included.startswith("coterie/"):
             other = included.removeprefix("coterie/")
-            if room and not may_include(room, other):
+            if other in forwarders:
+                yield f"includes <{included}>, which is deprecated"
+            elif room and not may_include(room, other):
                 yield f"includes <{included}>, which {room}/ may not use: see ROOMS in tools/header_rules.py"
         elif included in BARRED:
             if header not in apart:
@@ -142,14 +144,14 @@ def undocumented(text):
         starts = False
 
 
-def check_header(header, apart):
+def check_header(header, apart, forwarders):
     """Yields what is wrong with one header."""
     text = (headers.LIBRARY / header).read_text()
     lines = text.splitlines()
     if lines[:2] != ["// SPDX-License-Identifier: BSL-1.0", "#pragma once"]:
         yield "does not start with the SPDX line and #pragma once"
-    yield from check_includes(header, apart)
-    for number, line in undocumented(text):
+    yield from check_includes(header, apart, forwarders)
+    for number, line in undocumented("" if "/detail/" in header else text):
         yield f"line {number} is public and has no /// above it: {line.strip()}"
 
 
@@ -166,7 +168,8 @@ def check_umbrellas(names, apart):
         reached = headers.reached_from(umbrella)
         own = IN_UMBRELLA if umbrella == "coterie.hpp" else (umbrella.removesuffix(".hpp"),)
         for header in names:
-            if room_of(header) in own and header not in reached and (umbrella != "coterie.hpp" or header not in apart):
+            is_wanted = room_of(header) in own and "/detail/" not in header
+            if is_wanted and header not in reached and (umbrella != "coterie.hpp" or header not in apart):
                 yield f"{umbrella} does not include {header}"
             elif umbrella == "coterie.hpp" and header in reached and header in apart:
                 yield f"coterie.hpp includes {header}, which stands apart"
@@ -199,7 +202,8 @@ def main():
     names = headers.all_headers()
     _, tiers, marks = headers.read_tiers()
     apart = {header for header in marks if "apart" in marks[header]}
-    problems = [f"{header} {problem}" for header in names for problem in check_header(header, apart)]
+    forwarders = headers.forwarders()
+    problems = [f"{header} {problem}" for header in names for problem in check_header(header, apart, forwarders)]
     problems += [f"{header} is of the tier library or needs exceptions, which only adapt/ may"
                  for header in marks if room_of(header) != "adapt"
                  and (tiers[header] == "library" or "exceptions" in marks[header])]

@@ -36,7 +36,7 @@ DECLARATIONS = (
     ("enum", re.compile(r"enum(?: class)? (\w+)")),
     ("type", re.compile(r"(?:class|struct|union)(?: \[\[.*?\]\])? (\w+)\b(?!::|\s*<)")),
     ("concept", re.compile(r"concept (\w+)")),
-    ("type", re.compile(r"using (?:[\w:]+::)?(\w+)(?: =|;)")),
+    ("type", re.compile(r"using (?:[\w:]+::)?(\w+)(?: =|;| COTERIE_DETAIL_DEPRECATED)")),
     ("constant", re.compile(SPECIFIERS + r"[^({]*?[\s&*>](\w+)(?:\[\])?(?: = |\{|;)")),
     ("function", re.compile(SPECIFIERS + r"[^({=]*?[\s&*>](operator\W*\w*|\w+)\(")),
 )
@@ -95,7 +95,8 @@ def enum_values(lines):
         code, _, trailing = line.partition("///")
         name = re.match(r"\s+(\w+)\b", code)
         if name:
-            values.append((name[1], comment_text([*above, "///" + trailing] if trailing else above)))
+            if "DEPRECATED" not in code:
+                values.append((name[1], comment_text([*above, "///" + trailing] if trailing else above)))
             above = []
         elif trailing.startswith("<") and values:
             values[-1] = (values[-1][0], f"{values[-1][1]} {trailing[1:].strip()}")
@@ -158,7 +159,7 @@ def public_names(header):
 
     A comment speaks for all declarations up to the next empty line.
     """
-    lines = (headers.LIBRARY / header).read_text().splitlines()
+    lines = [] if "/detail/" in header else (headers.LIBRARY / header).read_text().splitlines()
     names, spaces, comment, used = {}, [], [], False
     for number, line in enumerate(lines):
         if line.startswith("// --- details"):

@@ -8,6 +8,7 @@
 #include <coterie/sim/duration_text.hpp>
 #include <coterie/sim/event_queue.hpp>
 #include <coterie/sim/explore.hpp>
+#include <coterie/sim/fault.hpp>
 #include <coterie/sim/fault_kind.hpp>
 #include <coterie/sim/fault_operand_text.hpp>
 #include <coterie/sim/fault_points.hpp>
@@ -22,6 +23,7 @@
 #include <coterie/sim/node.hpp>
 #include <coterie/sim/node_clock.hpp>
 #include <coterie/sim/parse_fault_script.hpp>
+#include <coterie/sim/protocol_host.hpp>
 #include <coterie/sim/scenario_setup.hpp>
 #include <coterie/sim/script_error.hpp>
 #include <coterie/sim/shrink.hpp>

@@ -406,12 +406,13 @@ TEST_CASE("a protocol has every part of the shape, and exactly that shape") {
     STATIC_REQUIRE(protocol<complete>);
     STATIC_REQUIRE(protocol<courier>);
     STATIC_REQUIRE(protocol<own_output>);
+    STATIC_REQUIRE(coterie::monitored_protocol<complete>);
     STATIC_REQUIRE_FALSE(protocol<without_address>);
     STATIC_REQUIRE_FALSE(protocol<without_start>);
     STATIC_REQUIRE_FALSE(protocol<without_tick>);
-    STATIC_REQUIRE_FALSE(protocol<without_status>);
-    STATIC_REQUIRE_FALSE(protocol<status_without_text>);
-    STATIC_REQUIRE_FALSE(protocol<status_changes_it>);
+    STATIC_REQUIRE_FALSE(coterie::monitored_protocol<without_status>);
+    STATIC_REQUIRE_FALSE(coterie::monitored_protocol<status_without_text>);
+    STATIC_REQUIRE_FALSE(coterie::monitored_protocol<status_changes_it>);
     STATIC_REQUIRE_FALSE(protocol<receives_nothing>);
     STATIC_REQUIRE_FALSE(protocol<fails_otherwise>);
     STATIC_REQUIRE_FALSE(protocol<takes_messages_apart>);
@@ -425,11 +426,12 @@ TEST_CASE("a protocol has every part of the shape, and exactly that shape") {
 TEST_CASE("a persistent protocol also takes back what it wrote, and has records in its output") {
     STATIC_REQUIRE(persistent_protocol<courier>);
     STATIC_REQUIRE(persistent_protocol<persisting>);
+    STATIC_REQUIRE(coterie::recoverable_protocol<persisting>);
     STATIC_REQUIRE_FALSE(persistent_protocol<complete>);
     STATIC_REQUIRE(protocol<without_restore>);
-    STATIC_REQUIRE_FALSE(persistent_protocol<without_restore>);
+    STATIC_REQUIRE_FALSE(coterie::recoverable_protocol<without_restore>);
     STATIC_REQUIRE(protocol<without_replay>);
-    STATIC_REQUIRE_FALSE(persistent_protocol<without_replay>);
+    STATIC_REQUIRE_FALSE(coterie::recoverable_protocol<without_replay>);
     STATIC_REQUIRE(protocol<without_persisted>);
     STATIC_REQUIRE_FALSE(persistent_protocol<without_persisted>);
     STATIC_REQUIRE(protocol<persists_without_records>);

@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
 namespace coterie::inline v0 {
@@ -36,6 +37,8 @@ enum class file_errc : std::uint8_t {
     /// The disk failed. The result of a write or sync is unknown. To do: open the file anew, and check the
     /// disk.
     io_error,
+    /// Deprecated: the name of no_space in sim::disk_errc.
+    full COTERIE_DETAIL_DEPRECATED("use no_space") = no_space,
 };
 
 [[nodiscard]] constexpr const char* describe(file_errc code) noexcept {

@@ -31,9 +31,9 @@ class host;
 /// A protocol that a host can run. Its addresses are strings, and its messages and records have codecs.
 template <class P>
 concept hostable_protocol =
-    protocol<P> && std::same_as<typename P::address, std::string> &&
+    monitored_protocol<P> && std::same_as<typename P::address, std::string> &&
     versioned<typename P::message> &&
-    (!persistent_protocol<P> || (versioned<typename P::record> && versioned<typename P::snapshot>));
+    (!persistent_protocol<P> || (recoverable_protocol<P> && versioned<typename P::record> && versioned<typename P::snapshot>));
 
 namespace detail {
 

@@ -23,6 +23,8 @@
 #include <expected>
 #include <optional>
 #include <string>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include <coterie/core/channel.hpp>
@@ -53,7 +55,26 @@ struct outgoing_event {
     Event event;
     persist_token after = 0;  ///< what must be durable before the application hears of it
 
+    /// Returns the event, for drivers that were written for 6e15778.
+    operator const Event&() const noexcept { return event; }  // NOLINT(google-explicit-constructor)
+
     friend bool operator==(const outgoing_event&, const outgoing_event&) = default;
+};
+
+/// The events of an output: a vector that also takes a bare event, which waits for no record.
+template <class Event>
+struct event_list : std::vector<outgoing_event<Event>> {
+    using vector = std::vector<outgoing_event<Event>>;
+    using vector::push_back;
+    using vector::vector;
+    using vector::operator=;
+
+    /// Appends an event with `after` 0.
+    template <std::convertible_to<Event> E = Event>
+        requires(!std::same_as<std::remove_cvref_t<E>, outgoing_event<Event>>)
+    void push_back(E&& event) {
+        vector::push_back(outgoing_event<Event>{static_cast<Event>(std::forward<E>(event))});
+    }
 };
 
 /// A record that the protocol wants to write to stable storage.
@@ -94,7 +115,7 @@ struct protocol_output {
     std::optional<snapshot_request<Snapshot>> snapshot;  ///< asked for after `records`
     std::vector<peer_address> addresses;  ///< for a host that does not know them; before `messages`
     std::vector<outgoing<Address, Message>> messages;
-    std::vector<outgoing_event<Event>> events;
+    event_list<Event> events;
 
     /// Empties the output.
     void clear() noexcept {
@@ -111,7 +132,7 @@ template <class Address, class Message, class Event>
 struct protocol_output<Address, Message, Event, void, void> {
     std::vector<peer_address> addresses;  ///< for a host that does not know them; before `messages`
     std::vector<outgoing<Address, Message>> messages;
-    std::vector<outgoing_event<Event>> events;
+    event_list<Event> events;
 
     /// Empties the output.
     void clear() noexcept {
@@ -128,16 +149,14 @@ struct protocol_output<Address, Message, Event, void, void> {
 /// - `now` must not step back.
 /// - `next_deadline` is empty if nothing is due before the next message. A `tick` before it is allowed and does
 ///   nothing.
-/// - `status` returns a struct of counters and state. Its text is a line of name=value.
 template <class P>
 concept protocol = requires(P& p, const P& const_p, const typename P::address& from,
                             const typename P::message& message, steady_time now,
-                            typename P::output& out, std::string& text) {
+                            typename P::output& out) {
     p.start(now, out);
     { p.receive(from, message, now, out) } -> std::same_as<std::expected<void, typename P::error>>;
     p.tick(now, out);
     { const_p.next_deadline() } -> std::same_as<std::optional<steady_time>>;
-    const_p.status().append_to(text);
     out.messages;
     out.events;
     out.clear();
@@ -145,19 +164,32 @@ concept protocol = requires(P& p, const P& const_p, const typename P::address& f
 
 /// A protocol that waits until its records are on stable storage.
 ///
-/// After a restart a new object gets the latest snapshot, if there is one, and then each record after it, in order.
-/// Then it is started. `persisted(token)` says that everything up to a token is durable.
+/// `persisted(token)` says that everything up to a token is durable.
 template <class P>
 concept persistent_protocol =
-    protocol<P> &&
-    requires(P& p, persist_token token, const typename P::record& record,
-             const typename P::snapshot& snapshot, steady_time now, typename P::output& out) {
-        p.restore(token, snapshot);
-        p.replay(token, record);
+    protocol<P> && requires(P& p, persist_token token, steady_time now, typename P::output& out) {
         p.persisted(token, now, out);
         out.records;
+    };
+
+/// A persistent protocol that its driver can rebuild from its records.
+///
+/// After a restart a new object gets the latest snapshot, if there is one, and then each record after it, in order.
+/// Then it is started.
+template <class P>
+concept recoverable_protocol =
+    persistent_protocol<P> &&
+    requires(P& p, persist_token token, const typename P::record& record,
+             const typename P::snapshot& snapshot, typename P::output& out) {
+        p.restore(token, snapshot);
+        p.replay(token, record);
         out.snapshot;
     };
+
+/// A protocol whose `status` returns a struct of counters and state. Its text is a line of name=value.
+template <class P>
+concept monitored_protocol =
+    protocol<P> && requires(const P& p, std::string& text) { p.status().append_to(text); };
 
 /// The functions that a simple protocol does not need to write. Derive from it.
 ///

@@ -28,11 +28,16 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/latency.hpp>
 
 namespace coterie::inline v0::sim {
+
+/// Deprecated: use file_errc.
+using disk_errc COTERIE_DETAIL_DEPRECATED("use file_errc") = file_errc;
+using coterie::describe;  // NOLINT(misc-unused-using-decls): 6e15778 had sim::describe(disk_errc).
 
 /// The behaviour of a simulated disk: speed, size, failures, losses at a crash.
 struct disk_profile {

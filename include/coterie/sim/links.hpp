@@ -24,6 +24,9 @@
 
 namespace coterie::inline v0::sim {
 
+/// The name that 6e15778 gave trace::node_id.
+using trace::node_id;  // NOLINT(misc-unused-using-decls)
+
 /// The behaviour of a link: delay, loss, duplicates, corruption, bandwidth.
 struct link_profile {
     latency delay =

@@ -24,6 +24,7 @@
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/anchor.hpp>
+#include <coterie/sim/detail/moved_names.hpp>  // IWYU pragma: export
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/event_queue.hpp>
 #include <coterie/sim/node_clock.hpp>

@@ -24,9 +24,9 @@
 #include <vector>
 
 #include <coterie/sim/duration_text.hpp>
+#include <coterie/sim/fault.hpp>
 #include <coterie/sim/fault_kind.hpp>
 #include <coterie/sim/fault_operand_text.hpp>
-#include <coterie/sim/fault_script.hpp>
 #include <coterie/sim/link_change.hpp>
 #include <coterie/sim/script_error.hpp>
 

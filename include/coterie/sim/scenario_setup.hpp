@@ -21,6 +21,7 @@
 #include <vector>
 
 #include <coterie/core/error.hpp>
+#include <coterie/sim/detail/moved_names.hpp>  // IWYU pragma: export
 #include <coterie/sim/duration_text.hpp>
 #include <coterie/sim/fault_script.hpp>
 #include <coterie/sim/parse_fault_script.hpp>

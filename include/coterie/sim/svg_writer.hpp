@@ -1,0 +1,7 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+#include <coterie/core/detail/deprecated.hpp>
+#include <coterie/trace/svg_writer.hpp>  // IWYU pragma: export
+
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace/svg_writer.hpp")
