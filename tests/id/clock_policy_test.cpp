@@ -37,7 +37,7 @@ struct attempts {
 
 std::expected<int, id_error> wait_for(const clock_policy& policy, eventful_sleeper& sleeper,
                                       attempts& attempt) {
-    return id::detail::with_waiting<system_clock>(policy, sleeper,
+    return id::detail::with_waiting(policy, sleeper,
                                                   [&attempt] { return attempt(); });
 }
 

@@ -91,8 +91,9 @@ struct kernel_clock_options {
 /// Complexity: one system call on Linux, about a microsecond. Thread safety: any number of threads.
 class kernel_clock_error {
 public:
+    kernel_clock_error() = default;
     /// Requires: options that are not negative.
-    explicit constexpr kernel_clock_error(const kernel_clock_options& options = {}) noexcept
+    explicit constexpr kernel_clock_error(const kernel_clock_options& options) noexcept
         : options_(options) {
         COTERIE_ASSERT(options.additional_error.count() >= 0);
     }

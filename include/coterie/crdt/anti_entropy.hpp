@@ -37,6 +37,7 @@
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/status_text.hpp>
@@ -72,6 +73,8 @@ enum class anti_entropy_errc : std::uint8_t {
 
 /// Options of anti_entropy: the interval and the size of the buffer.
 struct anti_entropy_options {
+    /// Deprecated: only the constructor that takes the options first reads it.
+    std::uint64_t session = 0;
     /// How long changes from peers are collected before they go on. A peer that does not answer for this time is
     /// asked what it has. Requires: > 0.
     std::chrono::nanoseconds interval = std::chrono::milliseconds(100);
@@ -151,6 +154,10 @@ public:
         COTERIE_ASSERT(options.max_deltas > 0);
         for (auto& p : peers) add_peer(std::move(p));
     }
+    COTERIE_DETAIL_DEPRECATED("pass the session first")
+    anti_entropy(const anti_entropy_options& options, std::vector<Address> peers,
+                 State state = State())
+        : anti_entropy(options.session, std::move(peers), std::move(state), options) {}
 
     /// Returns the value of this replica.
     [[nodiscard]] const State& state() const noexcept { return state_; }
@@ -188,6 +195,8 @@ public:
 
     /// Returns the state of the replica, for monitoring. Complexity: linear in the number of peers.
     [[nodiscard]] anti_entropy_status status() const noexcept;
+    COTERIE_DETAIL_DEPRECATED("use status().buffered")
+    [[nodiscard]] std::size_t buffered() const noexcept { return deltas_.size(); }
 
     /// Sends each peer the whole state.
     void start(steady_time now, output& out) {

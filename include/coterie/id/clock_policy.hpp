@@ -194,11 +194,8 @@ constexpr bool waits_for(const clock_policy& policy, id_errc code) noexcept {
 /// Calls `attempt` until it succeeds or fails for good, sleeping in between as its error says. Each round
 /// asks the clock again, and all rounds together wait for at most policy.max_wait: a clock that steps
 /// back while somebody waits cannot hold him for ever.
-template <class Clock, class Sleeper, class Attempt>
+template <class Sleeper, class Attempt>
 constexpr auto with_waiting(const clock_policy& policy, Sleeper& sleeper, Attempt&& attempt) {
-    static_assert(sleeper_fits<Sleeper, Clock>,
-                  "A manual clock stands still while this sleeper waits. Pass the clock by "
-                  "reference (manual_clock&) and a manual_sleeper, or call try_next().");
     constexpr std::chrono::nanoseconds shortest = std::chrono::microseconds(1);
     std::chrono::nanoseconds left = policy.max_wait;
     auto result = attempt();

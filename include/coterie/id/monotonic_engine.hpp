@@ -284,7 +284,7 @@ private:
     std::expected<typename Shape::id, id_error> next_slowly(Time now) {
         auto id = try_next_slowly<Shape>(now);
         if (id.has_value() || !waits_for(options_.clock, id.error().code)) return id;
-        return with_waiting<Clock>(options_.clock, sleeper_, [this] { return try_next<Shape>(); });
+        return with_waiting(options_.clock, sleeper_, [this] { return try_next<Shape>(); });
     }
 
     monotonic_options options_;

@@ -334,7 +334,7 @@ private:
         if (claimed.has_value()) [[likely]]
             return claimed;
         if (!detail::waits_for(options_.clock, claimed.error().code)) return claimed;
-        return detail::with_waiting<Clock>(options_.clock, sleeper_,
+        return detail::with_waiting(options_.clock, sleeper_,
                                            [this, n] { return claim(n); });
     }
 

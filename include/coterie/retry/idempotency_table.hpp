@@ -78,10 +78,10 @@ struct stored_call {
     const call_record<Result>* record = nullptr;
 };
 
-/// A type that keeps the records and the ledger of an idempotency table.
+/// A type that keeps the records of an idempotency table.
 ///
-/// It finds records by key, and has two queues: calls in flight, and calls that are over. Before each change of a
-/// record the table sets the ledger. A store on disk must write both at once, or in this order.
+/// It finds records by key, and has two queues: calls in flight, and calls that are over. A store that outlives its
+/// table must be a ledger_store too.
 template <class S, class Key, class Result>
 concept call_store = requires(S& s, const Key& key, call_record<Result> record, bool is_over) {
     { s.find(key) } -> std::same_as<const call_record<Result>*>;  // null where there is none
@@ -89,7 +89,14 @@ concept call_store = requires(S& s, const Key& key, call_record<Result> record, 
     s.erase(key);
     { s.size() } -> std::convertible_to<std::size_t>;
     { s.front(is_over) } -> std::same_as<stored_call<Key, Result>>;  // the oldest of a queue
-    { s.ledger() } -> std::convertible_to<call_ledger>;              // what was set last
+};
+
+/// A call_store that also keeps the ledger of its table.
+///
+/// Before each change of a record the table sets the ledger. A store on disk must write both at once, or in this order.
+template <class S>
+concept ledger_store = requires(S& s) {
+    { s.ledger() } -> std::convertible_to<call_ledger>;  // what was set last
     s.set_ledger(call_ledger{});
 };
 
@@ -100,7 +107,8 @@ concept call_store = requires(S& s, const Key& key, call_record<Result> record, 
 template <keyed_hashable Key, class Result>
 class memory_call_store {
 public:
-    explicit memory_call_store(const hash_key& k = default_hash_key())
+    memory_call_store() : memory_call_store(default_hash_key()) {}
+    explicit memory_call_store(const hash_key& k)
         : nodes_(0, keyed_hash<Key>(k)) {}
     // The queues point to the nodes, which a move leaves where they are.
     memory_call_store(memory_call_store&& other) noexcept
@@ -196,17 +204,21 @@ public:
         const Result* result = nullptr;
     };
 
-    explicit idempotency_table(const idempotency_options& o = {}) : idempotency_table(o, Store()) {}
+    explicit idempotency_table(const idempotency_options& o = {})
+        : idempotency_table(o, Store(), call_ledger()) {}
     /// Makes a table of a store that may have records already.
     ///
     /// The options may differ from the earlier ones. If there are more than `capacity` records, the first call
     /// forgets the oldest.
     idempotency_table(const idempotency_options& o, Store store)
-        : options_(o), store_(std::move(store)), ledger_(store_.ledger()) {
-        constexpr std::chrono::hours longest(20 * 365 * 24);
-        COTERIE_ASSERT(o.remember_for.count() > 0 && o.remember_for <= longest);
-        COTERIE_ASSERT(o.lease.count() > 0 && o.lease <= longest && o.capacity > 0);
-    }
+        requires ledger_store<Store>
+        : idempotency_table(o, std::move(store), call_ledger()) {}
+    /// Makes a table of a store that has records but no ledger, as those of 6e15778 have.
+    ///
+    /// `last_token` is the largest token that was ever given. Unless the store keeps the ledger from now on, a call
+    /// that was forgotten before a restart may run again after it.
+    idempotency_table(const idempotency_options& o, Store store, std::uint64_t last_token)
+        : idempotency_table(o, std::move(store), call_ledger{.last_token = last_token}) {}
 
     /// Takes a call that the client issued at `issued`, by the table's clock. Returns: what to do.
     ///
@@ -247,6 +259,17 @@ public:
     [[nodiscard]] steady_time horizon() const noexcept { return ledger_.horizon; }
 
 private:
+    idempotency_table(const idempotency_options& o, Store store, const call_ledger& known)
+        : options_(o), store_(std::move(store)), ledger_(known) {
+        constexpr std::chrono::hours longest(20 * 365 * 24);
+        COTERIE_ASSERT(o.remember_for.count() > 0 && o.remember_for <= longest);
+        COTERIE_ASSERT(o.lease.count() > 0 && o.lease <= longest && o.capacity > 0);
+        if constexpr (ledger_store<Store>) {
+            ledger_ = store_.ledger();
+            if (ledger_.last_token < known.last_token) ledger_.last_token = known.last_token;
+        }
+    }
+
     claim answer(const Key& key, const call_record<Result>& record, std::uint64_t fingerprint);
     claim take(const Key& key, std::uint64_t fingerprint);
     const call_record<Result>* running(const Key& key, std::uint64_t token);
@@ -334,14 +357,18 @@ std::expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::aba
     const Key& key, std::uint64_t token) {
     const auto* const record = running(key, token);
     if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
-    put(key, {record->fingerprint, token, ledger_.latest,
-              saturating_add(ledger_.latest, options_.remember_for), std::nullopt, true});
+    if constexpr (ledger_store<Store>) {
+        put(key, {record->fingerprint, token, ledger_.latest,
+                  saturating_add(ledger_.latest, options_.remember_for), std::nullopt, true});
+    } else {
+        store_.erase(key);  // A store without a ledger predates `was_abandoned`, and would lose it.
+    }
     return {};
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
 void idempotency_table<Key, Result, Store>::put(const Key& key, call_record<Result> record) {
-    store_.set_ledger(ledger_);
+    if constexpr (ledger_store<Store>) store_.set_ledger(ledger_);
     store_.put(key, std::move(record));
 }
 
@@ -371,10 +398,14 @@ bool idempotency_table<Key, Result, Store>::make_room(std::size_t capacity) {
 /// A call was issued before it was claimed, which is all that the horizon needs; one that was given up was not run.
 template <class Key, class Result, call_store<Key, Result> Store>
 void idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result>& call) {
-    const bool may_have_run = !call.record->was_abandoned;
-    if (may_have_run && call.record->since > ledger_.horizon) ledger_.horizon = call.record->since;
+    steady_time since = call.record->since;
+    if constexpr (!ledger_store<Store>) {
+        // A store without a ledger predates `since` too.
+        since = call.record->until - (call.record->result ? options_.remember_for : options_.lease);
+    }
+    if (!call.record->was_abandoned && since > ledger_.horizon) ledger_.horizon = since;
     const Key key = *call.key;  // which is in what the store erases
-    store_.set_ledger(ledger_);
+    if constexpr (ledger_store<Store>) store_.set_ledger(ledger_);
     store_.erase(key);
 }
 

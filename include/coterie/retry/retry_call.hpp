@@ -68,9 +68,6 @@ struct retry_error {
 template <monotonic_clock Clock, class Sleeper, random_bit_generator Random,
           budget Budget = no_budget, observer Observer = no_observer>
 struct retry_environment {
-    static_assert(sleeper_fits<Sleeper, Clock&>,
-                  "A manual clock stands still while this sleeper waits. Pass a manual_sleeper.");
-
     Clock& clock;
     Sleeper& sleeper;
     Random& random;
