@@ -105,9 +105,15 @@ struct sqlite_options {
 /// `code_of` turns them into an error of a store. Thread safety: none; one thread after another may use it.
 class sqlite_rows {
 public:
-    /// Opens a file or creates one. No other process can open it meanwhile. Complexity: linear in the file.
+    /// A function that tells whether a row is of a later version than this program reads.
+    using version_check = bool (*)(const sqlite_options& options, std::span<const std::byte> key,
+                                   std::span<const std::byte> value);
+
+    /// Opens a file or creates one. No other process can open it meanwhile. A file of a later version, or with a row for
+    /// which `is_newer` is true, is refused and not changed. Complexity: linear in the file.
     static std::expected<sqlite_rows, sqlite_error> open(const std::string& path,
-                                                         const sqlite_options& options);
+                                                         const sqlite_options& options,
+                                                         version_check is_newer = nullptr);
 
     /// Finds a row. Returns: SQLITE_ROW, and `value()` is valid until the next call; or SQLITE_DONE.
     int find(std::uint64_t number, std::span<const std::byte> key);
@@ -144,6 +150,13 @@ public:
     /// Returns an error that says that the content of the file makes no sense.
     [[nodiscard]] std::unexpected<sqlite_error> damaged(std::string detail) const {
         return fail(sqlite_errc::damaged, std::move(detail));
+    }
+    /// Returns an error that says that a later program has written the file. Closing the file then leaves it as it is.
+    [[nodiscard]] std::unexpected<sqlite_error> unsupported(std::string detail) {
+        // SQLite would copy the log into the file and remove it. A log that this process has made is empty, and must go.
+        (void)::sqlite3_db_config(db_.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, had_log_ ? 1 : 0,
+                                  nullptr);
+        return fail(sqlite_errc::unsupported_version, std::move(detail));
     }
     /// Returns the error of a store for a result code of SQLite.
     [[nodiscard]] replication::store_errc code_of(int result) const noexcept;
@@ -187,11 +200,13 @@ private:
     statement prepare(const char* sql);
     std::int64_t ask(const char* sql);
 
-    [[nodiscard]] bool is_cut_off(const std::string& path, const char* vfs) const;
+    [[nodiscard]] static bool has_log(const std::string& path, const char* vfs);
+    [[nodiscard]] bool is_empty() const;
     std::expected<void, sqlite_error> take(const sqlite_options& options, bool& is_new);
     std::expected<void, sqlite_error> make_tables();
     std::expected<void, sqlite_error> check_tables();
-    std::expected<void, sqlite_error> check_rows();
+    std::expected<void, sqlite_error> check_rows(const sqlite_options& options,
+                                                 version_check is_newer);
     [[nodiscard]] std::unexpected<sqlite_error> fail(int result) const;
     [[nodiscard]] std::unexpected<sqlite_error> fail(sqlite_errc code, std::string detail) const {
         return std::unexpected(sqlite_error{code, file_, std::move(detail)});
@@ -206,6 +221,7 @@ private:
     std::span<const std::byte> value_;
     std::vector<std::byte> row_;
     std::uint64_t mark_ = 0;
+    bool had_log_ = false;  // before the file was opened
 };
 
 // --- details: rows -----------------------------------------------------------------------------------
@@ -378,23 +394,27 @@ inline std::int64_t sqlite_rows::ask(const char* sql) {
     return ::sqlite3_step(s.get()) == SQLITE_ROW ? ::sqlite3_column_int64(s.get(), 0) : -1;
 }
 
-/// Whether the file is empty and has a log: SQLite would remove that.
-inline bool sqlite_rows::is_cut_off(const std::string& path, const char* vfs) const {
+inline bool sqlite_rows::has_log(const std::string& path, const char* vfs) {
+    sqlite3_vfs* const files = ::sqlite3_vfs_find(vfs);
+    int exists = 0;
+    return files != nullptr &&
+           files->xAccess(files, (path + "-wal").c_str(), SQLITE_ACCESS_EXISTS, &exists) ==
+               SQLITE_OK &&
+           exists != 0;
+}
+
+inline bool sqlite_rows::is_empty() const {
     sqlite3_file* file = nullptr;
     sqlite3_int64 size = 0;
-    int has_log = 0;
     (void)::sqlite3_file_control(db_.get(), "main", SQLITE_FCNTL_FILE_POINTER,
                                  static_cast<void*>(&file));
-    sqlite3_vfs* const files = ::sqlite3_vfs_find(vfs);
-    if (file == nullptr || file->pMethods == nullptr || files == nullptr) return false;
-    if (file->pMethods->xFileSize(file, &size) != SQLITE_OK || size > 0) return false;
-    return files->xAccess(files, (path + "-wal").c_str(), SQLITE_ACCESS_EXISTS, &has_log) ==
-               SQLITE_OK &&
-           has_log != 0;
+    if (file == nullptr || file->pMethods == nullptr) return false;
+    return file->pMethods->xFileSize(file, &size) == SQLITE_OK && size == 0;
 }
 
 inline std::expected<sqlite_rows, sqlite_error> sqlite_rows::open(const std::string& path,
-                                                                  const sqlite_options& options) {
+                                                                  const sqlite_options& options,
+                                                                  version_check is_newer) {
     sqlite_rows rows;
     rows.file_ = path;
     // Else some names would have a meaning of their own.
@@ -406,7 +426,9 @@ inline std::expected<sqlite_rows, sqlite_error> sqlite_rows::open(const std::str
     rows.db_.reset(db);
     if (opened != SQLITE_OK) return rows.fail(opened);
     if (::sqlite3_db_readonly(db, "main") != 0) return rows.fail(sqlite_errc::read_only, "");
-    if (rows.is_cut_off(name, options.vfs))
+    rows.had_log_ = has_log(name, options.vfs);
+    // SQLite would remove the log of an empty file.
+    if (rows.had_log_ && rows.is_empty())
         return rows.fail(sqlite_errc::damaged, "it is empty, and its log is not");
     bool is_new = false;
     if (const auto taken = rows.take(options, is_new); !taken.has_value())
@@ -428,7 +450,7 @@ inline std::expected<sqlite_rows, sqlite_error> sqlite_rows::open(const std::str
           &rows.recent_put_, &rows.recent_drop_, &rows.commit_, &rows.roll_back_})
         if (*s == nullptr) return rows.fail(::sqlite3_errcode(db));
     if (!is_new) {
-        if (const auto good = rows.check_rows(); !good.has_value())
+        if (const auto good = rows.check_rows(options, is_newer); !good.has_value())
             return std::unexpected(good.error());
     }
     return rows;
@@ -457,8 +479,7 @@ inline std::expected<void, sqlite_error> sqlite_rows::take(const sqlite_options&
     is_new = owner == 0 && found == 0 && names == 0;
     if (!is_new && owner != application)
         return fail(sqlite_errc::foreign, "a database of something else");
-    if (found > version)
-        return fail(sqlite_errc::unsupported_version, "version " + std::to_string(found));
+    if (found > version) return unsupported("version " + std::to_string(found));
     if (const auto good = is_new ? make_tables() : check_tables(); !good.has_value()) return good;
     if (const int done = run("COMMIT"); done != SQLITE_OK) return fail(done);
 
@@ -500,7 +521,8 @@ inline std::expected<void, sqlite_error> sqlite_rows::check_tables() {
 }
 
 // A page that nothing leads to any more is found by SQLite, and a row that has changed by its sum.
-inline std::expected<void, sqlite_error> sqlite_rows::check_rows() {
+inline std::expected<void, sqlite_error> sqlite_rows::check_rows(const sqlite_options& options,
+                                                                 version_check is_newer) {
     {
         const statement check = prepare("PRAGMA quick_check(1)");
         if (const int result = ::sqlite3_step(check.get()); result != SQLITE_ROW)
@@ -522,6 +544,8 @@ inline std::expected<void, sqlite_error> sqlite_rows::check_rows() {
                 : std::lexicographical_compare(key.begin(), key.end(), key_.begin(), key_.end());
         if (!is_first && !is_behind) result = SQLITE_CORRUPT;
         if (result == SQLITE_CORRUPT) break;
+        if (is_newer != nullptr && is_newer(options, key_, value_))
+            return unsupported("a key or a value");
         number = number_;
         key.assign(key_.begin(), key_.end());
     }

@@ -50,13 +50,17 @@ class sqlite_store {
     using stored = replication::stored<V>;
 
 public:
-    /// Opens a file or creates one. Reads all of an old file, to find damage. Errors: see sqlite_errc.
+    /// Opens a file or creates one. Reads all of an old file, to find damage. Errors: see sqlite_errc;
+    /// unsupported_version also if the codec of a key or a value says so. Such a file is not changed.
     static std::expected<sqlite_store, sqlite_error> open(const std::string& path,
                                                           const sqlite_options& options = {}) {
-        auto rows = sqlite_rows::open(path, options);
+        auto rows = sqlite_rows::open(path, options, is_newer);
         if (!rows.has_value()) return std::unexpected(std::move(rows.error()));
         sqlite_store made(*std::move(rows), options);
         if (!made.recover()) return made.rows_.damaged("a change that makes no sense");
+        for (const auto& [at, e] : made.recent_)
+            if (e.row.has_value() && is_newer(options, at.key, view_of(e.row)))
+                return made.rows_.unsupported("a key or a value");
         return made;
     }
 
@@ -136,17 +140,29 @@ private:
         encode_to(w, key);
         return key_;
     }
-    [[nodiscard]] reader read(view row) const noexcept {
+    [[nodiscard]] static reader read(view row, const sqlite_options& options) noexcept {
         // Some values take a hundred times their encoding.
-        const std::size_t most = options_.max_row_bytes;
+        const std::size_t most = options.max_row_bytes;
         return reader(row, {.max_bytes = most, .max_elements = most, .max_memory = 128 * most});
     }
     bool decode(view row, stored<Value>& into) const {
-        reader r = read(row);
+        reader r = read(row, options_);
+        return decode(r, into);
+    }
+    static bool decode(reader& r, stored<Value>& into) {
         into.life = r.varint();
         into.is_held = r.boolean();
         into.value = r.template value<Value>();
         return r.finish();
+    }
+    static bool is_newer(const sqlite_options& options, view key, view row) {
+        reader r = read(key, options);
+        if (r.template read<Key>().has_value()) {
+            stored<Value> unused;
+            r = read(row, options);
+            if (decode(r, unused)) return false;
+        }
+        return r.error().code == decode_errc::unsupported_version;
     }
 
     bool recover();
@@ -303,7 +319,7 @@ auto sqlite_store<Key, Value>::scan(std::uint64_t first, std::uint64_t last, con
         const place_ref at = which <= 0 ? place_ref{fresh->first.token, fresh->first.key} : row;
         const bool is_there = which > 0 || fresh->second.row.has_value();
         if (is_there && (after == nullptr || compare(at, from) != 0)) {
-            reader r = read(at.key);
+            reader r = read(at.key, options_);
             const Key key = r.template value<Key>();
             stored<Value> found;
             if (!r.finish() ||

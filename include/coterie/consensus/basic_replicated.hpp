@@ -188,6 +188,11 @@ public:
         return done;
     }
 
+    /// Does what `restore` does, but returns an error for a state that cannot be decoded, such as that of a later
+    /// program. Nothing has changed then. `restore` requires a state that can be decoded.
+    [[nodiscard]] std::expected<void, decode_error> try_restore(persist_token token,
+                                                                const snapshot& s);
+
     /// The functions of `persistent_protocol` and `stream_protocol`.
     void start(steady_time now, output& out);
     result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
@@ -234,7 +239,7 @@ private:
 
     // The state as bytes.
     [[nodiscard]] std::vector<std::byte> encode_state() const;
-    [[nodiscard]] bool load_state(std::span<const std::byte> state);
+    [[nodiscard]] std::expected<void, decode_error> load_state(std::span<const std::byte> state);
     void save_if_long(steady_time now, output& out);
 
     // Time of the log.

@@ -277,6 +277,8 @@ struct coterie::codec<coterie::consensus::entry_run<Command>> {
             }
             const std::size_t begin = r.offset();
             auto c = codec<Command>::decode(r);
+            // A codec may return an error that the reader does not know of. The run must not pass as an empty one.
+            if (!c.has_value()) (void)r.fail(c.error().code);
             if (!c.has_value() || (r.offset() == begin && !detail::decode_no_bytes(r)))
                 return x.begin_at(1);
             x.commands_.push_back(*std::move(c));

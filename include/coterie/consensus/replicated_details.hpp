@@ -84,10 +84,17 @@ std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcep
 
 template <state_machine S, class M>
 void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
-    raft_.restore(token, s);
-    const bool is_loaded = load_state(s.state);
+    const bool is_loaded = try_restore(token, s).has_value();
     COTERIE_ASSERT(is_loaded);
+}
+
+template <state_machine S, class M>
+auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
+    -> std::expected<void, decode_error> {
+    if (const auto loaded = load_state(s.state); !loaded.has_value()) return loaded;
+    raft_.restore(token, s);
     snapshot_bytes_ = s.state.size();
+    return {};
 }
 
 template <state_machine S, class M>
@@ -118,7 +125,7 @@ template <state_machine S, class M>
 void basic_replicated<S, M>::settle(steady_time now, output& out) {
     const std::uint64_t applied = raft_.applied();
     if (raft_.has_arrived_state()) {
-        if (load_state(raft_.arrived_state())) {
+        if (load_state(raft_.arrived_state()).has_value()) {
             raft_.install_snapshot(now, out);
             finish_known(out);
         } else {
@@ -201,16 +208,18 @@ std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
 }
 
 template <state_machine S, class M>
-bool basic_replicated<S, M>::load_state(std::span<const std::byte> state) {
+auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
+    -> std::expected<void, decode_error> {
     constexpr std::size_t any = ~std::size_t{0};
     reader r(state, {.max_bytes = any, .max_elements = any, .max_memory = any});
     auto sessions = r.read<session_table<answer>>();
     auto machine = r.read<S>();
-    if (!r.finish() || !sessions.has_value() || !machine.has_value()) return false;
+    if (!r.finish() || !sessions.has_value() || !machine.has_value())
+        return std::unexpected(r.error());
     sessions_ = *std::move(sessions);
     machine_ = *std::move(machine);
     is_loaded_ = true;
-    return true;
+    return {};
 }
 
 template <state_machine S, class M>

@@ -59,6 +59,9 @@ struct record_log_options {
     bool create = true;
     /// A secret. It prevents that somebody who fills records writes bytes that look like a frame of the log.
     hash_key key = default_hash_key();
+    /// True: `open` changes no file of an existing log. Read the records, and call `repair` if you accept them. The log of a
+    /// later program then stays as it is.
+    bool defer_repair = false;
 
     /// Returns the first option with an invalid value and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -84,7 +87,8 @@ public:
     template <class T>
     using result = std::expected<T, record_log_error>;
 
-    /// Opens a log or makes a new one. Reads all records after the snapshot and checks them.
+    /// Opens a log or makes a new one. Reads all records after the snapshot and checks them. A log that is damaged or of
+    /// a later version is not changed.
     ///
     /// Requires: the options make sense.
     /// Errors: damaged with the place, missing, unsupported_version, no_log, no_space, files_failed.
@@ -117,8 +121,12 @@ public:
     template <class Visit>
     result<void> replay(Visit&& visit);
 
+    /// Removes what a crash has left, and makes all records durable. Only a log with `defer_repair` needs it; `append`,
+    /// `sync` and `begin_snapshot` call it too. Errors: as write.
+    result<void> repair();
+
     /// Collects a record. Returns: its number. It is durable after a sync.
-    /// Errors: record_too_large, too_much_collected, unusable.
+    /// Errors: record_too_large, too_much_collected, unusable; those of a deferred repair.
     result<std::uint64_t> append(std::span<const std::byte> record);
 
     /// Passes the collected records to the files. It syncs only when a new segment begins.
@@ -174,6 +182,7 @@ private:
     result<void> begin_segment();
     result<void> add_segment(segment fresh);
     void mark_synced();
+    [[nodiscard]] std::size_t covered_segments() const noexcept;
     void remove_covered();
     void skip_to_covered() noexcept;
     result<void> put_in_snapshot(snapshot& begun, std::span<const std::byte> data);
@@ -192,6 +201,8 @@ private:
     std::vector<segment> segments_;
     // Whether the last segment is this process's own.
     bool appending_ = false;
+    // The files that `repair` removes, until it has succeeded.
+    std::optional<std::vector<std::string>> leftovers_;
 
     // Frames of the records from written_ + 1 to next_ - 1.
     std::vector<std::byte> collected_;
@@ -224,6 +235,8 @@ template <file_system Files>
 auto record_log<Files>::append(std::span<const std::byte> record) -> result<std::uint64_t> {
     if (const auto usable = files_.usable(); !usable.has_value())
         return std::unexpected(usable.error());
+    if (leftovers_.has_value())
+        if (const auto done = repair(); !done.has_value()) return std::unexpected(done.error());
     if (record.size() > options_.max_record_bytes)
         return detail::log_error(record_log_errc::record_too_large);
     if (collected_.size() + record.size() > options_.max_collected_bytes)
@@ -248,6 +261,7 @@ auto record_log<Files>::write() -> result<void> {
 
 template <file_system Files>
 auto record_log<Files>::sync() -> result<void> {
+    if (const auto done = repair(); !done.has_value()) return done;
     if (const auto done = write(); !done.has_value()) return done;
     if (synced_ == written_) return {};
     if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
@@ -293,11 +307,17 @@ auto record_log<Files>::add_segment(segment fresh) -> result<void> {
 }
 
 template <file_system Files>
+std::size_t record_log<Files>::covered_segments() const noexcept {
+    std::size_t count = 0;
+    while (count + 1 < segments_.size() && segments_[count + 1].first <= covered_ + 1) ++count;
+    return count;
+}
+
+template <file_system Files>
 void record_log<Files>::remove_covered() {
-    auto kept = segments_.begin();
-    for (; segments_.end() - kept > 1 && kept[1].first <= covered_ + 1; ++kept)
-        files_.remove(path(*kept));
-    segments_.erase(segments_.begin(), kept);
+    const std::size_t count = covered_segments();
+    for (std::size_t i = 0; i < count; ++i) files_.remove(path(segments_[i]));
+    segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(count));
 }
 
 template <file_system Files>
@@ -329,7 +349,7 @@ auto record_log<Files>::replay(Visit&& visit) -> result<void> {
 template <file_system Files>
 auto record_log<Files>::begin_snapshot(std::uint64_t covers) -> result<void> {
     COTERIE_ASSERT(covers > 0 && covers >= covered_);
-    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
+    if (const auto done = repair(); !done.has_value()) return done;
     begun_.reset();
     const auto size = files_.make(new_snapshot(), {.kind = 's', .number = covers, .salt = salt_});
     if (!size.has_value()) return std::unexpected(size.error());
@@ -424,13 +444,34 @@ auto record_log<Files>::recover() -> result<void> {
     salt_ = static_cast<std::uint32_t>(
         hash_of(options_.key, files_.directory(), segments_.empty() ? 0 : segments_.back().first));
     if (const auto done = check_snapshots(*found); !done.has_value()) return done;
-    if (!segments_.empty()) return check_segments();
+    if (!segments_.empty()) {
+        if (const auto done = check_segments(); !done.has_value()) return done;
+        return options_.defer_repair ? result<void>() : repair();
+    }
     if (covered_ != 0) return detail::log_error(record_log_errc::missing, files_.directory());
     if (!options_.create) return no_log;
+    if (const auto done = repair(); !done.has_value()) return done;
     return begin_segment();
 }
 
-// The latest one counts, and those before it are removed. Files of other names are left alone.
+template <file_system Files>
+auto record_log<Files>::repair() -> result<void> {
+    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
+    if (!leftovers_.has_value()) return {};
+    for (const std::string& name : *leftovers_) files_.remove(files_.path(name));
+    remove_covered();
+    if (const std::uint64_t end = next_; synced_ + 1 < end) {
+        next_ = synced_ + 1;
+        const auto copied = copy_records(segments_.back(), end);
+        next_ = end;
+        collected_.clear();
+        if (!copied.has_value()) return copied;
+    }
+    leftovers_.reset();
+    return {};
+}
+
+// The latest one counts, and `repair` removes those before it. Files of other names are left alone.
 template <file_system Files>
 auto record_log<Files>::check_snapshots(const std::vector<file_entry>& found) -> result<void> {
     for (const file_entry& f : found) {
@@ -444,19 +485,20 @@ auto record_log<Files>::check_snapshots(const std::vector<file_entry>& found) ->
         const auto salt = detail::read_header(file, 's', covered_);
         if (!salt.has_value()) return std::unexpected(salt.error());
     }
+    std::vector<std::string>& leftovers = leftovers_.emplace();
     for (const file_entry& f : found)
         if (detail::number_in(f.name, ".snapshot").value_or(covered_) != covered_ ||
             f.name == "segment.new" || f.name == "snapshot.new")
-            files_.remove(files_.path(f.name));
+            leftovers.push_back(f.name);
     return {};
 }
 
 template <file_system Files>
 auto record_log<Files>::check_segments() -> result<void> {
-    remove_covered();
-    if (segments_.front().first > covered_ + 1)
-        return detail::log_error(record_log_errc::missing, path(segments_.front()));
-    for (std::size_t i = 0;; ++i) {
+    const std::size_t first = covered_segments();
+    if (segments_[first].first > covered_ + 1)
+        return detail::log_error(record_log_errc::missing, path(segments_[first]));
+    for (std::size_t i = first;; ++i) {
         const bool is_last = i + 1 == segments_.size();
         const std::uint64_t end = is_last ? ~std::uint64_t{0} : segments_[i + 1].first;
         auto records = open(segments_[i]);
@@ -482,9 +524,8 @@ auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
     if (*synced >= last.number() && *synced > covered_)
         return detail::log_error(record_log_errc::damaged, last.path(), last.offset());
     synced_ = written_ = std::max(*synced, covered_);
-    next_ = written_ + 1;
-    if (next_ >= last.number()) return {};
-    return copy_records(segments_.back(), last.number());
+    next_ = std::max(written_ + 1, last.number());
+    return {};
 }
 
 // Nobody knows whether these records are durable. After a sync that failed they may be in the system's memory alone, and a

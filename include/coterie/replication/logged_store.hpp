@@ -33,10 +33,13 @@ namespace coterie::inline v0::replication {
 template <class Key, replicated_value Value, file_system Files>
 class logged_store {
 public:
-    /// Opens a store, or makes a new one. Errors: those of record_log::open; damaged, if a record is not of this store.
+    /// Opens a store, or makes a new one. Errors: those of record_log::open; damaged, if a record is not of this store;
+    /// unsupported_version, if the codec of a key or a value says so. A store that is refused is not changed.
     static std::expected<logged_store, record_log_error> open(
         Files& files, std::string directory, const record_log_options& options = {}) {
-        auto log = record_log<Files>::open(files, std::move(directory), options);
+        record_log_options deferred = options;
+        deferred.defer_repair = true;
+        auto log = record_log<Files>::open(files, std::move(directory), deferred);
         if (!log.has_value()) return std::unexpected(log.error());
         logged_store store(*std::move(log));
         if (const auto read = store.recover(); !read.has_value())
@@ -138,8 +141,8 @@ private:
             (void)all_.erase(c.token, c.key);
     }
 
-    /// Applies what some bytes say: a mark, and changes. Returns: whether they say it.
-    bool read(std::span<const std::byte> bytes) {
+    /// Applies what some bytes say: a mark, and changes. Errors: damaged, unsupported_version.
+    std::expected<void, record_log_error> read(std::span<const std::byte> bytes) {
         reader r(bytes, limits);
         next_mark_ = r.varint();
         (void)all_.set_mark(next_mark_);
@@ -147,19 +150,24 @@ private:
             const change c = decode(r);
             if (r.ok()) apply(c);
         }
-        return r.ok();
+        if (r.ok()) return {};
+        const bool is_newer = r.error().code == decode_errc::unsupported_version;
+        return std::unexpected(record_log_error{
+            is_newer ? record_log_errc::unsupported_version : record_log_errc::damaged, "store"});
     }
     std::expected<void, record_log_error> recover() {
         const auto snapshot = log_.read_snapshot();
         if (!snapshot.has_value()) return std::unexpected(snapshot.error());
-        bool is_good = snapshot->empty() || read(*snapshot);
+        std::expected<void, record_log_error> decoded;
+        if (!snapshot->empty()) decoded = read(*snapshot);
         snapshot_bytes_ = snapshot->size();
         const auto replayed = log_.replay([&](std::uint64_t, std::span<const std::byte> record) {
             logged_bytes_ += record.size();
-            return is_good = is_good && read(record);
+            if (decoded.has_value()) decoded = read(record);
+            return decoded.has_value();
         });
-        if (!is_good) return std::unexpected(record_log_error{record_log_errc::damaged, "store"});
-        return replayed;
+        if (!decoded.has_value()) return decoded;
+        return replayed.has_value() ? log_.repair() : replayed;
     }
     std::expected<void, record_log_error> write_all() {
         if (const auto begun = log_.begin_snapshot(log_.next() - 1); !begun.has_value())
