@@ -47,7 +47,12 @@ CLI::Validator whole_number() {
     return {[](std::string& text) -> std::string {
                 std::uint64_t number = 0;
                 const char* const end = text.data() + text.size();
-                const auto [rest, error] = std::from_chars(text.data(), end, number);
+                std::string_view digits = text;
+                if (digits.starts_with('+')) digits.remove_prefix(1);
+                const bool is_hex = digits.starts_with("0x") || digits.starts_with("0X");
+                if (is_hex) digits.remove_prefix(2);
+                const auto [rest, error] =
+                    std::from_chars(digits.data(), end, number, is_hex ? 16 : 10);
                 if (error == std::errc{} && rest == end) {
                     text = std::to_string(number);  // CLI11 takes 010 for 8
                     return {};

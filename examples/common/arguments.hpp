@@ -37,7 +37,7 @@ template <class T>
     requires std::integral<T> || std::floating_point<T>
 [[nodiscard]] CLI::Validator between(T low, T high);
 
-/// Accepts whole numbers from 0.
+/// Accepts whole numbers from 0, decimal or with 0x.
 [[nodiscard]] CLI::Validator whole_number();
 
 /// Accepts numbers above 0, up to 10^9.

@@ -311,6 +311,7 @@ std::string draw_faults(const partition_options& options, const trace::trace& re
     for (const sim::fault& f : options.faults.faults)
         faults.insert(std::upper_bound(faults.begin(), faults.end(), f, is_earlier), f);
     svg_column column;
+    if (faults.empty()) column.add(to_svg(recorder, {.max_width = 1000}));
     for (auto next = faults.begin(); next != faults.end() && column.size() < most_rows;) {
         trace::diagram_options row{.max_width = 1000};
         row.part.from = steady_time(next->at - 200ms);

@@ -75,7 +75,8 @@ int run(int argc, char** argv) {
                                 to_string(faults.error())));
     options.faults = *std::move(faults);
     if (options.faults.faults.empty())
-        return fail(fmt::format("{}: expected a fault, as: at 3s crash n1", script));
+        fmt::print(stderr, "partition: {}: playing without faults; write one as: at 3s crash n1\n",
+                   script);
     if (examples::length_of(options) > std::chrono::minutes(10))
         return fail("the script goes on for longer than ten minutes");
     return play(options, svg);

@@ -40,6 +40,11 @@ constexpr chapter chapters[] = {
     {"A partition down the middle", tour::a_partition, true},
 };
 
+// The partition was chapter 6 in the first release, and the only chapter that drew. Today's chapter 6 draws nothing, so
+// a command line with --chapter 6 and --diagram means the partition.
+constexpr std::size_t number_of_partition = 10;
+constexpr std::size_t first_number_of_partition = 6;
+
 void tell(std::size_t index, const tour::telling& how) {
     const chapter& c = chapters[index];
     const std::string title = fmt::format("Chapter {}. {}", index + 1, c.title);
@@ -57,15 +62,18 @@ int run(int argc, char** argv) {
         ->check(examples::between(std::size_t{1}, std::size(chapters)));
     app.add_flag("--live", how.live, "use the machine's clock and entropy instead of the story's");
     app.add_option("--diagram", how.diagram,
-                   "the SVG file of chapter 8 or 10; default leader.svg or tour.svg")
+                   "the SVG file of chapter 10, or of --chapter 8; default tour.svg or leader.svg")
         ->type_name("FILE")
         ->check(examples::writable_file());
     if (const auto status = examples::parse(app, argc, argv)) return *status;
-    if (!how.diagram.empty() && (number == 0 || !chapters[number - 1].draws)) {
-        fmt::print(stderr, "tour: --diagram {}: expected --chapter 8 or --chapter 10 too\n",
-                   how.diagram);
-        return examples::bad_input;
+    if (!how.diagram.empty() && number == first_number_of_partition) {
+        fmt::print(stderr, "tour: --chapter {} with --diagram is deprecated; use --chapter {}\n",
+                   number, number_of_partition);
+        number = number_of_partition;
     }
+    if (!how.diagram.empty() && number != 0 && !chapters[number - 1].draws)
+        fmt::print(stderr, "tour: --diagram {}: not written, since chapter {} draws nothing\n",
+                   how.diagram, number);
 
     if (list) {
         for (std::size_t i = 0; i < std::size(chapters); ++i) {
@@ -79,7 +87,9 @@ int run(int argc, char** argv) {
     }
     for (std::size_t i = 0; i < std::size(chapters); ++i) {
         if (i != 0) fmt::print("\n");
-        tell(i, how);
+        // Two chapters draw, and one file holds one drawing.
+        tell(i,
+             i + 1 == number_of_partition ? how : tour::telling{.live = how.live, .diagram = {}});
     }
     return 0;
 }
