@@ -225,6 +225,8 @@ TEST_CASE("bytes that decode are canonical, also where a part of them is damaged
             if (!again.has_value()) continue;
             ++accepted;
             CAPTURE(x.type, round);
+            // A record of version 0 is one of an earlier release, and is written again as version 1.
+            if (x.type == "call_record" && bytes[0] == std::byte{0}) bytes[0] = std::byte{1};
             REQUIRE(*again == bytes);
         }
         CAPTURE(x.type);

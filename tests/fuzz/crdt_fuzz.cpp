@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -36,9 +37,9 @@ using namespace coterie;
 
 using fuzz::demand;
 
-template <class Value>
+template <class Value, auto Decode = fuzz::decoded<Value>>
 void check(std::span<const std::byte> input) {
-    const auto value = fuzz::decoded<Value>(input);
+    const auto value = Decode(input);
     if (!value.has_value()) return;
     Value copy = *value;
     copy.merge(*value);
@@ -52,8 +53,17 @@ void check(std::span<const std::byte> input) {
     }
 }
 
+/// A map of counters has the layout of an earlier release unless it begins with 80 00.
+template <class Map>
+std::optional<Map> decoded_counters(std::span<const std::byte> input) {
+    const bool is_new =
+        input.size() >= 2 && input[0] == std::byte{0x80} && input[1] == std::byte{0};
+    return is_new ? fuzz::decoded<Map>(input) : fuzz::migrated<Map>(input);
+}
+
 using name = std::uint8_t;
 using stamp = std::uint8_t;
+using counters = crdt::or_map<name, crdt::pn_counter<name>, name>;
 
 using check_function = void (*)(std::span<const std::byte>);
 constexpr check_function checks[] = {
@@ -78,7 +88,7 @@ constexpr check_function checks[] = {
     check<crdt::or_map<name, crdt::or_map<name, crdt::mv_register<name, name>, name>, name>>,
     check<crdt::or_map<name, crdt::lww_map<name, name, stamp, name>, name>>,
     check<crdt::or_map<name, crdt::ew_flag<name>, name>>,
-    check<crdt::or_map<name, crdt::pn_counter<name>, name>>,
+    check<counters, decoded_counters<counters>>,
 };
 
 }  // namespace

@@ -30,4 +30,16 @@ std::optional<Value> decoded(std::span<const std::byte> input) {
     return *std::move(value);
 }
 
+/// The same for bytes in the layout of an earlier release. The value has other bytes today, and those decode to it.
+template <class Value>
+std::optional<Value> migrated(std::span<const std::byte> input) {
+    auto value = coterie::decode<Value>(input);
+    if (!value.has_value()) {
+        demand(value.error().offset <= input.size());
+        return std::nullopt;
+    }
+    demand(decoded<Value>(coterie::encode(*value)) == *value);
+    return *std::move(value);
+}
+
 }  // namespace fuzz

@@ -21,7 +21,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const auto input = std::as_bytes(std::span(data, size));
     (void)fuzz::decoded<coterie::retry::sequence_window<>>(input);
     (void)fuzz::decoded<coterie::retry::producer_sequencer<std::string>>(input);
-    (void)fuzz::decoded<coterie::retry::call_record<std::string>>(input);
+    using record = coterie::retry::call_record<std::string>;
+    (void)(size > 0 && data[0] == 0 ? fuzz::migrated<record>(input) : fuzz::decoded<record>(input));
     (void)fuzz::decoded<coterie::retry::call_ledger>(input);
     using keys = coterie::retry::dedup_snapshot<std::string>;
     if (const auto snapshot = fuzz::decoded<keys>(input)) {

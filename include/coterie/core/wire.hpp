@@ -19,6 +19,8 @@
 // A reader keeps its first error, and returns zeros and empty spans from then on. So a decoder reads everything and
 // asks once, at the end. Integers are LEB128 varints (signed ones zigzag) or little-endian words. Floating-point
 // numbers have no codec: -0.0 == 0.0, and NaN equals nothing. Encode their bits if you need them.
+//
+// A decoder also reads what earlier releases wrote. Such a value may encode to other bytes today: see `wire_release`.
 
 #include <array>
 #include <bit>
@@ -94,6 +96,16 @@ struct decode_error {
     friend constexpr bool operator==(const decode_error&, const decode_error&) = default;
 };
 
+/// The release that wrote some bytes.
+///
+/// Two releases wrote a `retry::call_record` and a `crdt::or_map` of counters in different layouts under one version.
+/// A decoder tries both layouts, unless the caller names the release. Bytes of later releases name their layout.
+enum class wire_release : std::uint8_t {
+    unknown,         ///< the decoder finds the layout
+    commit_6e15778,  ///< the first release
+    commit_ec43dc4,  ///< the second release
+};
+
 /// The limits of a decoder. The defaults suit a message between peers.
 struct decode_limits {
     std::size_t max_bytes = 64 * 1024 * 1024;  ///< bytes of the whole input
@@ -101,9 +113,22 @@ struct decode_limits {
     std::size_t max_depth = 64;          ///< values within values
     /// Bytes that decoding holds at any time. Some values take a hundred times as much memory as their encoding.
     std::size_t max_memory = 256 * 1024 * 1024;
+    /// The release that wrote the bytes. The decoder then accepts no old layout of another release.
+    wire_release written_by = wire_release::unknown;
+
+    /// Returns the limits for bytes that a release stored: its name, and the defaults that it had.
+    ///
+    /// 6e15778 had no limit of memory, so use its limits only for bytes that you trust.
+    [[nodiscard]] static constexpr decode_limits of(wire_release release) noexcept {
+        decode_limits limits{.written_by = release};
+        if (release == wire_release::commit_6e15778) limits.max_memory = ~std::size_t{0};
+        return limits;
+    }
 };
 
 namespace detail {
+
+class layout_search;
 
 /// An unsigned integer that has a fixed size on the wire. Not bool, whose bytes are 0 and 1 alone, and
 /// nothing beyond 64 bits, which some compilers call integral as well.
@@ -235,6 +260,8 @@ public:
     [[nodiscard]] constexpr const decode_limits& limits() const noexcept { return limits_; }
 
 private:
+    friend class detail::layout_search;
+
     constexpr std::uint64_t long_varint() noexcept;
     constexpr void set_error(decode_errc code, std::size_t offset) noexcept;
 
@@ -243,10 +270,14 @@ private:
     std::size_t offset_ = 0;
     std::size_t last_ = 0;  // where the value read last begins
     std::size_t depth_ = 0;
-    std::size_t reserve_;  // bytes that may still be reserved
-    std::size_t memory_;   // bytes that may still be allocated
+    std::size_t reserve_;       // bytes that may still be reserved
+    std::size_t memory_;        // bytes that may still be allocated
+    std::uint64_t reread_ = 0;  // bytes that were read in one layout and then again in another
     decode_error error_{};
     bool failed_ = false;
+    wire_release layout_;  // the release that the caller named, or that is being tried
+    bool is_layout_used_ = false;
+    bool is_layout_unlikely_ = false;
 };
 
 /// Encodes and decodes a type. Specialise it for your own types.
@@ -288,12 +319,7 @@ template <encodable T>
 /// Errors: all of decode_errc. Complexity: linear in the input; memory as the limits say.
 template <encodable T>
 [[nodiscard]] constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
-                                                              const decode_limits& limits = {}) {
-    reader r(input, limits);
-    auto x = r.read<T>();
-    if (x.has_value() && !r.finish()) return std::unexpected(r.error());
-    return x;
-}
+                                                              const decode_limits& limits = {});
 
 // --- details: writer -------------------------------------------------------------------------------
 
@@ -381,7 +407,11 @@ constexpr void writer::fixed_column(std::span<const T> values) {
 // --- details: reader -------------------------------------------------------------------------------
 
 constexpr reader::reader(std::span<const std::byte> input, const decode_limits& limits) noexcept
-    : input_(input), limits_(limits), reserve_(input.size()), memory_(limits.max_memory) {
+    : input_(input),
+      limits_(limits),
+      reserve_(input.size()),
+      memory_(limits.max_memory),
+      layout_(limits.written_by) {
     if (input.size() > limits.max_bytes) set_error(decode_errc::limit_exceeded, limits.max_bytes);
 }
 
@@ -564,6 +594,121 @@ constexpr T reader::value() {
     return *std::move(x);
 }
 
+// --- details: layouts of earlier releases ----------------------------------------------------------
+
+namespace detail {
+
+/// Finds the release whose layout some bytes have, by reading them in each.
+///
+///   for (layout_search search(r);;) {
+///       auto x = ...;                        // This asks layout_search::layout(r) where the layouts differ.
+///       if (search.is_settled()) return x;   // Otherwise the reader is back at the start.
+///   }
+///
+/// Only the outermost search tries layouts. One release wrote all parts of a value, and a wrong layout often shows
+/// only in the bytes after a part. A valid reading wins over an error, then a likely one over an unlikely one, then
+/// the one that gets further, then that of ec43dc4. Bytes are read at most three times, and once if no codec asks.
+class layout_search {
+public:
+    explicit constexpr layout_search(reader& r) noexcept
+        : r_(&r),
+          offset_(r.offset_),
+          reserve_(r.reserve_),
+          memory_(r.memory_),
+          is_outermost_(r.layout_ == wire_release::unknown && r.ok()) {
+        if (is_outermost_) begin(wire_release::commit_ec43dc4);
+    }
+
+    /// Returns whether the reading that has just ended counts. If it does not, rewinds the reader for the next one.
+    [[nodiscard]] constexpr bool is_settled() noexcept {
+        if (!is_outermost_) return true;
+        if (r_->is_layout_used_ && try_another()) return false;
+        r_->layout_ = wire_release::unknown;
+        return true;
+    }
+
+    /// Returns the release whose layout to read. Requires: a search is running.
+    [[nodiscard]] static constexpr wire_release layout(reader& r) noexcept {
+        r.is_layout_used_ = true;
+        return r.layout_;
+    }
+    /// Reports that the value read last is valid in this layout, but that the release hardly wrote it.
+    static constexpr void mark_unlikely(reader& r) noexcept { r.is_layout_unlikely_ = true; }
+
+private:
+    enum class outcome : std::uint8_t {
+        error,
+        unlikely,
+        likely
+    };
+    using rank = std::pair<outcome, std::size_t>;
+
+    [[nodiscard]] constexpr rank rank_of_reading() const noexcept {
+        if (!r_->ok()) return {outcome::error, r_->error_.offset};
+        return {r_->is_layout_unlikely_ ? outcome::unlikely : outcome::likely, r_->offset_};
+    }
+
+    constexpr bool try_another() noexcept {
+        const rank now = rank_of_reading();
+        if (r_->layout_ == wire_release::commit_6e15778) {
+            return now <= *first_ && rewind(wire_release::commit_ec43dc4);
+        }
+        if (first_.has_value() || now == rank(outcome::likely, r_->input_.size())) return false;
+        first_ = now;
+        return rewind(wire_release::commit_6e15778);
+    }
+
+    constexpr bool rewind(wire_release next) noexcept {
+        r_->reread_ += r_->offset_ - offset_;
+        r_->offset_ = r_->last_ = offset_;
+        r_->reserve_ = reserve_;
+        r_->memory_ = memory_;
+        r_->failed_ = false;
+        // A reader that is used directly searches once for each value. Without this limit, hostile bytes could make
+        // each of these searches run to the end of the input.
+        if (r_->reread_ / 64 > r_->input_.size()) r_->fail(decode_errc::limit_exceeded);
+        begin(next);
+        return true;
+    }
+
+    constexpr void begin(wire_release next) noexcept {
+        r_->layout_ = next;
+        r_->is_layout_used_ = r_->is_layout_unlikely_ = false;
+    }
+
+    reader* r_;
+    std::size_t offset_, reserve_, memory_;
+    bool is_outermost_;
+    std::optional<rank> first_;
+};
+
+/// Whether the caller says that 6e15778 wrote the bytes. Only then does a decoder accept what that release wrote
+/// and later ones refuse as hostile.
+[[nodiscard]] constexpr bool is_named_6e15778(const reader& r) noexcept {
+    return r.limits().written_by == wire_release::commit_6e15778;
+}
+
+/// Reads a value from all bytes that are left, in the layout of whichever release wrote them.
+template <class T>
+constexpr std::expected<T, decode_error> read_to_end(reader& r) {
+    for (layout_search search(r);;) {
+        auto x = r.read<T>();
+        (void)r.finish();
+        if (!search.is_settled()) continue;
+        if (!r.ok()) return std::unexpected(r.error());
+        return x;
+    }
+}
+
+}  // namespace detail
+
+template <encodable T>
+constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
+                                                const decode_limits& limits) {
+    reader r(input, limits);
+    return detail::read_to_end<T>(r);
+}
+
 // --- details: codecs of the standard's types ---------------------------------------------------------
 
 namespace detail {
@@ -584,10 +729,18 @@ constexpr void encode_element(writer& w, const T& x) {
     if (w.size() == begin) w.boolean(false);
 }
 
-/// Reads the zero after an element that has no bytes. Returns: r.ok().
+/// Reads the zero after an element that has no bytes. 6e15778 wrote none. Returns: r.ok().
 constexpr bool decode_no_bytes(reader& r) {
-    if (r.boolean()) (void)r.fail(decode_errc::invalid_value);
+    if (!is_named_6e15778(r) && r.boolean()) (void)r.fail(decode_errc::invalid_value);
     return r.ok();
+}
+
+/// Reads the count of a column. In bytes of 6e15778 it may exceed what follows, since elements may have no bytes.
+constexpr std::size_t decode_count(reader& r) {
+    if (!is_named_6e15778(r)) return r.count();
+    const std::uint64_t number = r.varint();
+    if (number > r.limits().max_elements) (void)r.fail(decode_errc::limit_exceeded);
+    return r.ok() ? static_cast<std::size_t>(number) : 0;
 }
 
 }  // namespace detail
@@ -654,7 +807,7 @@ struct codec<std::vector<T>> {
         for (const auto& element : x) detail::encode_element<T>(w, element);
     }
     static constexpr std::expected<std::vector<T>, decode_error> decode(reader& r) {
-        const std::size_t size = r.count();
+        const std::size_t size = detail::decode_count(r);
         std::vector<T> x;
         x.reserve(r.reservable(size, sizeof(T)));
         for (std::size_t i = 0; i < size; ++i) {

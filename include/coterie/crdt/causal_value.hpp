@@ -253,6 +253,30 @@ concept causal = requires(V& v) {
     causal_access::state(v);
 };
 
+/// Writes the context, then the store.
+template <causal Value>
+void encode_causal(writer& w, const Value& value) {
+    const auto& state = causal_access::state(value);
+    encode_to(w, state.context);
+    state.store.encode(w);
+}
+
+/// Reads the context, then the store, whose dots must all be in it, each once. `how` goes to the store's decoder.
+template <causal Value, class... How>
+std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
+    Value value;
+    auto& state = causal_access::state(value);
+    state.context = r.value<typename Value::context_type>();
+    if (r.ok()) state.store = Value::store_type::decode(r, state.context, how...);
+    if constexpr (requires { state.store.has_dot_twice(); }) {
+        if (r.ok() &&
+            r.count_memory(state.store.rows(), sizeof(dot<typename Value::replica_type>)) &&
+            state.store.has_dot_twice())
+            r.fail(decode_errc::invalid_value);
+    }
+    return r.result(std::move(value));
+}
+
 }  // namespace coterie::inline v0::crdt::detail
 
 namespace coterie::inline v0 {
@@ -262,23 +286,9 @@ template <crdt::detail::causal Value>
     requires(encodable<typename Value::context_type> &&
              crdt::detail::is_store_encodable<typename Value::store_type>)
 struct codec<Value> {
-    static void encode(writer& w, const Value& value) {
-        const auto& state = crdt::detail::causal_access::state(value);
-        encode_to(w, state.context);
-        state.store.encode(w);
-    }
+    static void encode(writer& w, const Value& value) { crdt::detail::encode_causal(w, value); }
     static std::expected<Value, decode_error> decode(reader& r) {
-        Value value;
-        auto& state = crdt::detail::causal_access::state(value);
-        state.context = r.value<typename Value::context_type>();
-        if (r.ok()) state.store = Value::store_type::decode(r, state.context);
-        if constexpr (requires { state.store.has_dot_twice(); }) {
-            using dot = causality::dot<typename Value::replica_type>;
-            if (r.ok() && r.count_memory(state.store.rows(), sizeof(dot)) &&
-                state.store.has_dot_twice())
-                r.fail(decode_errc::invalid_value);
-        }
-        return r.result(std::move(value));
+        return crdt::detail::decode_causal<Value>(r);
     }
 };
 

@@ -5,16 +5,20 @@
 // update; the value is the sum of the shares. A remove takes away the shares that it has seen, and what a replica
 // counts afterwards is a new share under a new dot: no old count hides it. So there is one share a replica, however
 // often it counts. For the library's own headers.
+//
+// 6e15778 kept the whole counter under the dot of each update, and joined these counters. They cannot become shares:
+// if B and C both saw A count 3, each of their counters has that 3, and a sum would have it twice. So a share can
+// carry such a counter. The value is the join of the carried counters plus the sum of the shares. An old entry is
+// converted without a look at any other, so all replicas have the same under its dot, whenever they read it.
 // Source: Almeida, Shoker and Baquero, "Delta State Replicated Data Types", arXiv:1603.01529, section 7.4.
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
+#include <vector>
 
-#include <coterie/core/wire.hpp>
 #include <coterie/crdt/dot_store.hpp>
 #include <coterie/crdt/exact_sum.hpp>
 #include <coterie/crdt/g_counter.hpp>
@@ -22,23 +26,15 @@
 
 namespace coterie::inline v0::crdt::detail {
 
-/// What one replica has counted: up, or up and down.
-template <std::size_t Counts>
-struct count_share {
-    std::array<std::uint64_t, Counts> counts{};
-
-    friend bool operator==(const count_share&, const count_share&) = default;
-};
-
 /// The tables of a counter.
 struct counter_access {
-    template <replica_name Replica>
-    static auto tables(g_counter<Replica>& c) {
-        return std::array{&c.counts_};
-    }
-    template <replica_name Replica>
-    static auto tables(pn_counter<Replica>& c) {
-        return std::array{&c.up_.counts_, &c.down_.counts_};
+    template <class Counter>
+    static auto tables(Counter& c) {
+        if constexpr (requires { c.counts_; }) {
+            return std::array{&c.counts_};
+        } else {
+            return std::array{&c.up_.counts_, &c.down_.counts_};
+        }
     }
 };
 
@@ -53,14 +49,50 @@ inline constexpr std::size_t counts_of<pn_counter<Replica>> = 2;
 template <class Value>
 concept shareable = counts_of<Value> != 0;
 
+/// What one replica has counted: up, or up and down.
+template <shareable Value>
+struct count_share {
+    std::array<std::uint64_t, counts_of<Value>> counts{};
+    /// What was counted under 6e15778: one counter that is not empty, or none. An optional would make every share
+    /// much larger.
+    std::vector<Value> carried;
+
+    /// Sets the carried counter. Requires: there is none.
+    void carry(Value counter) {
+        if (!(counter == Value())) carried.push_back(std::move(counter));
+    }
+
+    /// Returns whether it carries counts of another replica than `r`.
+    [[nodiscard]] bool carries_others(const typename Value::replica_type& r) const {
+        for (const Value& counter : carried) {
+            for (const auto* const table : counter_access::tables(counter)) {
+                if (table->size() > (table->at(r) == 0 ? 0U : 1U)) return true;
+            }
+        }
+        return false;
+    }
+
+    friend bool operator==(const count_share&, const count_share&) = default;
+};
+
 /// The shares of a counter.
 template <shareable Value, replica_name Replica>
-using count_shares = dot_values<count_share<counts_of<Value>>, Replica>;
+using count_shares = dot_values<count_share<Value>, Replica>;
+
+/// The join of the counters that some shares carry.
+template <shareable Value, replica_name Replica>
+[[nodiscard]] Value carried_by(const count_shares<Value, Replica>& shares) {
+    Value all;
+    for (const auto& e : shares.entries()) {
+        for (const Value& counter : e.value.carried) all.merge(counter);
+    }
+    return all;
+}
 
 /// The counter of some shares. A replica may have two: an old one of which the remove has not arrived yet.
 template <shareable Value, replica_name Replica>
 [[nodiscard]] Value counter_of_shares(const count_shares<Value, Replica>& shares) {
-    Value counter;
+    Value counter = carried_by<Value, Replica>(shares);
     const auto tables = counter_access::tables(counter);
     const auto& entries = shares.entries();
     for (auto e = entries.begin(); e != entries.end();) {
@@ -70,19 +102,41 @@ template <shareable Value, replica_name Replica>
             for (std::size_t i = 0; i < sums.size(); ++i) sums[i].add(e->value.counts[i]);
         }
         for (std::size_t i = 0; i < sums.size(); ++i) {
-            if (sums[i].saturated() != 0) tables[i]->append(r, sums[i].saturated());
+            if (sums[i].saturated() == 0) continue;
+            if (tables[i]->empty() || tables[i]->replicas().back() < r) {
+                tables[i]->append(r, sums[i].saturated());
+            } else {
+                sums[i].add(tables[i]->at(r));
+                tables[i]->raise(r, sums[i].saturated());
+            }
         }
     }
     return counter;
 }
 
-/// The share of a replica after an update that has made `after` of the counter of some shares, or nothing where it
-/// does not fit. Counts under whatever name are the updating replica's.
+/// The shares that an update by `r` replaces: its own. One that carries counts of others stays, so that a remove that
+/// does not know of the update takes those counts away.
 template <shareable Value, replica_name Replica>
-[[nodiscard]] std::optional<count_share<counts_of<Value>>> share_after(
-    const count_shares<Value, Replica>& shares, const Replica& r, Value& after) {
-    count_share<counts_of<Value>> share;
+[[nodiscard]] count_shares<Value, Replica> shares_replaced_by(
+    const count_shares<Value, Replica>& shares, const Replica& r) {
+    count_shares<Value, Replica> own;
+    for (const auto& e : shares.entries()) {
+        if (e.at.replica == r && !e.value.carries_others(r)) own.insert(e.at, e.value);
+    }
+    return own;
+}
+
+/// The share that takes the place of `replaced` after an update by `r` has made `after` of the counter of some shares,
+/// or nothing where it does not fit. Counts under whatever name are the updating replica's.
+template <shareable Value, replica_name Replica>
+[[nodiscard]] std::optional<count_share<Value>> share_after(
+    const count_shares<Value, Replica>& shares, const count_shares<Value, Replica>& replaced,
+    const Replica& r, const Value& after) {
+    count_share<Value> share;
+    const Value carried = carried_by<Value, Replica>(shares);
+    Value carried_on;
     const auto tables = counter_access::tables(after);
+    const auto old_tables = counter_access::tables(carried);
     for (std::size_t i = 0; i < tables.size(); ++i) {
         exact_sum own;
         auto e = shares.entries().begin();
@@ -90,33 +144,20 @@ template <shareable Value, replica_name Replica>
             const Replica& name = tables[i]->replicas()[k];
             const std::uint64_t is = tables[i]->counters()[k];
             exact_sum was;
+            was.add(old_tables[i]->at(name));
             for (; e != shares.entries().end() && !(name < e->at.replica); ++e) {
                 if (e->at.replica == name) was.add(e->value.counts[i]);
             }
             if (is > was.saturated()) own.add(is - was.saturated());
         }
-        for (const auto& old : shares.entries()) {
-            if (old.at.replica == r) own.add(old.value.counts[i]);
-        }
-        if (!own.fits()) return std::nullopt;
+        for (const auto& old : replaced.entries()) own.add(old.value.counts[i]);
         share.counts[i] = own.saturated();
+        own.add(old_tables[i]->at(r));
+        if (!own.fits()) return std::nullopt;
+        counter_access::tables(carried_on)[i]->raise(r, old_tables[i]->at(r));
     }
+    share.carry(std::move(carried_on));
     return share;
 }
 
 }  // namespace coterie::inline v0::crdt::detail
-
-/// Each count as a varint.
-template <std::size_t Counts>
-struct coterie::codec<coterie::crdt::detail::count_share<Counts>> {
-    using share = crdt::detail::count_share<Counts>;
-
-    static void encode(writer& w, const share& s) {
-        for (const std::uint64_t n : s.counts) w.varint(n);
-    }
-    static std::expected<share, decode_error> decode(reader& r) {
-        share s;
-        for (std::uint64_t& n : s.counts) n = r.varint();
-        return r.result(std::move(s));
-    }
-};

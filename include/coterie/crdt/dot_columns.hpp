@@ -673,7 +673,9 @@ void dot_columns<T, Replica>::decode(reader& r, const causal_context<Replica>& c
             one.insert_range({replica, run.first, run.last});
             if (!context.includes(one)) r.fail(decode_errc::invalid_value);
             rows += run.last - run.first + 1;
-            if (rows > r.remaining()) r.fail(decode_errc::truncated);
+            if (rows > r.remaining() && !coterie::detail::is_named_6e15778(r)) {
+                r.fail(decode_errc::truncated);
+            }
             if (rows > r.limits().max_elements) r.fail(decode_errc::limit_exceeded);
             if (!r.ok()) break;
             const std::uint64_t last_block = block_number(run.last);

@@ -280,6 +280,12 @@ public:
     static dot_values decode(reader& r, const causal_context<Replica>& context)
         requires encodable<Replica> && encodable<V>
     {
+        return decode(r, context, [](reader& from, const Replica&) { return from.value<V>(); });
+    }
+    /// The same, where `read_value(r, replica)` reads the value under a dot of a replica.
+    template <class Read>
+    static dot_values decode(reader& r, const causal_context<Replica>& context,
+                             const Read& read_value) {
         dot_values values;
         const std::size_t size = r.count();
         values.entries_.reserve(r.reservable(size, sizeof(entry)));
@@ -289,7 +295,7 @@ public:
             if (r.ok() && (!context.contains(d) || (i > 0 && !(values.entries_.back().at < d)))) {
                 r.fail(decode_errc::invalid_value);
             }
-            values.entries_.append({d, r.value<V>()});
+            values.entries_.append({d, read_value(r, d.replica)});
         }
         return values;
     }

@@ -8,7 +8,10 @@
 //   std::vector<std::byte> bytes = crdt::seal(cart);
 //   auto theirs = crdt::open<crdt::or_set<std::string>>(bytes);   // std::expected<..., decode_error>
 //
-//   bytes   0-3  "CRDT"     4  version, 1     5  type     6-  the value's codec     last 4  CRC-32C of the rest
+//   bytes   0-3  "CRDT"     4  version     5  type     6-  the value's codec     last 4  CRC-32C of the rest
+//
+// The version is 2 for an or_map of g_counters or pn_counters, and 1 for all other types. Such maps of earlier
+// releases have the version 1, and open too.
 //
 // The type is that of the value alone. The types of elements, and of values in a map, are not in the bytes. Types of
 // your own have numbers from 128 to 255: see wire_type.hpp.
@@ -56,8 +59,19 @@ namespace detail {
 
 inline constexpr std::array envelope_magic{std::byte{'C'}, std::byte{'R'}, std::byte{'D'},
                                            std::byte{'T'}};
-inline constexpr std::uint8_t envelope_version = 1;
 inline constexpr std::size_t checksum_size = 4;
+
+/// A type whose bytes have changed since the first envelope.
+template <class L>
+concept has_later_envelope = requires(reader& r) {
+    codec<L>::envelope_version;
+    codec<L>::has_version(r);
+};
+
+template <class L>
+inline constexpr std::uint8_t envelope_version = 1;
+template <has_later_envelope L>
+inline constexpr std::uint8_t envelope_version<L> = codec<L>::envelope_version;
 
 }  // namespace detail
 
@@ -66,7 +80,7 @@ std::vector<std::byte> seal(const L& value) {
     std::vector<std::byte> bytes;
     writer w(bytes);
     w.raw(detail::envelope_magic);
-    w.version(detail::envelope_version);
+    w.version(detail::envelope_version<L>);
     w.fixed(static_cast<std::uint8_t>(L::type_on_wire));
     encode_to(w, value);
     w.fixed(crc32c(bytes));
@@ -89,13 +103,17 @@ std::expected<L, decode_error> open(std::span<const std::byte> bytes, const deco
         if (r.fixed<std::uint8_t>() != std::to_integer<std::uint8_t>(wanted))
             r.fail(decode_errc::invalid_value);
     }
-    if (r.version(detail::envelope_version) == 0) r.fail(decode_errc::unsupported_version);
+    const std::uint8_t version = r.version(detail::envelope_version<L>);
+    if (version == 0) r.fail(decode_errc::unsupported_version);
     if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
         r.fail(decode_errc::invalid_value);
     }
-    auto value = r.read<L>();
-    if (value.has_value() && !r.finish()) return std::unexpected(r.error());
-    return value;
+    if constexpr (detail::has_later_envelope<L>) {
+        if (r.ok() && codec<L>::has_version(r) != (version > 1)) {
+            return std::unexpected(decode_error{decode_errc::invalid_value, header});
+        }
+    }
+    return coterie::detail::read_to_end<L>(r);
 }
 
 }  // namespace coterie::inline v0::crdt

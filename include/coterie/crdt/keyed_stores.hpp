@@ -440,8 +440,9 @@ public:
             e->second.encode(w);
         }
     }
-    /// Errors: invalid_value where keys are not in order, or a store is empty.
-    static keyed_stores decode(reader& r, const causal_context<Replica>& context)
+    /// Errors: invalid_value where keys are not in order, or a store is empty. `how` goes to the inner stores.
+    template <class... How>
+    static keyed_stores decode(reader& r, const causal_context<Replica>& context, const How&... how)
         requires encodable<Key>
     {
         keyed_stores stores;
@@ -449,7 +450,7 @@ public:
         (void)r.count_memory(size, sizeof(entry) + 4 * sizeof(void*));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto key = r.value<Key>();
-            Store store = Store::decode(r, context);
+            Store store = Store::decode(r, context, how...);
             if (r.ok() && (store.is_empty() || (i > 0 && !(stores.entries_.back()->first < key)))) {
                 r.fail(decode_errc::invalid_value);
             }

@@ -35,8 +35,10 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/core/wire.hpp>
 #include <coterie/crdt/causal_value.hpp>
 #include <coterie/crdt/count_shares.hpp>
+#include <coterie/crdt/detail/counter_map_wire.hpp>
 #include <coterie/crdt/dot_store.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/keyed_stores.hpp>
@@ -205,6 +207,14 @@ struct store_for<Value, Replica> {
     using type = count_shares<Value, Replica>;
 };
 
+/// The type of the values of a map, through all maps in it.
+template <class Value>
+struct innermost {
+    using type = Value;
+};
+template <class Key, class Value, class Replica>
+struct innermost<or_map<Key, Value, Replica>> : innermost<Value> {};
+
 }  // namespace detail
 
 // The value has its part of the store, and the context, while f works on it: nothing is copied.
@@ -286,13 +296,10 @@ std::expected<or_map<Key, Value, Replica>, crdt_errc> or_map<Key, Value, Replica
     if (!(*change <= value)) value.merge(*change);
     value_store mark;
     if constexpr (detail::shareable<Value>) {
-        const auto share = detail::share_after<Value, Replica>(rows, r, value);
+        const value_store own = detail::shares_replaced_by<Value, Replica>(rows, r);
+        auto share = detail::share_after<Value, Replica>(rows, own, r, value);
         if (!share.has_value()) return std::unexpected(crdt_errc::counter_overflow);
-        value_store own;
-        for (const auto& e : rows.entries()) {
-            if (e.at.replica == r) own.insert(e.at, e.value);
-        }
-        mark.insert(*event, *share);
+        mark.insert(*event, *std::move(share));
         return replace(key, own, *event, std::move(mark));
     } else {
         // A value only grows: what f took away comes back.
@@ -327,3 +334,13 @@ or_map<Key, Value, Replica> or_map<Key, Value, Replica>::replace(
 }
 
 }  // namespace coterie::inline v0::crdt
+
+/// Encodes a map of g_counters or pn_counters with a version, and decodes the layouts of all releases.
+template <class Key, class Value, class Replica>
+    requires(
+        coterie::crdt::detail::shareable<typename coterie::crdt::detail::innermost<Value>::type> &&
+        coterie::crdt::detail::is_store_encodable<
+            typename coterie::crdt::or_map<Key, Value, Replica>::store_type>)
+struct coterie::codec<coterie::crdt::or_map<Key, Value, Replica>>
+    : crdt::detail::counter_map_codec<crdt::or_map<Key, Value, Replica>,
+                                      typename crdt::detail::innermost<Value>::type> {};

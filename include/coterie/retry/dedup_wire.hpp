@@ -37,7 +37,7 @@ struct coterie::codec<coterie::retry::dedup_snapshot<Key>> {
         }
     }
     /// Errors: invalid_value if keys are not in the order of their ages, or one comes twice; out_of_range for an
-    /// invalid age.
+    /// invalid age. 6e15778 allowed a key twice, and so does this decoder if the limits name that release.
     static std::expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
         (void)r.version(0);
@@ -55,6 +55,7 @@ struct coterie::codec<coterie::retry::dedup_snapshot<Key>> {
             x.seen.push_back({age, r.value<Key>()});
             keys.push_back(r.read_since(begin));
         }
+        if (detail::is_named_6e15778(r)) return r.result(std::move(x));
         // Equal keys are equal bytes.
         std::sort(keys.begin(), keys.end(), is_less);
         const auto is_equal = [](key_bytes a, key_bytes b) { return !is_less(a, b); };

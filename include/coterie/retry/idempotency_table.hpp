@@ -108,8 +108,7 @@ template <keyed_hashable Key, class Result>
 class memory_call_store {
 public:
     memory_call_store() : memory_call_store(default_hash_key()) {}
-    explicit memory_call_store(const hash_key& k)
-        : nodes_(0, keyed_hash<Key>(k)) {}
+    explicit memory_call_store(const hash_key& k) : nodes_(0, keyed_hash<Key>(k)) {}
     // The queues point to the nodes, which a move leaves where they are.
     memory_call_store(memory_call_store&& other) noexcept
         : nodes_(std::move(other.nodes_)),
@@ -209,10 +208,13 @@ public:
     /// Makes a table of a store that may have records already.
     ///
     /// The options may differ from the earlier ones. If there are more than `capacity` records, the first call
-    /// forgets the oldest.
+    /// forgets the oldest. If there are records and the ledger has no token, as in a store of 6e15778, tokens go on
+    /// 2^48 above those of the oldest records.
     idempotency_table(const idempotency_options& o, Store store)
         requires ledger_store<Store>
-        : idempotency_table(o, std::move(store), call_ledger()) {}
+        : idempotency_table(o, std::move(store), call_ledger()) {
+        if (ledger_.last_token == 0) skip_unknown_tokens();
+    }
     /// Makes a table of a store that has records but no ledger, as those of 6e15778 have.
     ///
     /// `last_token` is the largest token that was ever given. Unless the store keeps the ledger from now on, a call
@@ -275,7 +277,9 @@ private:
     const call_record<Result>* running(const Key& key, std::uint64_t token);
     void advance(steady_time now) noexcept {
         if (now > ledger_.latest) ledger_.latest = now;
+        if (!first_use_) first_use_ = ledger_.latest;
     }
+    void skip_unknown_tokens();
     void put(const Key& key, call_record<Result> record);
     void forget_expired();
     bool make_room(std::size_t capacity);
@@ -284,9 +288,24 @@ private:
     idempotency_options options_;
     Store store_;
     call_ledger ledger_;
+    std::optional<steady_time> first_use_;
 };
 
 // --- details ---------------------------------------------------------------------------------------
+
+/// A store cannot list its records, and the one with the largest token may be erased. But no table gives 2^48 tokens
+/// while it keeps one record.
+template <class Key, class Result, call_store<Key, Result> Store>
+void idempotency_table<Key, Result, Store>::skip_unknown_tokens() {
+    for (const bool is_over : {false, true}) {
+        const call_record<Result>* const oldest = store_.front(is_over).record;
+        if (oldest == nullptr) continue;
+        constexpr std::uint64_t gap = std::uint64_t{1} << 48;
+        const std::uint64_t half_of_rest = ~oldest->token / 2;  // Tokens must not wrap.
+        const std::uint64_t beyond = oldest->token + (gap < half_of_rest ? gap : half_of_rest);
+        if (beyond > ledger_.last_token) ledger_.last_token = beyond;
+    }
+}
 
 template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::begin(const Key& key, std::uint64_t fingerprint,
@@ -402,6 +421,11 @@ void idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result
     if constexpr (!ledger_store<Store>) {
         // A store without a ledger predates `since` too.
         since = call.record->until - (call.record->result ? options_.remember_for : options_.lease);
+    } else if (since == steady_time::min()) {
+        // A record of 6e15778 was written before its own end, and before this table was first used. The options
+        // cannot tell more, since they may have changed.
+        since = first_use_.value_or(ledger_.latest);
+        if (call.record->until < since) since = call.record->until;
     }
     if (!call.record->was_abandoned && since > ledger_.horizon) ledger_.horizon = since;
     const Key key = *call.key;  // which is in what the store erases

@@ -19,12 +19,14 @@
 
 /// Encodes a call_record.
 ///
-/// The bytes are a version, the fingerprint, the token, two times in nanoseconds, the result, and whether the call
-/// was given up.
+/// The bytes are the version 1, the fingerprint, the token, two times in nanoseconds, the result, and whether the call
+/// was given up. Version 0 has two layouts: ec43dc4 wrote the same fields, and 6e15778 wrote neither the first time nor
+/// the last field. Bytes that are valid in both are read so that a finished call does not run again, unless
+/// `decode_limits::written_by` names the release.
 template <coterie::encodable Result>
 struct coterie::codec<coterie::retry::call_record<Result>> {
     static constexpr void encode(writer& w, const retry::call_record<Result>& x) {
-        w.version(0);
+        w.version(1);
         w.fixed(x.fingerprint);
         w.varint(x.token);
         w.svarint(x.since.time_since_epoch().count());
@@ -32,18 +34,39 @@ struct coterie::codec<coterie::retry::call_record<Result>> {
         encode_to(w, x.result);
         w.boolean(x.was_abandoned);
     }
-    /// Errors: invalid_value if a call was given up and has a result.
+    /// Errors: invalid_value if a call was given up and has a result; unsupported_version.
     static constexpr std::expected<retry::call_record<Result>, decode_error> decode(reader& r) {
+        if (r.version(1) == 1) return r.result(read_fields(r, true));
+        for (search layouts(r);;) {
+            const bool has_since = search::layout(r) == wire_release::commit_ec43dc4;
+            auto x = read_fields(r, has_since);
+            if (has_since && looks_like_6e15778(x)) search::mark_unlikely(r);
+            if (layouts.is_settled()) return r.result(std::move(x));
+        }
+    }
+
+private:
+    using search = detail::layout_search;
+
+    static constexpr retry::call_record<Result> read_fields(reader& r, bool has_since) {
         retry::call_record<Result> x;
-        (void)r.version(0);
         x.fingerprint = r.fixed<std::uint64_t>();
         x.token = r.varint();
-        x.since = steady_time(std::chrono::nanoseconds(r.svarint()));
+        x.since =
+            has_since ? steady_time(std::chrono::nanoseconds(r.svarint())) : steady_time::min();
         x.until = steady_time(std::chrono::nanoseconds(r.svarint()));
         x.result = r.value<std::optional<Result>>();
-        x.was_abandoned = r.boolean();
+        x.was_abandoned = has_since && r.boolean();
         if (x.was_abandoned && x.result) (void)r.fail(decode_errc::invalid_value);
-        return r.result(std::move(x));
+        return x;
+    }
+
+    // Where ec43dc4 has `until`, 6e15778 has the byte that says whether there is a result. Misread as a time, that
+    // byte is -1 ns for a finished call and 0 for one in flight. The record would be over at once, and the call would
+    // run again.
+    static constexpr bool looks_like_6e15778(const retry::call_record<Result>& x) {
+        const auto until = x.until.time_since_epoch().count();
+        return until == -1 || (until == 0 && x.since > x.until);
     }
 };
 
