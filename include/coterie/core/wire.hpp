@@ -651,10 +651,11 @@ private:
     constexpr bool try_another() noexcept {
         const rank now = rank_of_reading();
         if (r_->layout_ == wire_release::commit_6e15778) {
-            return now <= *first_ && rewind(wire_release::commit_ec43dc4);
+            return now <= first_ && rewind(wire_release::commit_ec43dc4);
         }
-        if (first_.has_value() || now == rank(outcome::likely, r_->input_.size())) return false;
+        if (is_repeated_ || now == rank(outcome::likely, r_->input_.size())) return false;
         first_ = now;
+        is_repeated_ = true;
         return rewind(wire_release::commit_6e15778);
     }
 
@@ -679,7 +680,8 @@ private:
     reader* r_;
     std::size_t offset_, reserve_, memory_;
     bool is_outermost_;
-    std::optional<rank> first_;
+    bool is_repeated_ = false;
+    rank first_;
 };
 
 /// Whether the caller says that 6e15778 wrote the bytes. Only then does a decoder accept what that release wrote
