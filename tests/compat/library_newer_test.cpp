@@ -10,6 +10,7 @@
 #include <ios>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <coterie/adapt/posix_files.hpp>
@@ -22,6 +23,7 @@
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/text.hpp>
+#include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/leader_follower.hpp>
 #include <coterie/replication/logged_store.hpp>
@@ -148,7 +150,8 @@ TEST_CASE("a protocol with a record or snapshot of a newer version is refused an
     const folder_copy copy(releases().back() / "cluster");
     const auto folder = copy.path() / "a" / protocol;
     (is_snapshot ? add_snapshot : add_record)(folder, bytes_of("\2 is the version of this"));
-    folder_host a(copy.path(), "a", 20);
+    add_crash_remains(folder);
+    folder_host a(copy.path(), "a", 20, {.defer_repair = true});
     if (protocol == "ledger") {
         check_refused(
             folder, [&] { return a.add(protocol, consensus::replicated<ledger>({.name = "a"})); });
@@ -183,4 +186,22 @@ TEST_CASE("a Raft snapshot with a state of a newer version is refused") {
     REQUIRE(!restored.has_value());
     CHECK(restored.error().code == decode_errc::unsupported_version);
     CHECK(node.log().applied() == 0);
+
+    const folder_copy copy(releases().back() / "cluster");
+    const auto folder = copy.path() / "a/ledger";
+    std::vector<std::byte> bytes;
+    writer w(bytes);
+    encode_newest(w, snapshot);
+    add_snapshot(folder, bytes);
+    add_crash_remains(folder);
+    folder_host a(copy.path(), "a", 20, {.defer_repair = true});
+    check_refused(folder, [&] { return a.add("ledger", std::move(node)); });
+}
+
+TEST_CASE("a host repairs a log that it accepts") {
+    const folder_copy copy(releases().back() / "cluster");
+    add_crash_remains(copy.path() / "a/ledger");
+    folder_host a(copy.path(), "a", 20, {.defer_repair = true});
+    REQUIRE(a.add("ledger", consensus::replicated<ledger>({.name = "a"})).has_value());
+    CHECK(!files_in(copy.path() / "a/ledger").contains("segment.new"));
 }

@@ -432,8 +432,10 @@ std::expected<any_record_log*, host_error> basic_asio_host<Seal>::open_log(
     if (const auto taken = files_.take_directory(options.directory); !taken.has_value())
         return fail(options.directory, describe(taken.error()));
     auto files = std::make_unique<posix_files>();
+    record_log_options deferred = options.log;
+    deferred.defer_repair = true;
     auto log =
-        record_log<posix_files>::open(*files, options.directory + '/' + protocol_name, options.log);
+        record_log<posix_files>::open(*files, options.directory + '/' + protocol_name, deferred);
     if (!log.has_value()) return std::unexpected(storage_error(log.error()));
     return new detail::log_on_own_files(std::move(files), *std::move(log));
 }

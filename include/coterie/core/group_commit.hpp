@@ -44,6 +44,7 @@ public:
     virtual std::expected<std::vector<std::byte>, error> read_snapshot() = 0;
     virtual std::expected<void, error> replay(
         callback<bool(std::uint64_t, std::span<const std::byte>)> visit) = 0;
+    virtual std::expected<void, error> repair() { return {}; }
     virtual std::expected<std::uint64_t, error> append(std::span<const std::byte> record) = 0;
     virtual std::expected<void, error> write() = 0;
     virtual std::expected<void, error> sync() = 0;
@@ -68,6 +69,7 @@ public:
         callback<bool(std::uint64_t, std::span<const std::byte>)> visit) override {
         return log_.replay(visit);
     }
+    std::expected<void, error> repair() override { return log_.repair(); }
     std::expected<std::uint64_t, error> append(std::span<const std::byte> record) override {
         return log_.append(record);
     }

@@ -272,15 +272,22 @@ std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
         if (!bytes.has_value()) return std::unexpected(storage_error(bytes.error()));
         reader r(*bytes, detail::own_limits);
         const auto found = decode_version<typename P::snapshot>(r);
-        if (!found.has_value() || !r.finish()) return refuse("snapshot", r.error());
-        protocol_.restore(log.covered(), *found);
+        if (!found.has_value()) return refuse("snapshot", found.error());
+        if (!r.finish()) return refuse("snapshot", r.error());
+        if constexpr (requires { protocol_.try_restore(log.covered(), *found); }) {
+            const auto restored = protocol_.try_restore(log.covered(), *found);
+            if (!restored.has_value()) return refuse("state in the snapshot", restored.error());
+        } else {
+            protocol_.restore(log.covered(), *found);
+        }
     }
     std::optional<host_error> bad;
     const auto read = log.replay([&](std::uint64_t number, std::span<const std::byte> record) {
         reader r(record, detail::own_limits);
         const auto found = decode_version<typename P::record>(r);
         if (!found.has_value() || !r.finish()) {
-            bad = refuse("record " + std::to_string(number), r.error()).error();
+            const decode_error why = found.has_value() ? r.error() : found.error();
+            bad = refuse("record " + std::to_string(number), why).error();
             return false;
         }
         protocol_.replay(number, *found);
@@ -288,6 +295,9 @@ std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
     });
     if (bad.has_value()) return std::unexpected(*std::move(bad));
     if (!read.has_value()) return std::unexpected(storage_error(read.error()));
+    // The repair comes last, so that the files of a later program stay as they are.
+    if (const auto repaired = log.repair(); !repaired.has_value())
+        return std::unexpected(storage_error(repaired.error()));
     durable_ = log.next() - 1;
     return {};
 }
