@@ -226,18 +226,12 @@ CLI::App* add_mint(CLI::App& app, id_tool::mint_request& request) {
         ->capture_default_str();
     snowflake
         ->add_option("--mark", request.mark,
-                     "a file that keeps a later run from repeating ids when the clock went back; "
-                     "made on first use")
+                     "a file that keeps a later run from repeating ids when the clock went back")
         ->check(examples::not_empty());
     snowflake
         ->add_flag("--new-mark", request.is_new_mark,
                    "make that file first: only for a worker that has made no ids yet")
         ->needs("--mark");
-    snowflake
-        ->add_flag("--existing-mark", request.is_existing_mark,
-                   "fail if that file is missing: for a worker that has made ids before")
-        ->needs("--mark")
-        ->excludes("--new-mark");
     return mint;
 }
 

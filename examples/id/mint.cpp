@@ -226,14 +226,13 @@ int mint_snowflakes(const mint_request& r) {
         return complain(
             fmt::format("--new-mark: {} is there already; leave --new-mark out", r.mark),
             bad_input);
-    if (r.is_existing_mark && !is_there)
-        return complain(fmt::format("--existing-mark: {}: no such file", r.mark), bad_input);
+    if (!r.is_new_mark && !is_there)
+        return complain(fmt::format("--mark {}: no such file; --new-mark makes it", r.mark),
+                        bad_input);
     if (const auto why = examples::why_not_writable(r.mark))
         return complain(fmt::format("--mark {}: cannot be written: {}", r.mark, *why), bad_input);
-    if (!is_there && !adapt::file_mark::create(r.mark).has_value())
+    if (r.is_new_mark && !adapt::file_mark::create(r.mark).has_value())
         return complain(fmt::format("--mark {}: cannot be made", r.mark), 1);
-    if (!is_there && !r.is_new_mark)
-        fmt::print(stderr, "id: --mark {}: no such file, so a new mark was made\n", r.mark);
     id::snowflake_generator<Layout, system_clock, id::static_lease, adapt::file_mark> ids(
         lease, options, {}, adapt::file_mark(r.mark));
     return print_from<snowflake>(r.count, ids);

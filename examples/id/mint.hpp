@@ -22,7 +22,6 @@ struct mint_request {
     std::string start;                // where a sequence starts: one of sequence_starts()
     std::string mark;                 // the file of a high-water mark, or nothing
     bool is_new_mark = false;         // whether that file is to be made first
-    bool is_existing_mark = false;    // whether a missing file is an error
 };
 
 std::vector<std::string> v7_methods();

@@ -37,29 +37,20 @@ class Mark(ScriptTest):
         self.assertEqual(len(ids), 3 * len(runs))
         self.assertEqual(ids, sorted(set(ids)))
 
-    def test_first_use_makes_the_mark_and_says_so(self):
+    def test_a_mark_of_6e15778_is_raised(self):
+        (self.folder / "w.mark").write_text("1700000000000\n")
         first, second = self.mint("--mark w.mark"), self.mint("--mark w.mark")
-        self.assertEqual(first.stderr, "id: --mark w.mark: no such file, so a new mark was made\n")
-        self.assertEqual(second.stderr, "")
         self.assert_increasing(first, second)
         discord_epoch = 1_420_070_400_000
         self.assertGreater(int((self.folder / "w.mark").read_text()),
                            discord_epoch + (int(second.stdout.split()[-1]) >> 22))
 
-    def test_new_mark_makes_it_once(self):
-        first = self.mint("--mark w.mark --new-mark")
-        self.assertEqual(first.stderr, "")
-        self.assertEqual(self.mint("--mark w.mark --new-mark", BAD_INPUT).stdout, "")
-        self.assert_increasing(first, self.mint("--mark w.mark"), self.mint("--mark w.mark --existing-mark"))
-
-    def test_existing_mark_makes_none(self):
-        refused = self.mint("--mark w.mark --existing-mark", BAD_INPUT)
-        self.assertEqual((refused.stdout, refused.stderr), ("", "id: --existing-mark: w.mark: no such file\n"))
-        self.assertEqual(self.files(), [])
-
-    def test_a_missing_folder_is_an_error(self):
-        self.assertEqual(self.mint("--mark unmounted/w.mark", BAD_INPUT).stdout, "")
-        self.assertEqual(self.files(), [])
+    def test_a_missing_mark_names_the_step(self):
+        """6e15778 made the file, and so took an unmounted volume for a new worker. That stays corrected."""
+        refused = self.mint("--mark w.mark", BAD_INPUT)
+        self.assertEqual(refused.stderr, "id: --mark w.mark: no such file; --new-mark makes it\n")
+        self.assertEqual((refused.stdout, self.files()), ("", []))
+        self.assert_increasing(self.mint("--mark w.mark --new-mark"), self.mint("--mark w.mark"))
 
 
 class Tour(ScriptTest):
@@ -91,6 +82,13 @@ class Partition(ScriptTest):
         self.assertIn("the end", played.stdout)
         self.assertIn("without faults", played.stderr)
         self.assertIn(">n1<", (self.folder / "calm.svg").read_text())
+
+
+class Quorum(ScriptTest):
+    def test_a_zone_of_clients_without_replicas(self):
+        report = self.run_tool("quorum pacelc --zones 3,0 -r 2 -w 2 --across 40").stdout
+        self.assertIn("zones {0} read and write; zones {1} are refused both", report)
+        self.assertIn("in zone 1 a read takes 80 ms, a write 80 ms", report)
 
 
 class Numbers(ScriptTest):
