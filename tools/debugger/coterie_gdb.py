@@ -260,6 +260,15 @@ def is_marked(value):
     return any(True for _ in rows(value["state_"]["store"]["entries_"]))
 
 
+def joined(g_counters):
+    """The value of the join of some g_counters."""
+    largest = {}
+    for g_counter in g_counters:
+        for replica, count in counters(g_counter["counts_"]):
+            largest[str(replica)] = max(largest.get(str(replica), 0), int(count))
+    return sum(largest.values())
+
+
 def dot_values(value):
     """What an or_map keeps of a value: the shares of a counter, or one value for each event."""
     entries = list(rows(value["entries_"]))
@@ -267,7 +276,11 @@ def dot_values(value):
     if "::count_share<" in kind:
         shares = [entry["value"]["counts"]["_M_elems"] for entry in entries]
         has_down = bool(shares) and shares[0].type.strip_typedefs().range()[1] == 1
-        return Text(str(sum(int(share[0]) - (int(share[1]) if has_down else 0) for share in shares)))
+        counted = sum(int(share[0]) - (int(share[1]) if has_down else 0) for share in shares)
+        carried = [counter for entry in entries for counter in items(entry["value"]["carried"])]
+        if has_down:
+            return Text(str(counted + joined(c["up_"] for c in carried) - joined(c["down_"] for c in carried)))
+        return Text(str(counted + joined(carried)))
     if kind.endswith("::nothing"):
         return Text(f"marked by {len(entries)}")
     if len(entries) == 1:

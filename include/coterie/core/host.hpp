@@ -526,7 +526,9 @@ inline bool host::is_durable() const noexcept {
 
 inline bool host::receive(const std::string& from, channel via, std::span<const std::byte> packet,
                           const decode_limits& limits) {
-    reader r(packet, limits);
+    decode_limits named = limits;
+    named.written_by = wire_release::commit_ec43dc4;  // 6e15778 had no host.
+    reader r(packet, named);
     const std::string_view protocol_name = r.string();
     detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;
     if (p == nullptr) {

@@ -33,7 +33,8 @@ template <class P>
 concept hostable_protocol =
     monitored_protocol<P> && std::same_as<typename P::address, std::string> &&
     versioned<typename P::message> &&
-    (!persistent_protocol<P> || (recoverable_protocol<P> && versioned<typename P::record> && versioned<typename P::snapshot>));
+    (!persistent_protocol<P> ||
+     (recoverable_protocol<P> && versioned<typename P::record> && versioned<typename P::snapshot>));
 
 namespace detail {
 
@@ -75,9 +76,11 @@ private:
 template <class P>
 inline constexpr char protocol_tag = 0;
 
-/// What this node wrote itself is not held to limits.
-inline constexpr decode_limits own_limits{
-    .max_bytes = ~std::size_t{0}, .max_elements = ~std::size_t{0}, .max_memory = ~std::size_t{0}};
+/// What this node wrote itself is not held to limits. 6e15778 had no host, so an old layout is that of ec43dc4.
+inline constexpr decode_limits own_limits{.max_bytes = ~std::size_t{0},
+                                          .max_elements = ~std::size_t{0},
+                                          .max_memory = ~std::size_t{0},
+                                          .written_by = wire_release::commit_ec43dc4};
 
 }  // namespace detail
 
