@@ -117,9 +117,8 @@ TEST_CASE("a protocol of the first shape runs on its host, and finds its journal
     world.run_for(1ms);
     std::vector<std::string> events;
     world.program<program>(b)->on_event([&](const std::string& e) { events.push_back(e); });
-    world.program<program>(a)->call([b](countdown& /*p*/, steady_time /*now*/, auto& out) {
-        out.messages.push_back({b, 4});
-    });
+    world.program<program>(a)->call(
+        [b](countdown& /*p*/, steady_time /*now*/, auto& out) { out.messages.push_back({b, 4}); });
     world.run_for(1s);
     CHECK(events == std::vector<std::string>{"4", "2", "0"});
 
@@ -175,6 +174,14 @@ TEST_CASE("an idempotency table runs on a store without a ledger") {
     CHECK(table.begin(1, 7, issued + 2s, issued).verdict == claim_verdict::replay);
     CHECK(table.begin(1, 7, issued + 2h, issued).verdict == claim_verdict::expired);
     CHECK(table.horizon() == issued + 1s);
+}
+
+TEST_CASE("a record that was made without `since` does not run again once it is forgotten") {
+    const steady_time issued(5h);
+    retry::memory_call_store<int, int> store;
+    store.put(1, {.fingerprint = 7, .token = 1, .until = issued + 1h, .result = 200});
+    retry::idempotency_table<int, int> table({}, std::move(store), 1);
+    CHECK(table.begin(1, 7, issued + 2h, issued).verdict == retry::claim_verdict::expired);
 }
 
 TEST_CASE("a last token never lowers the one in a ledger") {

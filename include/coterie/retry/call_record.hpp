@@ -20,7 +20,7 @@ struct call_record {
     std::uint64_t token = 0;
     /// The time when the call was claimed, renewed or done. It is `steady_time::min()` in a record of 6e15778, which
     /// did not store that time.
-    steady_time since;
+    steady_time since = steady_time::min();
     /// The end of the lease. If the call is over: the time until which it is remembered.
     steady_time until;
     std::optional<Result> result;
