@@ -35,9 +35,10 @@ target_link_libraries(
 )
 coterie_use_precompiled_catch(coterie_test_scenarios coterie_test_support)
 
-# The first two test an order of includes. The third includes source files of the example kv.
+# The first two test an order of includes. The third includes source files of the example kv. The last defines a macro
+# for the library's headers.
 set_source_files_properties(
-    adapt/fmt_after_ranges_test.cpp adapt/fmt_before_ranges_test.cpp fuzz/kv_session_fuzz.cpp
+    adapt/fmt_after_ranges_test.cpp adapt/fmt_before_ranges_test.cpp fuzz/kv_session_fuzz.cpp compat/old_calls_test.cpp
     PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
 )
 
@@ -61,6 +62,7 @@ coterie_add_module_tests(
     adapt LIBRARIES coterie::fmt coterie_test_allocations
     OPTIONAL sodium coterie::sodium sqlite coterie::sqlite asio coterie::asio etcd coterie::etcd zookeeper coterie::zookeeper
 )
+coterie_add_module_tests(compat OPTIONAL sodium coterie::sodium sqlite coterie::sqlite)
 if(COTERIE_ONLY_CONCURRENT_TESTS)
     return()
 endif()
@@ -76,6 +78,18 @@ elseif(COTERIE_BUILD_EXAMPLES)
 endif()
 if(TARGET coordinate_parts)
     coterie_add_module_tests(coordinate LIBRARIES coordinate_parts)
+endif()
+
+# ./dev check compat. The tool needs libclang and the history, so it is a target and no test.
+add_custom_target(
+    compat
+    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/compat.py --compiler ${CMAKE_CXX_COMPILER} -- ${httplib_CFLAGS}
+    COMMENT "The names and the programs of each release"
+    USES_TERMINAL VERBATIM
+)
+add_dependencies(compat tests_of_compat)
+if(COTERIE_BUILD_EXAMPLES)
+    include(compat/tools.cmake)
 endif()
 
 # Mistakes in coordination/, planted into copies of its headers. So this is a program of its own.

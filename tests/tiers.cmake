@@ -16,6 +16,7 @@ set(slow_files
     causality/sessions
     causality/shared_clocks
     check/all_orders
+    compat/.*
     consensus/large_commands
     consensus/raft_hostile
     coordinate/.*
