@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 //
-// coterie 0.1.0: the headers in one file, for Compiler Explorer and quick trials.
+// coterie 0.2.0: the headers in one file, for Compiler Explorer and quick trials.
 // python3 tools/amalgamate.py makes this file from include/coterie. Do not edit it.
 //
 // It holds what <coterie/coterie.hpp> holds. Define a macro before the include to get another room:
@@ -40,8 +40,8 @@
 
 #if !defined(COTERIE_SINGLE_INCLUDE_ONLY) && __has_include(<coterie/coterie.hpp>)
 #include <coterie/coterie.hpp>
-#if COTERIE_VERSION_MAJOR != 0 || COTERIE_VERSION_MINOR != 1 || COTERIE_VERSION_PATCH != 0
-#error "The single header is coterie 0.1.0, but <coterie/coterie.hpp> is on the include path in another version. Use one of the two. Or define COTERIE_SINGLE_INCLUDE_ONLY, and include no <coterie/...> header."
+#if COTERIE_VERSION_MAJOR != 0 || COTERIE_VERSION_MINOR != 2 || COTERIE_VERSION_PATCH != 0
+#error "The single header is coterie 0.2.0, but <coterie/coterie.hpp> is on the include path in another version. Use one of the two. Or define COTERIE_SINGLE_INCLUDE_ONLY, and include no <coterie/...> header."
 #endif
 #ifdef COTERIE_WITH_CHECK
 #include <coterie/check.hpp>
@@ -469,8 +469,9 @@ struct kernel_clock_options {
 
 class kernel_clock_error {
 public:
+    kernel_clock_error() = default;
 
-    explicit constexpr kernel_clock_error(const kernel_clock_options& options = {}) noexcept
+    explicit constexpr kernel_clock_error(const kernel_clock_options& options) noexcept
         : options_(options) {
         COTERIE_ASSERT(options.additional_error.count() >= 0);
     }
@@ -1115,15 +1116,31 @@ struct decode_error {
     friend constexpr bool operator==(const decode_error&, const decode_error&) = default;
 };
 
+enum class wire_release : std::uint8_t {
+    unknown,
+    commit_6e15778,
+    commit_ec43dc4,
+};
+
 struct decode_limits {
     std::size_t max_bytes = 64 * 1024 * 1024;
     std::size_t max_elements = 1 << 24;
     std::size_t max_depth = 64;
 
     std::size_t max_memory = 256 * 1024 * 1024;
+
+    wire_release written_by = wire_release::unknown;
+
+    [[nodiscard]] static constexpr decode_limits of(wire_release release) noexcept {
+        decode_limits limits{.written_by = release};
+        if (release == wire_release::commit_6e15778) limits.max_memory = ~std::size_t{0};
+        return limits;
+    }
 };
 
 namespace detail {
+
+class layout_search;
 
 template <class T>
 concept wire_word = std::unsigned_integral<T> && sizeof(T) <= 8 && !std::same_as<T, bool>;
@@ -1236,6 +1253,8 @@ public:
     [[nodiscard]] constexpr const decode_limits& limits() const noexcept { return limits_; }
 
 private:
+    friend class detail::layout_search;
+
     constexpr std::uint64_t long_varint() noexcept;
     constexpr void set_error(decode_errc code, std::size_t offset) noexcept;
 
@@ -1246,8 +1265,12 @@ private:
     std::size_t depth_ = 0;
     std::size_t reserve_;
     std::size_t memory_;
+    std::uint64_t reread_ = 0;
     decode_error error_{};
     bool failed_ = false;
+    wire_release layout_;
+    bool is_layout_used_ = false;
+    bool is_layout_unlikely_ = false;
 };
 
 template <class T>
@@ -1277,12 +1300,7 @@ template <encodable T>
 
 template <encodable T>
 [[nodiscard]] constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
-                                                              const decode_limits& limits = {}) {
-    reader r(input, limits);
-    auto x = r.read<T>();
-    if (x.has_value() && !r.finish()) return std::unexpected(r.error());
-    return x;
-}
+                                                              const decode_limits& limits = {});
 
 namespace detail {
 
@@ -1364,7 +1382,11 @@ constexpr void writer::fixed_column(std::span<const T> values) {
 }
 
 constexpr reader::reader(std::span<const std::byte> input, const decode_limits& limits) noexcept
-    : input_(input), limits_(limits), reserve_(input.size()), memory_(limits.max_memory) {
+    : input_(input),
+      limits_(limits),
+      reserve_(input.size()),
+      memory_(limits.max_memory),
+      layout_(limits.written_by) {
     if (input.size() > limits.max_bytes) set_error(decode_errc::limit_exceeded, limits.max_bytes);
 }
 
@@ -1548,6 +1570,105 @@ constexpr T reader::value() {
 
 namespace detail {
 
+class layout_search {
+public:
+    explicit constexpr layout_search(reader& r) noexcept
+        : r_(&r),
+          offset_(r.offset_),
+          reserve_(r.reserve_),
+          memory_(r.memory_),
+          is_outermost_(r.layout_ == wire_release::unknown && r.ok()) {
+        if (is_outermost_) begin(wire_release::commit_ec43dc4);
+    }
+
+    [[nodiscard]] constexpr bool is_settled() noexcept {
+        if (!is_outermost_) return true;
+        if (r_->is_layout_used_ && try_another()) return false;
+        r_->layout_ = wire_release::unknown;
+        return true;
+    }
+
+    [[nodiscard]] static constexpr wire_release layout(reader& r) noexcept {
+        r.is_layout_used_ = true;
+        return r.layout_;
+    }
+
+    static constexpr void mark_unlikely(reader& r) noexcept { r.is_layout_unlikely_ = true; }
+
+private:
+    enum class outcome : std::uint8_t {
+        error,
+        unlikely,
+        likely
+    };
+    using rank = std::pair<outcome, std::size_t>;
+
+    [[nodiscard]] constexpr rank rank_of_reading() const noexcept {
+        if (!r_->ok()) return {outcome::error, r_->error_.offset};
+        return {r_->is_layout_unlikely_ ? outcome::unlikely : outcome::likely, r_->offset_};
+    }
+
+    constexpr bool try_another() noexcept {
+        const rank now = rank_of_reading();
+        if (r_->layout_ == wire_release::commit_6e15778) {
+            return now <= first_ && rewind(wire_release::commit_ec43dc4);
+        }
+        if (is_repeated_ || now == rank(outcome::likely, r_->input_.size())) return false;
+        first_ = now;
+        is_repeated_ = true;
+        return rewind(wire_release::commit_6e15778);
+    }
+
+    constexpr bool rewind(wire_release next) noexcept {
+        r_->reread_ += r_->offset_ - offset_;
+        r_->offset_ = r_->last_ = offset_;
+        r_->reserve_ = reserve_;
+        r_->memory_ = memory_;
+        r_->failed_ = false;
+
+        if (r_->reread_ / 64 > r_->input_.size()) r_->fail(decode_errc::limit_exceeded);
+        begin(next);
+        return true;
+    }
+
+    constexpr void begin(wire_release next) noexcept {
+        r_->layout_ = next;
+        r_->is_layout_used_ = r_->is_layout_unlikely_ = false;
+    }
+
+    reader* r_;
+    std::size_t offset_, reserve_, memory_;
+    bool is_outermost_;
+    bool is_repeated_ = false;
+    rank first_;
+};
+
+[[nodiscard]] constexpr bool is_named_6e15778(const reader& r) noexcept {
+    return r.limits().written_by == wire_release::commit_6e15778;
+}
+
+template <class T>
+constexpr std::expected<T, decode_error> read_to_end(reader& r) {
+    for (layout_search search(r);;) {
+        auto x = r.read<T>();
+        (void)r.finish();
+        if (!search.is_settled()) continue;
+        if (!r.ok()) return std::unexpected(r.error());
+        return x;
+    }
+}
+
+}
+
+template <encodable T>
+constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
+                                                const decode_limits& limits) {
+    reader r(input, limits);
+    return detail::read_to_end<T>(r);
+}
+
+namespace detail {
+
 template <class T>
 concept byte_array_value = requires(const T& x) {
     std::tuple_size<decltype(x.bytes())>::value;
@@ -1562,8 +1683,15 @@ constexpr void encode_element(writer& w, const T& x) {
 }
 
 constexpr bool decode_no_bytes(reader& r) {
-    if (r.boolean()) (void)r.fail(decode_errc::invalid_value);
+    if (!is_named_6e15778(r) && r.boolean()) (void)r.fail(decode_errc::invalid_value);
     return r.ok();
+}
+
+constexpr std::size_t decode_count(reader& r) {
+    if (!is_named_6e15778(r)) return r.count();
+    const std::uint64_t number = r.varint();
+    if (number > r.limits().max_elements) (void)r.fail(decode_errc::limit_exceeded);
+    return r.ok() ? static_cast<std::size_t>(number) : 0;
 }
 
 }
@@ -1627,7 +1755,7 @@ struct codec<std::vector<T>> {
         for (const auto& element : x) detail::encode_element<T>(w, element);
     }
     static constexpr std::expected<std::vector<T>, decode_error> decode(reader& r) {
-        const std::size_t size = r.count();
+        const std::size_t size = detail::decode_count(r);
         std::vector<T> x;
         x.reserve(r.reservable(size, sizeof(T)));
         for (std::size_t i = 0; i < size; ++i) {
@@ -3862,6 +3990,18 @@ private:
 
 }
 
+// <coterie/core/detail/deprecated.hpp>
+#ifdef COTERIE_NO_DEPRECATION_WARNINGS
+#define COTERIE_DETAIL_DEPRECATED(advice)
+#define COTERIE_DETAIL_DEPRECATED_HEADER(successor)
+#else
+#define COTERIE_DETAIL_DEPRECATED(advice) [[deprecated(advice)]]
+#define COTERIE_DETAIL_PRAGMA(text) _Pragma(#text)
+
+#define COTERIE_DETAIL_DEPRECATED_HEADER(successor) \
+    COTERIE_DETAIL_PRAGMA(message("This header is deprecated. Use <" successor ">."))
+#endif
+
 // <coterie/core/file_system.hpp>
 namespace coterie::inline v0 {
 
@@ -3878,6 +4018,8 @@ enum class file_errc : std::uint8_t {
     in_use,
 
     io_error,
+
+    full COTERIE_DETAIL_DEPRECATED("use no_space") = no_space,
 };
 
 [[nodiscard]] constexpr const char* describe(file_errc code) noexcept {
@@ -4840,7 +4982,23 @@ struct outgoing_event {
     Event event;
     persist_token after = 0;
 
+    operator const Event&() const noexcept { return event; }
+
     friend bool operator==(const outgoing_event&, const outgoing_event&) = default;
+};
+
+template <class Event>
+struct event_list : std::vector<outgoing_event<Event>> {
+    using vector = std::vector<outgoing_event<Event>>;
+    using vector::push_back;
+    using vector::vector;
+    using vector::operator=;
+
+    template <std::convertible_to<Event> E = Event>
+        requires(!std::same_as<std::remove_cvref_t<E>, outgoing_event<Event>>)
+    void push_back(E&& event) {
+        vector::push_back(outgoing_event<Event>{static_cast<Event>(std::forward<E>(event))});
+    }
 };
 
 template <class Record>
@@ -4872,7 +5030,7 @@ struct protocol_output {
     std::optional<snapshot_request<Snapshot>> snapshot;
     std::vector<peer_address> addresses;
     std::vector<outgoing<Address, Message>> messages;
-    std::vector<outgoing_event<Event>> events;
+    event_list<Event> events;
 
     void clear() noexcept {
         records.clear();
@@ -4887,7 +5045,7 @@ template <class Address, class Message, class Event>
 struct protocol_output<Address, Message, Event, void, void> {
     std::vector<peer_address> addresses;
     std::vector<outgoing<Address, Message>> messages;
-    std::vector<outgoing_event<Event>> events;
+    event_list<Event> events;
 
     void clear() noexcept {
         addresses.clear();
@@ -4897,30 +5055,40 @@ struct protocol_output<Address, Message, Event, void, void> {
 };
 
 template <class P>
-concept protocol = requires(P& p, const P& const_p, const typename P::address& from,
-                            const typename P::message& message, steady_time now,
-                            typename P::output& out, std::string& text) {
-    p.start(now, out);
-    { p.receive(from, message, now, out) } -> std::same_as<std::expected<void, typename P::error>>;
-    p.tick(now, out);
-    { const_p.next_deadline() } -> std::same_as<std::optional<steady_time>>;
-    const_p.status().append_to(text);
-    out.messages;
-    out.events;
-    out.clear();
-};
+concept protocol =
+    requires(P& p, const P& const_p, const typename P::address& from,
+             const typename P::message& message, steady_time now, typename P::output& out) {
+        p.start(now, out);
+        {
+            p.receive(from, message, now, out)
+        } -> std::same_as<std::expected<void, typename P::error>>;
+        p.tick(now, out);
+        { const_p.next_deadline() } -> std::same_as<std::optional<steady_time>>;
+        out.messages;
+        out.events;
+        out.clear();
+    };
 
 template <class P>
 concept persistent_protocol =
-    protocol<P> &&
-    requires(P& p, persist_token token, const typename P::record& record,
-             const typename P::snapshot& snapshot, steady_time now, typename P::output& out) {
-        p.restore(token, snapshot);
-        p.replay(token, record);
+    protocol<P> && requires(P& p, persist_token token, steady_time now, typename P::output& out) {
         p.persisted(token, now, out);
         out.records;
+    };
+
+template <class P>
+concept recoverable_protocol =
+    persistent_protocol<P> &&
+    requires(P& p, persist_token token, const typename P::record& record,
+             const typename P::snapshot& snapshot, typename P::output& out) {
+        p.restore(token, snapshot);
+        p.replay(token, record);
         out.snapshot;
     };
+
+template <class P>
+concept monitored_protocol =
+    protocol<P> && requires(const P& p, std::string& text) { p.status().append_to(text); };
 
 struct protocol_defaults {
 
@@ -5346,6 +5514,8 @@ enum class anti_entropy_errc : std::uint8_t {
 
 struct anti_entropy_options {
 
+    std::uint64_t session = 0;
+
     std::chrono::nanoseconds interval = std::chrono::milliseconds(100);
 
     std::size_t max_deltas = 1024;
@@ -5407,6 +5577,10 @@ public:
         COTERIE_ASSERT(options.max_deltas > 0);
         for (auto& p : peers) add_peer(std::move(p));
     }
+    COTERIE_DETAIL_DEPRECATED("pass the session first")
+    anti_entropy(const anti_entropy_options& options, std::vector<Address> peers,
+                 State state = State())
+        : anti_entropy(options.session, std::move(peers), std::move(state), options) {}
 
     [[nodiscard]] const State& state() const noexcept { return state_; }
 
@@ -5433,6 +5607,8 @@ public:
     }
 
     [[nodiscard]] anti_entropy_status status() const noexcept;
+    COTERIE_DETAIL_DEPRECATED("use status().buffered")
+    [[nodiscard]] std::size_t buffered() const noexcept { return deltas_.size(); }
 
     void start(steady_time now, output& out) {
         due_ = now;
@@ -6149,8 +6325,18 @@ namespace detail {
 
 inline constexpr std::array envelope_magic{std::byte{'C'}, std::byte{'R'}, std::byte{'D'},
                                            std::byte{'T'}};
-inline constexpr std::uint8_t envelope_version = 1;
 inline constexpr std::size_t checksum_size = 4;
+
+template <class L>
+concept has_later_envelope = requires(reader& r) {
+    codec<L>::envelope_version;
+    codec<L>::has_version(r);
+};
+
+template <class L>
+inline constexpr std::uint8_t envelope_version = 1;
+template <has_later_envelope L>
+inline constexpr std::uint8_t envelope_version<L> = codec<L>::envelope_version;
 
 }
 
@@ -6159,7 +6345,7 @@ std::vector<std::byte> seal(const L& value) {
     std::vector<std::byte> bytes;
     writer w(bytes);
     w.raw(detail::envelope_magic);
-    w.version(detail::envelope_version);
+    w.version(detail::envelope_version<L>);
     w.fixed(static_cast<std::uint8_t>(L::type_on_wire));
     encode_to(w, value);
     w.fixed(crc32c(bytes));
@@ -6182,13 +6368,17 @@ std::expected<L, decode_error> open(std::span<const std::byte> bytes, const deco
         if (r.fixed<std::uint8_t>() != std::to_integer<std::uint8_t>(wanted))
             r.fail(decode_errc::invalid_value);
     }
-    if (r.version(detail::envelope_version) == 0) r.fail(decode_errc::unsupported_version);
+    const std::uint8_t version = r.version(detail::envelope_version<L>);
+    if (version == 0) r.fail(decode_errc::unsupported_version);
     if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
         r.fail(decode_errc::invalid_value);
     }
-    auto value = r.read<L>();
-    if (value.has_value() && !r.finish()) return std::unexpected(r.error());
-    return value;
+    if constexpr (detail::has_later_envelope<L>) {
+        if (r.ok() && codec<L>::has_version(r) != (version > 1)) {
+            return std::unexpected(decode_error{decode_errc::invalid_value, header});
+        }
+    }
+    return coterie::detail::read_to_end<L>(r);
 }
 
 }
@@ -6869,6 +7059,12 @@ public:
     static dot_values decode(reader& r, const causal_context<Replica>& context)
         requires encodable<Replica> && encodable<V>
     {
+        return decode(r, context, [](reader& from, const Replica&) { return from.value<V>(); });
+    }
+
+    template <class Read>
+    static dot_values decode(reader& r, const causal_context<Replica>& context,
+                             const Read& read_value) {
         dot_values values;
         const std::size_t size = r.count();
         values.entries_.reserve(r.reservable(size, sizeof(entry)));
@@ -6878,7 +7074,7 @@ public:
             if (r.ok() && (!context.contains(d) || (i > 0 && !(values.entries_.back().at < d)))) {
                 r.fail(decode_errc::invalid_value);
             }
-            values.entries_.append({d, r.value<V>()});
+            values.entries_.append({d, read_value(r, d.replica)});
         }
         return values;
     }
@@ -7358,6 +7554,28 @@ concept causal = requires(V& v) {
     causal_access::state(v);
 };
 
+template <causal Value>
+void encode_causal(writer& w, const Value& value) {
+    const auto& state = causal_access::state(value);
+    encode_to(w, state.context);
+    state.store.encode(w);
+}
+
+template <causal Value, class... How>
+std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
+    Value value;
+    auto& state = causal_access::state(value);
+    state.context = r.value<typename Value::context_type>();
+    if (r.ok()) state.store = Value::store_type::decode(r, state.context, how...);
+    if constexpr (requires { state.store.has_dot_twice(); }) {
+        if (r.ok() &&
+            r.count_memory(state.store.rows(), sizeof(dot<typename Value::replica_type>)) &&
+            state.store.has_dot_twice())
+            r.fail(decode_errc::invalid_value);
+    }
+    return r.result(std::move(value));
+}
+
 }
 
 namespace coterie::inline v0 {
@@ -7366,23 +7584,9 @@ template <crdt::detail::causal Value>
     requires(encodable<typename Value::context_type> &&
              crdt::detail::is_store_encodable<typename Value::store_type>)
 struct codec<Value> {
-    static void encode(writer& w, const Value& value) {
-        const auto& state = crdt::detail::causal_access::state(value);
-        encode_to(w, state.context);
-        state.store.encode(w);
-    }
+    static void encode(writer& w, const Value& value) { crdt::detail::encode_causal(w, value); }
     static std::expected<Value, decode_error> decode(reader& r) {
-        Value value;
-        auto& state = crdt::detail::causal_access::state(value);
-        state.context = r.value<typename Value::context_type>();
-        if (r.ok()) state.store = Value::store_type::decode(r, state.context);
-        if constexpr (requires { state.store.has_dot_twice(); }) {
-            using dot = causality::dot<typename Value::replica_type>;
-            if (r.ok() && r.count_memory(state.store.rows(), sizeof(dot)) &&
-                state.store.has_dot_twice())
-                r.fail(decode_errc::invalid_value);
-        }
-        return r.result(std::move(value));
+        return crdt::detail::decode_causal<Value>(r);
     }
 };
 
@@ -8086,21 +8290,14 @@ struct coterie::codec<coterie::crdt::pn_counter<Replica>> {
 // <coterie/crdt/count_shares.hpp>
 namespace coterie::inline v0::crdt::detail {
 
-template <std::size_t Counts>
-struct count_share {
-    std::array<std::uint64_t, Counts> counts{};
-
-    friend bool operator==(const count_share&, const count_share&) = default;
-};
-
 struct counter_access {
-    template <replica_name Replica>
-    static auto tables(g_counter<Replica>& c) {
-        return std::array{&c.counts_};
-    }
-    template <replica_name Replica>
-    static auto tables(pn_counter<Replica>& c) {
-        return std::array{&c.up_.counts_, &c.down_.counts_};
+    template <class Counter>
+    static auto tables(Counter& c) {
+        if constexpr (requires { c.counts_; }) {
+            return std::array{&c.counts_};
+        } else {
+            return std::array{&c.up_.counts_, &c.down_.counts_};
+        }
     }
 };
 
@@ -8114,12 +8311,43 @@ inline constexpr std::size_t counts_of<pn_counter<Replica>> = 2;
 template <class Value>
 concept shareable = counts_of<Value> != 0;
 
+template <shareable Value>
+struct count_share {
+    std::array<std::uint64_t, counts_of<Value>> counts{};
+
+    std::vector<Value> carried;
+
+    void carry(Value counter) {
+        if (!(counter == Value())) carried.push_back(std::move(counter));
+    }
+
+    [[nodiscard]] bool carries_others(const typename Value::replica_type& r) const {
+        for (const Value& counter : carried) {
+            for (const auto* const table : counter_access::tables(counter)) {
+                if (table->size() > (table->at(r) == 0 ? 0U : 1U)) return true;
+            }
+        }
+        return false;
+    }
+
+    friend bool operator==(const count_share&, const count_share&) = default;
+};
+
 template <shareable Value, replica_name Replica>
-using count_shares = dot_values<count_share<counts_of<Value>>, Replica>;
+using count_shares = dot_values<count_share<Value>, Replica>;
+
+template <shareable Value, replica_name Replica>
+[[nodiscard]] Value carried_by(const count_shares<Value, Replica>& shares) {
+    Value all;
+    for (const auto& e : shares.entries()) {
+        for (const Value& counter : e.value.carried) all.merge(counter);
+    }
+    return all;
+}
 
 template <shareable Value, replica_name Replica>
 [[nodiscard]] Value counter_of_shares(const count_shares<Value, Replica>& shares) {
-    Value counter;
+    Value counter = carried_by<Value, Replica>(shares);
     const auto tables = counter_access::tables(counter);
     const auto& entries = shares.entries();
     for (auto e = entries.begin(); e != entries.end();) {
@@ -8129,17 +8357,37 @@ template <shareable Value, replica_name Replica>
             for (std::size_t i = 0; i < sums.size(); ++i) sums[i].add(e->value.counts[i]);
         }
         for (std::size_t i = 0; i < sums.size(); ++i) {
-            if (sums[i].saturated() != 0) tables[i]->append(r, sums[i].saturated());
+            if (sums[i].saturated() == 0) continue;
+            if (tables[i]->empty() || tables[i]->replicas().back() < r) {
+                tables[i]->append(r, sums[i].saturated());
+            } else {
+                sums[i].add(tables[i]->at(r));
+                tables[i]->raise(r, sums[i].saturated());
+            }
         }
     }
     return counter;
 }
 
 template <shareable Value, replica_name Replica>
-[[nodiscard]] std::optional<count_share<counts_of<Value>>> share_after(
-    const count_shares<Value, Replica>& shares, const Replica& r, Value& after) {
-    count_share<counts_of<Value>> share;
+[[nodiscard]] count_shares<Value, Replica> shares_replaced_by(
+    const count_shares<Value, Replica>& shares, const Replica& r) {
+    count_shares<Value, Replica> own;
+    for (const auto& e : shares.entries()) {
+        if (e.at.replica == r && !e.value.carries_others(r)) own.insert(e.at, e.value);
+    }
+    return own;
+}
+
+template <shareable Value, replica_name Replica>
+[[nodiscard]] std::optional<count_share<Value>> share_after(
+    const count_shares<Value, Replica>& shares, const count_shares<Value, Replica>& replaced,
+    const Replica& r, const Value& after) {
+    count_share<Value> share;
+    const Value carried = carried_by<Value, Replica>(shares);
+    Value carried_on;
     const auto tables = counter_access::tables(after);
+    const auto old_tables = counter_access::tables(carried);
     for (std::size_t i = 0; i < tables.size(); ++i) {
         exact_sum own;
         auto e = shares.entries().begin();
@@ -8147,32 +8395,105 @@ template <shareable Value, replica_name Replica>
             const Replica& name = tables[i]->replicas()[k];
             const std::uint64_t is = tables[i]->counters()[k];
             exact_sum was;
+            was.add(old_tables[i]->at(name));
             for (; e != shares.entries().end() && !(name < e->at.replica); ++e) {
                 if (e->at.replica == name) was.add(e->value.counts[i]);
             }
             if (is > was.saturated()) own.add(is - was.saturated());
         }
-        for (const auto& old : shares.entries()) {
-            if (old.at.replica == r) own.add(old.value.counts[i]);
-        }
-        if (!own.fits()) return std::nullopt;
+        for (const auto& old : replaced.entries()) own.add(old.value.counts[i]);
         share.counts[i] = own.saturated();
+        own.add(old_tables[i]->at(r));
+        if (!own.fits()) return std::nullopt;
+        counter_access::tables(carried_on)[i]->raise(r, old_tables[i]->at(r));
     }
+    share.carry(std::move(carried_on));
     return share;
 }
 
 }
 
-template <std::size_t Counts>
-struct coterie::codec<coterie::crdt::detail::count_share<Counts>> {
-    using share = crdt::detail::count_share<Counts>;
+// <coterie/crdt/detail/counter_map_wire.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+inline constexpr std::uint16_t counter_map_marker = 0x0080;
+inline constexpr std::uint8_t counter_map_version = 2;
+
+template <shareable Counter>
+count_share<Counter> decode_counts(reader& r) {
+    count_share<Counter> share;
+    for (std::uint64_t& n : share.counts) n = r.varint();
+    return share;
+}
+
+template <shareable Counter>
+void decode_carried(reader& r, count_share<Counter>& share) {
+    auto counter = codec<Counter>::decode(r);
+    if (counter.has_value() && r.count_memory(1, sizeof(Counter))) share.carry(*std::move(counter));
+}
+
+template <shareable Counter>
+count_share<Counter> decode_old_share(reader& r, const typename Counter::replica_type& updater) {
+    using search = coterie::detail::layout_search;
+    if (search::layout(r) == wire_release::commit_ec43dc4) return decode_counts<Counter>(r);
+    count_share<Counter> share;
+    decode_carried(r, share);
+
+    for (const Counter& counter : share.carried) {
+        bool has_counted = false;
+        for (const auto* const table : counter_access::tables(counter)) {
+            has_counted = has_counted || table->at(updater) != 0;
+        }
+        if (!has_counted) search::mark_unlikely(r);
+    }
+    return share;
+}
+
+template <class Map, shareable Counter>
+struct counter_map_codec {
+    static constexpr std::uint8_t envelope_version = counter_map_version;
+
+    static constexpr bool has_version(reader r) noexcept {
+        return r.fixed<std::uint16_t>() == counter_map_marker;
+    }
+
+    static void encode(writer& w, const Map& map) {
+        w.fixed(counter_map_marker);
+        w.version(counter_map_version);
+        encode_causal(w, map);
+    }
+    static std::expected<Map, decode_error> decode(reader& r) {
+        if (has_version(r)) {
+            (void)r.fixed<std::uint16_t>();
+            if (r.version(counter_map_version) != counter_map_version) {
+                return r.fail(decode_errc::unsupported_version);
+            }
+            return decode_causal<Map>(r);
+        }
+        for (coterie::detail::layout_search search(r);;) {
+            auto map = decode_causal<Map>(r, &decode_old_share<Counter>);
+            if (search.is_settled()) return map;
+        }
+    }
+};
+
+}
+
+template <coterie::encodable Counter>
+struct coterie::codec<coterie::crdt::detail::count_share<Counter>> {
+    using share = crdt::detail::count_share<Counter>;
 
     static void encode(writer& w, const share& s) {
         for (const std::uint64_t n : s.counts) w.varint(n);
+        w.boolean(!s.carried.empty());
+        for (const Counter& counter : s.carried) encode_to(w, counter);
     }
     static std::expected<share, decode_error> decode(reader& r) {
-        share s;
-        for (std::uint64_t& n : s.counts) n = r.varint();
+        share s = crdt::detail::decode_counts<Counter>(r);
+        if (r.boolean()) {
+            crdt::detail::decode_carried(r, s);
+            if (s.carried.empty()) r.fail(decode_errc::invalid_value);
+        }
         return r.result(std::move(s));
     }
 };
@@ -8573,7 +8894,8 @@ public:
         }
     }
 
-    static keyed_stores decode(reader& r, const causal_context<Replica>& context)
+    template <class... How>
+    static keyed_stores decode(reader& r, const causal_context<Replica>& context, const How&... how)
         requires encodable<Key>
     {
         keyed_stores stores;
@@ -8581,7 +8903,7 @@ public:
         (void)r.count_memory(size, sizeof(entry) + 4 * sizeof(void*));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto key = r.value<Key>();
-            Store store = Store::decode(r, context);
+            Store store = Store::decode(r, context, how...);
             if (r.ok() && (store.is_empty() || (i > 0 && !(stores.entries_.back()->first < key)))) {
                 r.fail(decode_errc::invalid_value);
             }
@@ -8789,6 +9111,13 @@ struct store_for<Value, Replica> {
     using type = count_shares<Value, Replica>;
 };
 
+template <class Value>
+struct innermost {
+    using type = Value;
+};
+template <class Key, class Value, class Replica>
+struct innermost<or_map<Key, Value, Replica>> : innermost<Value> {};
+
 }
 
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
@@ -8867,13 +9196,10 @@ std::expected<or_map<Key, Value, Replica>, crdt_errc> or_map<Key, Value, Replica
     if (!(*change <= value)) value.merge(*change);
     value_store mark;
     if constexpr (detail::shareable<Value>) {
-        const auto share = detail::share_after<Value, Replica>(rows, r, value);
+        const value_store own = detail::shares_replaced_by<Value, Replica>(rows, r);
+        auto share = detail::share_after<Value, Replica>(rows, own, r, value);
         if (!share.has_value()) return std::unexpected(crdt_errc::counter_overflow);
-        value_store own;
-        for (const auto& e : rows.entries()) {
-            if (e.at.replica == r) own.insert(e.at, e.value);
-        }
-        mark.insert(*event, *share);
+        mark.insert(*event, *std::move(share));
         return replace(key, own, *event, std::move(mark));
     } else {
 
@@ -8908,6 +9234,15 @@ or_map<Key, Value, Replica> or_map<Key, Value, Replica>::replace(
 }
 
 }
+
+template <class Key, class Value, class Replica>
+    requires(
+        coterie::crdt::detail::shareable<typename coterie::crdt::detail::innermost<Value>::type> &&
+        coterie::crdt::detail::is_store_encodable<
+            typename coterie::crdt::or_map<Key, Value, Replica>::store_type>)
+struct coterie::codec<coterie::crdt::or_map<Key, Value, Replica>>
+    : crdt::detail::counter_map_codec<crdt::or_map<Key, Value, Replica>,
+                                      typename crdt::detail::innermost<Value>::type> {};
 
 // <coterie/core/row_index.hpp>
 namespace coterie::inline v0::detail {
@@ -10018,7 +10353,9 @@ void dot_columns<T, Replica>::decode(reader& r, const causal_context<Replica>& c
             one.insert_range({replica, run.first, run.last});
             if (!context.includes(one)) r.fail(decode_errc::invalid_value);
             rows += run.last - run.first + 1;
-            if (rows > r.remaining()) r.fail(decode_errc::truncated);
+            if (rows > r.remaining() && !coterie::detail::is_named_6e15778(r)) {
+                r.fail(decode_errc::truncated);
+            }
             if (rows > r.limits().max_elements) r.fail(decode_errc::limit_exceeded);
             if (!r.ok()) break;
             const std::uint64_t last_block = block_number(run.last);
@@ -10935,11 +11272,8 @@ constexpr bool waits_for(const clock_policy& policy, id_errc code) noexcept {
     }
 }
 
-template <class Clock, class Sleeper, class Attempt>
+template <class Sleeper, class Attempt>
 constexpr auto with_waiting(const clock_policy& policy, Sleeper& sleeper, Attempt&& attempt) {
-    static_assert(sleeper_fits<Sleeper, Clock>,
-                  "A manual clock stands still while this sleeper waits. Pass the clock by "
-                  "reference (manual_clock&) and a manual_sleeper, or call try_next().");
     constexpr std::chrono::nanoseconds shortest = std::chrono::microseconds(1);
     std::chrono::nanoseconds left = policy.max_wait;
     auto result = attempt();
@@ -11955,7 +12289,7 @@ private:
     std::expected<typename Shape::id, id_error> next_slowly(Time now) {
         auto id = try_next_slowly<Shape>(now);
         if (id.has_value() || !waits_for(options_.clock, id.error().code)) return id;
-        return with_waiting<Clock>(options_.clock, sleeper_, [this] { return try_next<Shape>(); });
+        return with_waiting(options_.clock, sleeper_, [this] { return try_next<Shape>(); });
     }
 
     monotonic_options options_;
@@ -13360,8 +13694,7 @@ private:
         if (claimed.has_value()) [[likely]]
             return claimed;
         if (!detail::waits_for(options_.clock, claimed.error().code)) return claimed;
-        return detail::with_waiting<Clock>(options_.clock, sleeper_,
-                                           [this, n] { return claim(n); });
+        return detail::with_waiting(options_.clock, sleeper_, [this, n] { return claim(n); });
     }
 
     std::expected<void, id_error> open(std::uint64_t unit);
@@ -18882,7 +19215,7 @@ struct call_record {
     std::uint64_t fingerprint = 0;
     std::uint64_t token = 0;
 
-    steady_time since;
+    steady_time since = steady_time::min();
 
     steady_time until;
     std::optional<Result> result;
@@ -19554,6 +19887,7 @@ struct coterie::codec<coterie::retry::dedup_snapshot<Key>> {
             x.seen.push_back({age, r.value<Key>()});
             keys.push_back(r.read_since(begin));
         }
+        if (detail::is_named_6e15778(r)) return r.result(std::move(x));
 
         std::sort(keys.begin(), keys.end(), is_less);
         const auto is_equal = [](key_bytes a, key_bytes b) { return !is_less(a, b); };
@@ -19708,7 +20042,9 @@ struct throttle_gate {
     }
     void leave(no_permit, steady_time now, gate_outcome o) const {
         if (o == gate_outcome::answered) throttle.on_accepted(now);
-        if (o == gate_outcome::nothing) throttle.release(now);
+        if constexpr (requires { throttle.release(now); }) {
+            if (o == gate_outcome::nothing) throttle.release(now);
+        }
     }
 };
 
@@ -19952,6 +20288,10 @@ concept call_store = requires(S& s, const Key& key, call_record<Result> record, 
     s.erase(key);
     { s.size() } -> std::convertible_to<std::size_t>;
     { s.front(is_over) } -> std::same_as<stored_call<Key, Result>>;
+};
+
+template <class S>
+concept ledger_store = requires(S& s) {
     { s.ledger() } -> std::convertible_to<call_ledger>;
     s.set_ledger(call_ledger{});
 };
@@ -19959,8 +20299,8 @@ concept call_store = requires(S& s, const Key& key, call_record<Result> record, 
 template <keyed_hashable Key, class Result>
 class memory_call_store {
 public:
-    explicit memory_call_store(const hash_key& k = default_hash_key())
-        : nodes_(0, keyed_hash<Key>(k)) {}
+    memory_call_store() : memory_call_store(default_hash_key()) {}
+    explicit memory_call_store(const hash_key& k) : nodes_(0, keyed_hash<Key>(k)) {}
 
     memory_call_store(memory_call_store&& other) noexcept
         : nodes_(std::move(other.nodes_)),
@@ -20045,14 +20385,17 @@ public:
         const Result* result = nullptr;
     };
 
-    explicit idempotency_table(const idempotency_options& o = {}) : idempotency_table(o, Store()) {}
+    explicit idempotency_table(const idempotency_options& o = {})
+        : idempotency_table(o, Store(), call_ledger()) {}
 
     idempotency_table(const idempotency_options& o, Store store)
-        : options_(o), store_(std::move(store)), ledger_(store_.ledger()) {
-        constexpr std::chrono::hours longest(20 * 365 * 24);
-        COTERIE_ASSERT(o.remember_for.count() > 0 && o.remember_for <= longest);
-        COTERIE_ASSERT(o.lease.count() > 0 && o.lease <= longest && o.capacity > 0);
+        requires ledger_store<Store>
+        : idempotency_table(o, std::move(store), call_ledger()) {
+        if (ledger_.last_token == 0) skip_unknown_tokens();
     }
+
+    idempotency_table(const idempotency_options& o, Store store, std::uint64_t last_token)
+        : idempotency_table(o, std::move(store), call_ledger{.last_token = last_token}) {}
 
     [[nodiscard]] claim begin(const Key& key, std::uint64_t fingerprint, steady_time now,
                               steady_time issued);
@@ -20077,12 +20420,25 @@ public:
     [[nodiscard]] steady_time horizon() const noexcept { return ledger_.horizon; }
 
 private:
+    idempotency_table(const idempotency_options& o, Store store, const call_ledger& known)
+        : options_(o), store_(std::move(store)), ledger_(known) {
+        constexpr std::chrono::hours longest(20 * 365 * 24);
+        COTERIE_ASSERT(o.remember_for.count() > 0 && o.remember_for <= longest);
+        COTERIE_ASSERT(o.lease.count() > 0 && o.lease <= longest && o.capacity > 0);
+        if constexpr (ledger_store<Store>) {
+            ledger_ = store_.ledger();
+            if (ledger_.last_token < known.last_token) ledger_.last_token = known.last_token;
+        }
+    }
+
     claim answer(const Key& key, const call_record<Result>& record, std::uint64_t fingerprint);
     claim take(const Key& key, std::uint64_t fingerprint);
     const call_record<Result>* running(const Key& key, std::uint64_t token);
     void advance(steady_time now) noexcept {
         if (now > ledger_.latest) ledger_.latest = now;
+        if (!first_use_) first_use_ = ledger_.latest;
     }
+    void skip_unknown_tokens();
     void put(const Key& key, call_record<Result> record);
     void forget_expired();
     bool make_room(std::size_t capacity);
@@ -20091,7 +20447,20 @@ private:
     idempotency_options options_;
     Store store_;
     call_ledger ledger_;
+    std::optional<steady_time> first_use_;
 };
+
+template <class Key, class Result, call_store<Key, Result> Store>
+void idempotency_table<Key, Result, Store>::skip_unknown_tokens() {
+    for (const bool is_over : {false, true}) {
+        const call_record<Result>* const oldest = store_.front(is_over).record;
+        if (oldest == nullptr) continue;
+        constexpr std::uint64_t gap = std::uint64_t{1} << 48;
+        const std::uint64_t half_of_rest = ~oldest->token / 2;
+        const std::uint64_t beyond = oldest->token + (gap < half_of_rest ? gap : half_of_rest);
+        if (beyond > ledger_.last_token) ledger_.last_token = beyond;
+    }
+}
 
 template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::begin(const Key& key, std::uint64_t fingerprint,
@@ -20160,14 +20529,18 @@ std::expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::aba
     const Key& key, std::uint64_t token) {
     const auto* const record = running(key, token);
     if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
-    put(key, {record->fingerprint, token, ledger_.latest,
-              saturating_add(ledger_.latest, options_.remember_for), std::nullopt, true});
+    if constexpr (ledger_store<Store>) {
+        put(key, {record->fingerprint, token, ledger_.latest,
+                  saturating_add(ledger_.latest, options_.remember_for), std::nullopt, true});
+    } else {
+        store_.erase(key);
+    }
     return {};
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
 void idempotency_table<Key, Result, Store>::put(const Key& key, call_record<Result> record) {
-    store_.set_ledger(ledger_);
+    if constexpr (ledger_store<Store>) store_.set_ledger(ledger_);
     store_.put(key, std::move(record));
 }
 
@@ -20194,10 +20567,18 @@ bool idempotency_table<Key, Result, Store>::make_room(std::size_t capacity) {
 
 template <class Key, class Result, call_store<Key, Result> Store>
 void idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result>& call) {
-    const bool may_have_run = !call.record->was_abandoned;
-    if (may_have_run && call.record->since > ledger_.horizon) ledger_.horizon = call.record->since;
+    steady_time since = call.record->since;
+    if constexpr (!ledger_store<Store>) {
+
+        since = call.record->until - (call.record->result ? options_.remember_for : options_.lease);
+    } else if (since == steady_time::min()) {
+
+        since = first_use_.value_or(ledger_.latest);
+        if (call.record->until < since) since = call.record->until;
+    }
+    if (!call.record->was_abandoned && since > ledger_.horizon) ledger_.horizon = since;
     const Key key = *call.key;
-    store_.set_ledger(ledger_);
+    if constexpr (ledger_store<Store>) store_.set_ledger(ledger_);
     store_.erase(key);
 }
 
@@ -20207,7 +20588,7 @@ void idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result
 template <coterie::encodable Result>
 struct coterie::codec<coterie::retry::call_record<Result>> {
     static constexpr void encode(writer& w, const retry::call_record<Result>& x) {
-        w.version(0);
+        w.version(1);
         w.fixed(x.fingerprint);
         w.varint(x.token);
         w.svarint(x.since.time_since_epoch().count());
@@ -20217,16 +20598,34 @@ struct coterie::codec<coterie::retry::call_record<Result>> {
     }
 
     static constexpr std::expected<retry::call_record<Result>, decode_error> decode(reader& r) {
+        if (r.version(1) == 1) return r.result(read_fields(r, true));
+        for (search layouts(r);;) {
+            const bool has_since = search::layout(r) == wire_release::commit_ec43dc4;
+            auto x = read_fields(r, has_since);
+            if (has_since && looks_like_6e15778(x)) search::mark_unlikely(r);
+            if (layouts.is_settled()) return r.result(std::move(x));
+        }
+    }
+
+private:
+    using search = detail::layout_search;
+
+    static constexpr retry::call_record<Result> read_fields(reader& r, bool has_since) {
         retry::call_record<Result> x;
-        (void)r.version(0);
         x.fingerprint = r.fixed<std::uint64_t>();
         x.token = r.varint();
-        x.since = steady_time(std::chrono::nanoseconds(r.svarint()));
+        x.since =
+            has_since ? steady_time(std::chrono::nanoseconds(r.svarint())) : steady_time::min();
         x.until = steady_time(std::chrono::nanoseconds(r.svarint()));
         x.result = r.value<std::optional<Result>>();
-        x.was_abandoned = r.boolean();
+        x.was_abandoned = has_since && r.boolean();
         if (x.was_abandoned && x.result) (void)r.fail(decode_errc::invalid_value);
-        return r.result(std::move(x));
+        return x;
+    }
+
+    static constexpr bool looks_like_6e15778(const retry::call_record<Result>& x) {
+        const auto until = x.until.time_since_epoch().count();
+        return until == -1 || (until == 0 && x.since > x.until);
     }
 };
 
@@ -20488,9 +20887,6 @@ struct retry_error {
 template <monotonic_clock Clock, class Sleeper, random_bit_generator Random,
           budget Budget = no_budget, observer Observer = no_observer>
 struct retry_environment {
-    static_assert(sleeper_fits<Sleeper, Clock&>,
-                  "A manual clock stands still while this sleeper waits. Pass a manual_sleeper.");
-
     Clock& clock;
     Sleeper& sleeper;
     Random& random;
@@ -21705,7 +22101,7 @@ inline bool detail::basic_token_bucket<Sharing>::try_take(steady_time now,
 
 // <coterie/version.hpp>
 #define COTERIE_VERSION_MAJOR 0
-#define COTERIE_VERSION_MINOR 1
+#define COTERIE_VERSION_MINOR 2
 #define COTERIE_VERSION_PATCH 0
 
 #define COTERIE_DETAIL_QUOTE_(x) #x
@@ -26256,6 +26652,8 @@ struct coterie::codec<coterie::consensus::entry_run<Command>> {
             }
             const std::size_t begin = r.offset();
             auto c = codec<Command>::decode(r);
+
+            if (!c.has_value()) (void)r.fail(c.error().code);
             if (!c.has_value() || (r.offset() == begin && !detail::decode_no_bytes(r)))
                 return x.begin_at(1);
             x.commands_.push_back(*std::move(c));
@@ -28097,6 +28495,9 @@ public:
         return done;
     }
 
+    [[nodiscard]] std::expected<void, decode_error> try_restore(persist_token token,
+                                                                const snapshot& s);
+
     void start(steady_time now, output& out);
     result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
     void tick(steady_time now, output& out);
@@ -28139,7 +28540,7 @@ private:
     std::optional<raft_errc> pass_on(std::span<const entry> entries, steady_time now, output& out);
 
     [[nodiscard]] std::vector<std::byte> encode_state() const;
-    [[nodiscard]] bool load_state(std::span<const std::byte> state);
+    [[nodiscard]] std::expected<void, decode_error> load_state(std::span<const std::byte> state);
     void save_if_long(steady_time now, output& out);
 
     void pass_time(steady_time now, output& out);
@@ -29925,10 +30326,17 @@ std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcep
 
 template <state_machine S, class M>
 void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
-    raft_.restore(token, s);
-    const bool is_loaded = load_state(s.state);
+    const bool is_loaded = try_restore(token, s).has_value();
     COTERIE_ASSERT(is_loaded);
+}
+
+template <state_machine S, class M>
+auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
+    -> std::expected<void, decode_error> {
+    if (const auto loaded = load_state(s.state); !loaded.has_value()) return loaded;
+    raft_.restore(token, s);
     snapshot_bytes_ = s.state.size();
+    return {};
 }
 
 template <state_machine S, class M>
@@ -29955,7 +30363,7 @@ template <state_machine S, class M>
 void basic_replicated<S, M>::settle(steady_time now, output& out) {
     const std::uint64_t applied = raft_.applied();
     if (raft_.has_arrived_state()) {
-        if (load_state(raft_.arrived_state())) {
+        if (load_state(raft_.arrived_state()).has_value()) {
             raft_.install_snapshot(now, out);
             finish_known(out);
         } else {
@@ -30037,16 +30445,18 @@ std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
 }
 
 template <state_machine S, class M>
-bool basic_replicated<S, M>::load_state(std::span<const std::byte> state) {
+auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
+    -> std::expected<void, decode_error> {
     constexpr std::size_t any = ~std::size_t{0};
     reader r(state, {.max_bytes = any, .max_elements = any, .max_memory = any});
     auto sessions = r.read<session_table<answer>>();
     auto machine = r.read<S>();
-    if (!r.finish() || !sessions.has_value() || !machine.has_value()) return false;
+    if (!r.finish() || !sessions.has_value() || !machine.has_value())
+        return std::unexpected(r.error());
     sessions_ = *std::move(sessions);
     machine_ = *std::move(machine);
     is_loaded_ = true;
-    return true;
+    return {};
 }
 
 template <state_machine S, class M>
@@ -33264,6 +33674,8 @@ struct record_log_options {
 
     hash_key key = default_hash_key();
 
+    bool defer_repair = false;
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
 
         constexpr std::uint64_t most = detail::record_frame::max_size;
@@ -33302,6 +33714,8 @@ public:
 
     template <class Visit>
     result<void> replay(Visit&& visit);
+
+    result<void> repair();
 
     result<std::uint64_t> append(std::span<const std::byte> record);
 
@@ -33345,6 +33759,7 @@ private:
     result<void> begin_segment();
     result<void> add_segment(segment fresh);
     void mark_synced();
+    [[nodiscard]] std::size_t covered_segments() const noexcept;
     void remove_covered();
     void skip_to_covered() noexcept;
     result<void> put_in_snapshot(snapshot& begun, std::span<const std::byte> data);
@@ -33362,6 +33777,8 @@ private:
     std::vector<segment> segments_;
 
     bool appending_ = false;
+
+    std::optional<std::vector<std::string>> leftovers_;
 
     std::vector<std::byte> collected_;
     std::uint64_t next_ = 1;
@@ -33391,6 +33808,8 @@ template <file_system Files>
 auto record_log<Files>::append(std::span<const std::byte> record) -> result<std::uint64_t> {
     if (const auto usable = files_.usable(); !usable.has_value())
         return std::unexpected(usable.error());
+    if (leftovers_.has_value())
+        if (const auto done = repair(); !done.has_value()) return std::unexpected(done.error());
     if (record.size() > options_.max_record_bytes)
         return detail::log_error(record_log_errc::record_too_large);
     if (collected_.size() + record.size() > options_.max_collected_bytes)
@@ -33415,6 +33834,7 @@ auto record_log<Files>::write() -> result<void> {
 
 template <file_system Files>
 auto record_log<Files>::sync() -> result<void> {
+    if (const auto done = repair(); !done.has_value()) return done;
     if (const auto done = write(); !done.has_value()) return done;
     if (synced_ == written_) return {};
     if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
@@ -33457,11 +33877,17 @@ auto record_log<Files>::add_segment(segment fresh) -> result<void> {
 }
 
 template <file_system Files>
+std::size_t record_log<Files>::covered_segments() const noexcept {
+    std::size_t count = 0;
+    while (count + 1 < segments_.size() && segments_[count + 1].first <= covered_ + 1) ++count;
+    return count;
+}
+
+template <file_system Files>
 void record_log<Files>::remove_covered() {
-    auto kept = segments_.begin();
-    for (; segments_.end() - kept > 1 && kept[1].first <= covered_ + 1; ++kept)
-        files_.remove(path(*kept));
-    segments_.erase(segments_.begin(), kept);
+    const std::size_t count = covered_segments();
+    for (std::size_t i = 0; i < count; ++i) files_.remove(path(segments_[i]));
+    segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(count));
 }
 
 template <file_system Files>
@@ -33491,7 +33917,7 @@ auto record_log<Files>::replay(Visit&& visit) -> result<void> {
 template <file_system Files>
 auto record_log<Files>::begin_snapshot(std::uint64_t covers) -> result<void> {
     COTERIE_ASSERT(covers > 0 && covers >= covered_);
-    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
+    if (const auto done = repair(); !done.has_value()) return done;
     begun_.reset();
     const auto size = files_.make(new_snapshot(), {.kind = 's', .number = covers, .salt = salt_});
     if (!size.has_value()) return std::unexpected(size.error());
@@ -33583,10 +34009,31 @@ auto record_log<Files>::recover() -> result<void> {
     salt_ = static_cast<std::uint32_t>(
         hash_of(options_.key, files_.directory(), segments_.empty() ? 0 : segments_.back().first));
     if (const auto done = check_snapshots(*found); !done.has_value()) return done;
-    if (!segments_.empty()) return check_segments();
+    if (!segments_.empty()) {
+        if (const auto done = check_segments(); !done.has_value()) return done;
+        return options_.defer_repair ? result<void>() : repair();
+    }
     if (covered_ != 0) return detail::log_error(record_log_errc::missing, files_.directory());
     if (!options_.create) return no_log;
+    if (const auto done = repair(); !done.has_value()) return done;
     return begin_segment();
+}
+
+template <file_system Files>
+auto record_log<Files>::repair() -> result<void> {
+    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
+    if (!leftovers_.has_value()) return {};
+    for (const std::string& name : *leftovers_) files_.remove(files_.path(name));
+    remove_covered();
+    if (const std::uint64_t end = next_; synced_ + 1 < end) {
+        next_ = synced_ + 1;
+        const auto copied = copy_records(segments_.back(), end);
+        next_ = end;
+        collected_.clear();
+        if (!copied.has_value()) return copied;
+    }
+    leftovers_.reset();
+    return {};
 }
 
 template <file_system Files>
@@ -33602,19 +34049,20 @@ auto record_log<Files>::check_snapshots(const std::vector<file_entry>& found) ->
         const auto salt = detail::read_header(file, 's', covered_);
         if (!salt.has_value()) return std::unexpected(salt.error());
     }
+    std::vector<std::string>& leftovers = leftovers_.emplace();
     for (const file_entry& f : found)
         if (detail::number_in(f.name, ".snapshot").value_or(covered_) != covered_ ||
             f.name == "segment.new" || f.name == "snapshot.new")
-            files_.remove(files_.path(f.name));
+            leftovers.push_back(f.name);
     return {};
 }
 
 template <file_system Files>
 auto record_log<Files>::check_segments() -> result<void> {
-    remove_covered();
-    if (segments_.front().first > covered_ + 1)
-        return detail::log_error(record_log_errc::missing, path(segments_.front()));
-    for (std::size_t i = 0;; ++i) {
+    const std::size_t first = covered_segments();
+    if (segments_[first].first > covered_ + 1)
+        return detail::log_error(record_log_errc::missing, path(segments_[first]));
+    for (std::size_t i = first;; ++i) {
         const bool is_last = i + 1 == segments_.size();
         const std::uint64_t end = is_last ? ~std::uint64_t{0} : segments_[i + 1].first;
         auto records = open(segments_[i]);
@@ -33639,9 +34087,8 @@ auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
     if (*synced >= last.number() && *synced > covered_)
         return detail::log_error(record_log_errc::damaged, last.path(), last.offset());
     synced_ = written_ = std::max(*synced, covered_);
-    next_ = written_ + 1;
-    if (next_ >= last.number()) return {};
-    return copy_records(segments_.back(), last.number());
+    next_ = std::max(written_ + 1, last.number());
+    return {};
 }
 
 template <file_system Files>
@@ -33688,6 +34135,7 @@ public:
     virtual std::expected<std::vector<std::byte>, error> read_snapshot() = 0;
     virtual std::expected<void, error> replay(
         callback<bool(std::uint64_t, std::span<const std::byte>)> visit) = 0;
+    virtual std::expected<void, error> repair() { return {}; }
     virtual std::expected<std::uint64_t, error> append(std::span<const std::byte> record) = 0;
     virtual std::expected<void, error> write() = 0;
     virtual std::expected<void, error> sync() = 0;
@@ -33710,6 +34158,7 @@ public:
         callback<bool(std::uint64_t, std::span<const std::byte>)> visit) override {
         return log_.replay(visit);
     }
+    std::expected<void, error> repair() override { return log_.repair(); }
     std::expected<std::uint64_t, error> append(std::span<const std::byte> record) override {
         return log_.append(record);
     }
@@ -33978,9 +34427,10 @@ class host;
 
 template <class P>
 concept hostable_protocol =
-    protocol<P> && std::same_as<typename P::address, std::string> &&
+    monitored_protocol<P> && std::same_as<typename P::address, std::string> &&
     versioned<typename P::message> &&
-    (!persistent_protocol<P> || (versioned<typename P::record> && versioned<typename P::snapshot>));
+    (!persistent_protocol<P> ||
+     (recoverable_protocol<P> && versioned<typename P::record> && versioned<typename P::snapshot>));
 
 namespace detail {
 
@@ -34020,8 +34470,10 @@ private:
 template <class P>
 inline constexpr char protocol_tag = 0;
 
-inline constexpr decode_limits own_limits{
-    .max_bytes = ~std::size_t{0}, .max_elements = ~std::size_t{0}, .max_memory = ~std::size_t{0}};
+inline constexpr decode_limits own_limits{.max_bytes = ~std::size_t{0},
+                                          .max_elements = ~std::size_t{0},
+                                          .max_memory = ~std::size_t{0},
+                                          .written_by = wire_release::commit_ec43dc4};
 
 }
 
@@ -34298,15 +34750,22 @@ std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
         if (!bytes.has_value()) return std::unexpected(storage_error(bytes.error()));
         reader r(*bytes, detail::own_limits);
         const auto found = decode_version<typename P::snapshot>(r);
-        if (!found.has_value() || !r.finish()) return refuse("snapshot", r.error());
-        protocol_.restore(log.covered(), *found);
+        if (!found.has_value()) return refuse("snapshot", found.error());
+        if (!r.finish()) return refuse("snapshot", r.error());
+        if constexpr (requires { protocol_.try_restore(log.covered(), *found); }) {
+            const auto restored = protocol_.try_restore(log.covered(), *found);
+            if (!restored.has_value()) return refuse("state in the snapshot", restored.error());
+        } else {
+            protocol_.restore(log.covered(), *found);
+        }
     }
     std::optional<host_error> bad;
     const auto read = log.replay([&](std::uint64_t number, std::span<const std::byte> record) {
         reader r(record, detail::own_limits);
         const auto found = decode_version<typename P::record>(r);
         if (!found.has_value() || !r.finish()) {
-            bad = refuse("record " + std::to_string(number), r.error()).error();
+            const decode_error why = found.has_value() ? r.error() : found.error();
+            bad = refuse("record " + std::to_string(number), why).error();
             return false;
         }
         protocol_.replay(number, *found);
@@ -34314,6 +34773,9 @@ std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
     });
     if (bad.has_value()) return std::unexpected(*std::move(bad));
     if (!read.has_value()) return std::unexpected(storage_error(read.error()));
+
+    if (const auto repaired = log.repair(); !repaired.has_value())
+        return std::unexpected(storage_error(repaired.error()));
     durable_ = log.next() - 1;
     return {};
 }
@@ -34536,7 +34998,9 @@ inline bool host::is_durable() const noexcept {
 
 inline bool host::receive(const std::string& from, channel via, std::span<const std::byte> packet,
                           const decode_limits& limits) {
-    reader r(packet, limits);
+    decode_limits named = limits;
+    named.written_by = wire_release::commit_ec43dc4;
+    reader r(packet, named);
     const std::string_view protocol_name = r.string();
     detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;
     if (p == nullptr) {
@@ -45105,7 +45569,9 @@ public:
 
     static std::expected<logged_store, record_log_error> open(
         Files& files, std::string directory, const record_log_options& options = {}) {
-        auto log = record_log<Files>::open(files, std::move(directory), options);
+        record_log_options deferred = options;
+        deferred.defer_repair = true;
+        auto log = record_log<Files>::open(files, std::move(directory), deferred);
         if (!log.has_value()) return std::unexpected(log.error());
         logged_store store(*std::move(log));
         if (const auto read = store.recover(); !read.has_value())
@@ -45205,7 +45671,7 @@ private:
             (void)all_.erase(c.token, c.key);
     }
 
-    bool read(std::span<const std::byte> bytes) {
+    std::expected<void, record_log_error> read(std::span<const std::byte> bytes) {
         reader r(bytes, limits);
         next_mark_ = r.varint();
         (void)all_.set_mark(next_mark_);
@@ -45213,19 +45679,24 @@ private:
             const change c = decode(r);
             if (r.ok()) apply(c);
         }
-        return r.ok();
+        if (r.ok()) return {};
+        const bool is_newer = r.error().code == decode_errc::unsupported_version;
+        return std::unexpected(record_log_error{
+            is_newer ? record_log_errc::unsupported_version : record_log_errc::damaged, "store"});
     }
     std::expected<void, record_log_error> recover() {
         const auto snapshot = log_.read_snapshot();
         if (!snapshot.has_value()) return std::unexpected(snapshot.error());
-        bool is_good = snapshot->empty() || read(*snapshot);
+        std::expected<void, record_log_error> decoded;
+        if (!snapshot->empty()) decoded = read(*snapshot);
         snapshot_bytes_ = snapshot->size();
         const auto replayed = log_.replay([&](std::uint64_t, std::span<const std::byte> record) {
             logged_bytes_ += record.size();
-            return is_good = is_good && read(record);
+            if (decoded.has_value()) decoded = read(record);
+            return decoded.has_value();
         });
-        if (!is_good) return std::unexpected(record_log_error{record_log_errc::damaged, "store"});
-        return replayed;
+        if (!decoded.has_value()) return decoded;
+        return replayed.has_value() ? log_.repair() : replayed;
     }
     std::expected<void, record_log_error> write_all() {
         if (const auto begun = log_.begin_snapshot(log_.next() - 1); !begun.has_value())
@@ -46522,6 +46993,9 @@ private:
 // <coterie/sim/disk.hpp>
 namespace coterie::inline v0::sim {
 
+using disk_errc COTERIE_DETAIL_DEPRECATED("use file_errc") = file_errc;
+using coterie::describe;
+
 struct disk_profile {
 
     static constexpr std::uint64_t unlimited = ~std::uint64_t{0};
@@ -47110,6 +47584,371 @@ private:
 #include <mutex>
 #include <thread>
 
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
+
+// <coterie/trace/node_id.hpp>
+namespace coterie::inline v0::trace {
+
+using node_id = std::uint32_t;
+
+inline constexpr node_id no_node = ~node_id{0};
+
+}
+#include <deque>
+#include <initializer_list>
+
+// <coterie/trace/trace_hash.hpp>
+namespace coterie::inline v0::trace {
+
+class trace_hash {
+public:
+
+    void add(std::initializer_list<std::uint64_t> numbers, std::string_view text = {}) noexcept {
+        sum_of_words record;
+        for (const std::uint64_t x : numbers) record.add(x);
+        record.add(text.size());
+        std::size_t i = 0;
+        for (; i + 8 <= text.size(); i += 8) record.add(word_at(text, i));
+        if (i < text.size()) record.add(last_word(text));
+        state_ = v0::detail::mix64(state_ ^ record.sum);
+    }
+
+    [[nodiscard]] std::uint64_t value() const noexcept { return state_; }
+
+    friend bool operator==(const trace_hash&, const trace_hash&) = default;
+
+private:
+
+    struct sum_of_words {
+        std::uint64_t sum = 0;
+        std::uint64_t place = 0;
+
+        void add(std::uint64_t x) noexcept {
+            place += 0x9E3779B97F4A7C15U;
+            sum += v0::detail::mix64(x ^ place);
+        }
+    };
+
+    static std::uint64_t word_at(std::string_view text, std::size_t i) noexcept {
+        std::array<std::byte, 8> bytes{};
+        std::memcpy(bytes.data(), text.data() + i, bytes.size());
+        return v0::detail::load<std::uint64_t, std::endian::little>(bytes.data());
+    }
+
+    static std::uint64_t last_word(std::string_view text) noexcept {
+        if (text.size() >= 8) return word_at(text, text.size() - 8);
+        std::uint64_t word = 0;
+        for (const char c : text) word = word << 8 | static_cast<unsigned char>(c);
+        return word;
+    }
+
+    std::uint64_t state_ = 0;
+};
+
+}
+
+// <coterie/trace/trace.hpp>
+namespace coterie::inline v0::trace {
+
+using message_number = std::uint64_t;
+
+enum class trace_kind : std::uint8_t {
+    start,
+    crash,
+    restart,
+    pause,
+    resume,
+    send,
+    receive,
+    lose,
+    note,
+    fault,
+};
+
+[[nodiscard]] constexpr const char* describe(trace_kind kind) noexcept {
+    switch (kind) {
+        case trace_kind::start: return "start";
+        case trace_kind::crash: return "crash";
+        case trace_kind::restart: return "restart";
+        case trace_kind::pause: return "pause";
+        case trace_kind::resume: return "resume";
+        case trace_kind::send: return "send";
+        case trace_kind::receive: return "receive";
+        case trace_kind::lose: return "lose";
+        case trace_kind::note: return "note";
+        case trace_kind::fault: return "fault";
+    }
+    return "unknown kind of event";
+}
+
+[[nodiscard]] constexpr bool is_of_message(trace_kind kind) noexcept {
+    return kind == trace_kind::send || kind == trace_kind::receive || kind == trace_kind::lose;
+}
+
+struct trace_event {
+    steady_time at;
+    trace_kind kind;
+    node_id node;
+    node_id peer;
+    message_number message;
+    std::string_view text;
+};
+
+struct blocked_link {
+    node_id from;
+    node_id to;
+
+    friend constexpr bool operator==(const blocked_link&, const blocked_link&) = default;
+};
+
+struct network_state {
+    steady_time at;
+
+    std::vector<std::uint32_t> group_of_node;
+
+    std::vector<blocked_link> blocked;
+
+    [[nodiscard]] std::uint32_t group(node_id n) const noexcept {
+        return n < group_of_node.size() ? group_of_node[n] : 0;
+    }
+
+    [[nodiscard]] bool is_whole() const noexcept {
+        return blocked.empty() && std::all_of(group_of_node.begin(), group_of_node.end(),
+                                              [this](auto g) { return g == group_of_node[0]; });
+    }
+};
+
+struct trace_options {
+
+    std::size_t keep = 10'000'000;
+
+    std::size_t max_text = 1024;
+};
+
+class trace {
+public:
+
+    static constexpr node_id max_nodes = 1 << 16;
+
+    class const_iterator;
+    using value_type = trace_event;
+
+    trace() = default;
+    explicit trace(trace_options options) : options_(options) {}
+
+    void name_node(node_id node, std::string_view name) {
+        count_node(node);
+        if (names_.size() <= node) names_.resize(node + std::size_t{1});
+        names_[node] = name.substr(0, options_.max_text);
+        hash_.add({tag_name, node}, name);
+    }
+
+    void record(steady_time at, trace_kind kind, node_id node, node_id peer, message_number message,
+                std::string_view text) {
+        if (node != no_node || kind != trace_kind::fault) count_node(node);
+        if (is_of_message(kind)) count_node(peer);
+        const auto nodes = std::uint64_t{node} << 32 | peer;
+        hash_.add({static_cast<std::uint64_t>(kind), word(at), nodes, message}, text);
+        ++recorded_;
+        if (options_.keep == 0) return;
+        if (blocks_.empty() || blocks_.back().events.size() == block_size) open_block();
+        blocks_.back().push_back(at, kind, node, peer, message, cut(text));
+        if (size_ == options_.keep)
+            drop_first();
+        else
+            ++size_;
+    }
+
+    void separate(steady_time at, std::span<const std::uint32_t> group_of_node,
+                  std::span<const blocked_link> blocked = {});
+
+    [[nodiscard]] std::size_t size() const noexcept { return size_; }
+    [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
+
+    [[nodiscard]] std::uint64_t dropped() const noexcept { return recorded_ - size_; }
+
+    [[nodiscard]] trace_event operator[](std::size_t i) const noexcept {
+        COTERIE_ASSERT(i < size_);
+        return blocks_[(first_ + i) / block_size][(first_ + i) % block_size];
+    }
+
+    [[nodiscard]] const_iterator begin() const noexcept;
+
+    [[nodiscard]] const_iterator end() const noexcept;
+
+    [[nodiscard]] node_id nodes() const noexcept { return nodes_; }
+
+    [[nodiscard]] std::string name(node_id node) const {
+        if (node < names_.size() && !names_[node].empty()) return names_[node];
+        std::string name = "n";
+        v0::detail::append_decimal(name, node);
+        return name;
+    }
+
+    [[nodiscard]] const std::deque<network_state>& network() const noexcept { return network_; }
+
+    [[nodiscard]] std::uint64_t hash() const noexcept { return hash_.value(); }
+
+    [[nodiscard]] std::size_t heap_bytes() const noexcept {
+        std::size_t bytes = spare_.heap_bytes();
+        for (const block& b : blocks_) bytes += sizeof(block) + b.heap_bytes();
+        return bytes;
+    }
+
+private:
+    static constexpr std::size_t block_size = 1024;
+
+    static constexpr std::uint64_t tag_name = 100;
+    static constexpr std::uint64_t tag_network = 101;
+
+    struct entry {
+        steady_time at;
+        message_number message;
+        node_id node;
+        node_id peer;
+        std::uint32_t text_end;
+        trace_kind kind;
+    };
+
+    struct block {
+        std::vector<entry> events;
+        std::string texts;
+
+        void push_back(steady_time at, trace_kind kind, node_id node, node_id peer,
+                       message_number message, std::string_view text) {
+            texts.append(text);
+            events.push_back(
+                {at, message, node, peer, static_cast<std::uint32_t>(texts.size()), kind});
+        }
+
+        trace_event operator[](std::size_t i) const noexcept {
+            const entry& e = events[i];
+            const std::size_t start = i == 0 ? 0 : events[i - 1].text_end;
+            return {e.at,   e.kind,    e.node,
+                    e.peer, e.message, std::string_view(texts).substr(start, e.text_end - start)};
+        }
+
+        [[nodiscard]] std::size_t heap_bytes() const noexcept {
+            return events.capacity() * sizeof(entry) + texts.capacity();
+        }
+    };
+
+    static std::uint64_t word(steady_time t) noexcept {
+        return static_cast<std::uint64_t>(t.time_since_epoch().count());
+    }
+
+    void count_node(node_id node) noexcept {
+        COTERIE_ASSERT(node < max_nodes);
+        nodes_ = std::max(nodes_, node + 1);
+    }
+
+    [[nodiscard]] std::string_view cut(std::string_view text) const noexcept {
+        const std::size_t limit = std::min<std::size_t>(options_.max_text, max_text_ever);
+        if (text.size() <= limit) return text;
+        std::size_t end = limit;
+        while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80) --end;
+        return text.substr(0, end);
+    }
+
+    void open_block() {
+        if (!blocks_.empty()) blocks_.back().texts.shrink_to_fit();
+        blocks_.push_back(std::exchange(spare_, block{}));
+        blocks_.back().events.reserve(block_size);
+    }
+
+    void drop_first() {
+        if (++first_ < block_size) return;
+        first_ = 0;
+        spare_ = std::move(blocks_.front());
+        spare_.events.clear();
+        spare_.texts.clear();
+        blocks_.pop_front();
+    }
+
+    static constexpr std::size_t max_text_ever = std::size_t{1} << 21;
+
+    trace_options options_;
+    std::deque<block> blocks_;
+    block spare_;
+    std::size_t first_ = 0;
+    std::size_t size_ = 0;
+    std::uint64_t recorded_ = 0;
+    std::vector<std::string> names_;
+    node_id nodes_ = 0;
+    std::deque<network_state> network_;
+    trace_hash hash_;
+};
+
+class trace::const_iterator {
+public:
+    using value_type = trace_event;
+    using difference_type = std::ptrdiff_t;
+    using reference = trace_event;
+    using pointer = void;
+    using iterator_category = std::input_iterator_tag;
+
+    const_iterator() = default;
+    const_iterator(const trace& of, std::size_t i) noexcept : trace_(&of), i_(i) {}
+
+    trace_event operator*() const noexcept { return (*trace_)[i_]; }
+    const_iterator& operator++() noexcept {
+        ++i_;
+        return *this;
+    }
+    const_iterator operator++(int) noexcept { return {*trace_, i_++}; }
+
+    friend bool operator==(const const_iterator&, const const_iterator&) = default;
+
+private:
+    const trace* trace_ = nullptr;
+    std::size_t i_ = 0;
+};
+
+inline trace::const_iterator trace::begin() const noexcept { return {*this, 0}; }
+inline trace::const_iterator trace::end() const noexcept { return {*this, size_}; }
+
+inline void trace::separate(steady_time at, std::span<const std::uint32_t> group_of_node,
+                            std::span<const blocked_link> blocked) {
+    hash_.add({tag_network, word(at), group_of_node.size(), blocked.size()});
+    for (const std::uint32_t group : group_of_node) hash_.add({group});
+    for (const blocked_link& l : blocked) hash_.add({l.from, l.to});
+    network_.push_back(
+        {at, {group_of_node.begin(), group_of_node.end()}, {blocked.begin(), blocked.end()}});
+    if (network_.size() > std::max<std::size_t>(options_.keep, 1)) network_.pop_front();
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM)
+
+// <coterie/sim/detail/moved_names.hpp>
+namespace coterie_deprecated {
+using coterie::trace::trace;
+}
+
+namespace coterie::inline v0::sim {
+
+using namespace ::coterie_deprecated;
+
+using coterie::callback;
+using trace::blocked_link;
+using trace::describe;
+using trace::is_of_message;
+using trace::message_number;
+using trace::network_state;
+using trace::no_node;
+using trace::node_id;
+using trace::trace_event;
+using trace::trace_hash;
+using trace::trace_kind;
+using trace::trace_options;
+
+}
+
 // <coterie/sim/fault_kind.hpp>
 namespace coterie::inline v0::sim {
 
@@ -47233,27 +48072,11 @@ static_assert(is_complete(fault_table), "each kind of fault has exactly one row"
 }
 
 }
-#include <initializer_list>
-
-#endif
-
-#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
-
-// <coterie/trace/node_id.hpp>
-namespace coterie::inline v0::trace {
-
-using node_id = std::uint32_t;
-
-inline constexpr node_id no_node = ~node_id{0};
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_SIM)
 
 // <coterie/sim/links.hpp>
 namespace coterie::inline v0::sim {
+
+using trace::node_id;
 
 struct link_profile {
     latency delay =
@@ -47681,7 +48504,7 @@ constexpr void append_groups(Out& out, const std::vector<std::vector<std::string
 
 }
 
-// <coterie/sim/fault_script.hpp>
+// <coterie/sim/fault.hpp>
 namespace coterie::inline v0::sim {
 
 struct fault {
@@ -48156,338 +48979,6 @@ constexpr std::expected<fault_script, script_error> parse_fault_script(
 }
 
 }
-
-#endif
-
-#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
-#include <deque>
-#include <initializer_list>
-
-// <coterie/trace/trace_hash.hpp>
-namespace coterie::inline v0::trace {
-
-class trace_hash {
-public:
-
-    void add(std::initializer_list<std::uint64_t> numbers, std::string_view text = {}) noexcept {
-        sum_of_words record;
-        for (const std::uint64_t x : numbers) record.add(x);
-        record.add(text.size());
-        std::size_t i = 0;
-        for (; i + 8 <= text.size(); i += 8) record.add(word_at(text, i));
-        if (i < text.size()) record.add(last_word(text));
-        state_ = v0::detail::mix64(state_ ^ record.sum);
-    }
-
-    [[nodiscard]] std::uint64_t value() const noexcept { return state_; }
-
-    friend bool operator==(const trace_hash&, const trace_hash&) = default;
-
-private:
-
-    struct sum_of_words {
-        std::uint64_t sum = 0;
-        std::uint64_t place = 0;
-
-        void add(std::uint64_t x) noexcept {
-            place += 0x9E3779B97F4A7C15U;
-            sum += v0::detail::mix64(x ^ place);
-        }
-    };
-
-    static std::uint64_t word_at(std::string_view text, std::size_t i) noexcept {
-        std::array<std::byte, 8> bytes{};
-        std::memcpy(bytes.data(), text.data() + i, bytes.size());
-        return v0::detail::load<std::uint64_t, std::endian::little>(bytes.data());
-    }
-
-    static std::uint64_t last_word(std::string_view text) noexcept {
-        if (text.size() >= 8) return word_at(text, text.size() - 8);
-        std::uint64_t word = 0;
-        for (const char c : text) word = word << 8 | static_cast<unsigned char>(c);
-        return word;
-    }
-
-    std::uint64_t state_ = 0;
-};
-
-}
-
-// <coterie/trace/trace.hpp>
-namespace coterie::inline v0::trace {
-
-using message_number = std::uint64_t;
-
-enum class trace_kind : std::uint8_t {
-    start,
-    crash,
-    restart,
-    pause,
-    resume,
-    send,
-    receive,
-    lose,
-    note,
-    fault,
-};
-
-[[nodiscard]] constexpr const char* describe(trace_kind kind) noexcept {
-    switch (kind) {
-        case trace_kind::start: return "start";
-        case trace_kind::crash: return "crash";
-        case trace_kind::restart: return "restart";
-        case trace_kind::pause: return "pause";
-        case trace_kind::resume: return "resume";
-        case trace_kind::send: return "send";
-        case trace_kind::receive: return "receive";
-        case trace_kind::lose: return "lose";
-        case trace_kind::note: return "note";
-        case trace_kind::fault: return "fault";
-    }
-    return "unknown kind of event";
-}
-
-[[nodiscard]] constexpr bool is_of_message(trace_kind kind) noexcept {
-    return kind == trace_kind::send || kind == trace_kind::receive || kind == trace_kind::lose;
-}
-
-struct trace_event {
-    steady_time at;
-    trace_kind kind;
-    node_id node;
-    node_id peer;
-    message_number message;
-    std::string_view text;
-};
-
-struct blocked_link {
-    node_id from;
-    node_id to;
-
-    friend constexpr bool operator==(const blocked_link&, const blocked_link&) = default;
-};
-
-struct network_state {
-    steady_time at;
-
-    std::vector<std::uint32_t> group_of_node;
-
-    std::vector<blocked_link> blocked;
-
-    [[nodiscard]] std::uint32_t group(node_id n) const noexcept {
-        return n < group_of_node.size() ? group_of_node[n] : 0;
-    }
-
-    [[nodiscard]] bool is_whole() const noexcept {
-        return blocked.empty() && std::all_of(group_of_node.begin(), group_of_node.end(),
-                                              [this](auto g) { return g == group_of_node[0]; });
-    }
-};
-
-struct trace_options {
-
-    std::size_t keep = 10'000'000;
-
-    std::size_t max_text = 1024;
-};
-
-class trace {
-public:
-
-    static constexpr node_id max_nodes = 1 << 16;
-
-    class const_iterator;
-    using value_type = trace_event;
-
-    trace() = default;
-    explicit trace(trace_options options) : options_(options) {}
-
-    void name_node(node_id node, std::string_view name) {
-        count_node(node);
-        if (names_.size() <= node) names_.resize(node + std::size_t{1});
-        names_[node] = name.substr(0, options_.max_text);
-        hash_.add({tag_name, node}, name);
-    }
-
-    void record(steady_time at, trace_kind kind, node_id node, node_id peer, message_number message,
-                std::string_view text) {
-        if (node != no_node || kind != trace_kind::fault) count_node(node);
-        if (is_of_message(kind)) count_node(peer);
-        const auto nodes = std::uint64_t{node} << 32 | peer;
-        hash_.add({static_cast<std::uint64_t>(kind), word(at), nodes, message}, text);
-        ++recorded_;
-        if (options_.keep == 0) return;
-        if (blocks_.empty() || blocks_.back().events.size() == block_size) open_block();
-        blocks_.back().push_back(at, kind, node, peer, message, cut(text));
-        if (size_ == options_.keep)
-            drop_first();
-        else
-            ++size_;
-    }
-
-    void separate(steady_time at, std::span<const std::uint32_t> group_of_node,
-                  std::span<const blocked_link> blocked = {});
-
-    [[nodiscard]] std::size_t size() const noexcept { return size_; }
-    [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
-
-    [[nodiscard]] std::uint64_t dropped() const noexcept { return recorded_ - size_; }
-
-    [[nodiscard]] trace_event operator[](std::size_t i) const noexcept {
-        COTERIE_ASSERT(i < size_);
-        return blocks_[(first_ + i) / block_size][(first_ + i) % block_size];
-    }
-
-    [[nodiscard]] const_iterator begin() const noexcept;
-
-    [[nodiscard]] const_iterator end() const noexcept;
-
-    [[nodiscard]] node_id nodes() const noexcept { return nodes_; }
-
-    [[nodiscard]] std::string name(node_id node) const {
-        if (node < names_.size() && !names_[node].empty()) return names_[node];
-        std::string name = "n";
-        v0::detail::append_decimal(name, node);
-        return name;
-    }
-
-    [[nodiscard]] const std::deque<network_state>& network() const noexcept { return network_; }
-
-    [[nodiscard]] std::uint64_t hash() const noexcept { return hash_.value(); }
-
-    [[nodiscard]] std::size_t heap_bytes() const noexcept {
-        std::size_t bytes = spare_.heap_bytes();
-        for (const block& b : blocks_) bytes += sizeof(block) + b.heap_bytes();
-        return bytes;
-    }
-
-private:
-    static constexpr std::size_t block_size = 1024;
-
-    static constexpr std::uint64_t tag_name = 100;
-    static constexpr std::uint64_t tag_network = 101;
-
-    struct entry {
-        steady_time at;
-        message_number message;
-        node_id node;
-        node_id peer;
-        std::uint32_t text_end;
-        trace_kind kind;
-    };
-
-    struct block {
-        std::vector<entry> events;
-        std::string texts;
-
-        void push_back(steady_time at, trace_kind kind, node_id node, node_id peer,
-                       message_number message, std::string_view text) {
-            texts.append(text);
-            events.push_back(
-                {at, message, node, peer, static_cast<std::uint32_t>(texts.size()), kind});
-        }
-
-        trace_event operator[](std::size_t i) const noexcept {
-            const entry& e = events[i];
-            const std::size_t start = i == 0 ? 0 : events[i - 1].text_end;
-            return {e.at,   e.kind,    e.node,
-                    e.peer, e.message, std::string_view(texts).substr(start, e.text_end - start)};
-        }
-
-        [[nodiscard]] std::size_t heap_bytes() const noexcept {
-            return events.capacity() * sizeof(entry) + texts.capacity();
-        }
-    };
-
-    static std::uint64_t word(steady_time t) noexcept {
-        return static_cast<std::uint64_t>(t.time_since_epoch().count());
-    }
-
-    void count_node(node_id node) noexcept {
-        COTERIE_ASSERT(node < max_nodes);
-        nodes_ = std::max(nodes_, node + 1);
-    }
-
-    [[nodiscard]] std::string_view cut(std::string_view text) const noexcept {
-        const std::size_t limit = std::min<std::size_t>(options_.max_text, max_text_ever);
-        if (text.size() <= limit) return text;
-        std::size_t end = limit;
-        while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80) --end;
-        return text.substr(0, end);
-    }
-
-    void open_block() {
-        if (!blocks_.empty()) blocks_.back().texts.shrink_to_fit();
-        blocks_.push_back(std::exchange(spare_, block{}));
-        blocks_.back().events.reserve(block_size);
-    }
-
-    void drop_first() {
-        if (++first_ < block_size) return;
-        first_ = 0;
-        spare_ = std::move(blocks_.front());
-        spare_.events.clear();
-        spare_.texts.clear();
-        blocks_.pop_front();
-    }
-
-    static constexpr std::size_t max_text_ever = std::size_t{1} << 21;
-
-    trace_options options_;
-    std::deque<block> blocks_;
-    block spare_;
-    std::size_t first_ = 0;
-    std::size_t size_ = 0;
-    std::uint64_t recorded_ = 0;
-    std::vector<std::string> names_;
-    node_id nodes_ = 0;
-    std::deque<network_state> network_;
-    trace_hash hash_;
-};
-
-class trace::const_iterator {
-public:
-    using value_type = trace_event;
-    using difference_type = std::ptrdiff_t;
-    using reference = trace_event;
-    using pointer = void;
-    using iterator_category = std::input_iterator_tag;
-
-    const_iterator() = default;
-    const_iterator(const trace& of, std::size_t i) noexcept : trace_(&of), i_(i) {}
-
-    trace_event operator*() const noexcept { return (*trace_)[i_]; }
-    const_iterator& operator++() noexcept {
-        ++i_;
-        return *this;
-    }
-    const_iterator operator++(int) noexcept { return {*trace_, i_++}; }
-
-    friend bool operator==(const const_iterator&, const const_iterator&) = default;
-
-private:
-    const trace* trace_ = nullptr;
-    std::size_t i_ = 0;
-};
-
-inline trace::const_iterator trace::begin() const noexcept { return {*this, 0}; }
-inline trace::const_iterator trace::end() const noexcept { return {*this, size_}; }
-
-inline void trace::separate(steady_time at, std::span<const std::uint32_t> group_of_node,
-                            std::span<const blocked_link> blocked) {
-    hash_.add({tag_network, word(at), group_of_node.size(), blocked.size()});
-    for (const std::uint32_t group : group_of_node) hash_.add({group});
-    for (const blocked_link& l : blocked) hash_.add({l.from, l.to});
-    network_.push_back(
-        {at, {group_of_node.begin(), group_of_node.end()}, {blocked.begin(), blocked.end()}});
-    if (network_.size() > std::max<std::size_t>(options_.keep, 1)) network_.pop_front();
-}
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_SIM)
 
 // <coterie/sim/scenario_setup.hpp>
 namespace coterie::inline v0::sim {
@@ -52262,6 +52753,171 @@ private:
     detail::anchor in_mailbox_;
     std::coroutine_handle<> waiting_;
     std::optional<envelope<Message>> got_;
+};
+
+}
+
+// <coterie/sim/protocol_host.hpp>
+namespace coterie::inline v0::sim {
+
+template <class Record>
+class journal {
+public:
+
+    [[nodiscard]] std::span<const Record> records() const noexcept { return records_; }
+
+    [[nodiscard]] std::size_t synced() const noexcept { return synced_; }
+
+    void append(Record r) { records_.push_back(std::move(r)); }
+
+    void sync() noexcept { synced_ = records_.size(); }
+
+    template <random_bit_generator G>
+    void crash(G&& g, double survival) {
+        while (synced_ < records_.size() && bernoulli(g, survival)) ++synced_;
+        records_.resize(synced_);
+    }
+
+private:
+    std::vector<Record> records_;
+    std::size_t synced_ = 0;
+};
+
+template <>
+class journal<void> {};
+
+namespace detail {
+
+template <class P>
+struct record_of {
+    using type = void;
+};
+template <persistent_protocol P>
+struct record_of<P> {
+    using type =
+        std::remove_cvref_t<decltype(std::declval<typename P::output&>().records[0].record)>;
+};
+
+template <class Event>
+struct event_of : std::type_identity<Event> {};
+template <class Event>
+struct event_of<outgoing_event<Event>> : std::type_identity<Event> {};
+
+}
+
+template <protocol P>
+    requires std::convertible_to<typename P::address, node_id> &&
+             std::convertible_to<node_id, typename P::address>
+class protocol_host {
+public:
+    using message = typename P::message;
+    using output = typename P::output;
+    using record = typename detail::record_of<P>::type;
+    using event = typename detail::event_of<typename decltype(output::events)::value_type>::type;
+
+    template <class Make>
+    protocol_host(node& self, network<message>& net, Make& make)
+        requires(!persistent_protocol<P>)
+        : self_(self), net_(net), protocol_(make(self)) {
+        begin();
+    }
+    template <class Make>
+    protocol_host(node& self, network<message>& net, journal<record>& log, Make& make)
+        requires persistent_protocol<P>
+        : self_(self), net_(net), log_(&log), protocol_(make(self, recovered(self, log))) {
+        begin();
+    }
+    protocol_host(const protocol_host&) = delete;
+    protocol_host& operator=(const protocol_host&) = delete;
+
+    [[nodiscard]] const P& protocol() const noexcept { return protocol_; }
+
+    void call(callback<void(P&, steady_time, output&)> f) {
+        if (writing_) return waiting_.push_back(std::move(f));
+        f(protocol_, self_.now(), out_);
+        carry_out();
+    }
+
+    void on_event(callback<void(const event&)> handler) { handler_ = std::move(handler); }
+
+private:
+    static std::span<const record> recovered(node& self, journal<record>& log)
+        requires persistent_protocol<P>
+    {
+        log.crash(self.random(), self.disk().profile().survival);
+        return log.records();
+    }
+
+    void begin() {
+        net_.on_message(self_, [this](node_id from, const message& m) {
+            call([from, m](P& p, steady_time now, output& out) {
+                (void)p.receive(static_cast<typename P::address>(from), m, now, out);
+            });
+        });
+        call([](P& p, steady_time now, output& out) { p.start(now, out); });
+    }
+
+    void carry_out() {
+        if constexpr (persistent_protocol<P>) {
+            if (!out_.records.empty()) return write();
+        }
+        finish();
+    }
+
+    void write() {
+        writing_ = true;
+        const persist_token last = out_.records.back().token;
+        for (auto& request : out_.records) log_->append(std::move(request.record));
+        self_.after(self_.disk().draw_sync_time(), [this, last] {
+            const double failure = self_.disk().profile().failure;
+            if (failure > 0 && bernoulli(self_.random(), failure))
+                return self_.world().crash(self_.id());
+            log_->sync();
+            writing_ = false;
+            finish();
+            call([last](P& p, steady_time now, output& out) { p.persisted(last, now, out); });
+            while (!writing_ && !waiting_.empty()) {
+                auto next = std::move(waiting_.front());
+                waiting_.pop_front();
+                call(std::move(next));
+            }
+        });
+    }
+
+    void finish() {
+        for (auto& m : out_.messages)
+            net_.send(self_, static_cast<node_id>(m.to), std::move(m.message));
+
+        output done = std::exchange(out_, output{});
+        if (handler_)
+            for (const event& e : done.events) handler_(e);
+        done.clear();
+        if (out_.messages.empty() && out_.events.empty()) out_ = std::move(done);
+        arm();
+    }
+
+    void arm() {
+        const std::optional<steady_time> due = protocol_.next_deadline();
+        if (due == armed_) return;
+        self_.cancel(timer_);
+        armed_ = due;
+        if (!due) return;
+        timer_ = self_.at(*due, [this] {
+            armed_.reset();
+            call([](P& p, steady_time now, output& out) { p.tick(now, out); });
+        });
+    }
+
+    node& self_;
+    network<message>& net_;
+    journal<record>* log_ = nullptr;
+    P protocol_;
+    output out_;
+    callback<void(const event&)> handler_;
+    std::deque<callback<void(P&, steady_time, output&)>> waiting_;
+    std::optional<steady_time> armed_;
+    timer_id timer_;
+    bool writing_ = false;
 };
 
 }

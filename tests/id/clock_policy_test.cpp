@@ -37,8 +37,7 @@ struct attempts {
 
 std::expected<int, id_error> wait_for(const clock_policy& policy, eventful_sleeper& sleeper,
                                       attempts& attempt) {
-    return id::detail::with_waiting(policy, sleeper,
-                                                  [&attempt] { return attempt(); });
+    return id::detail::with_waiting(policy, sleeper, [&attempt] { return attempt(); });
 }
 
 constexpr id_error exhausted_for(nanoseconds d) { return {id_errc::sequence_exhausted, d}; }

@@ -150,17 +150,19 @@ struct protocol_output<Address, Message, Event, void, void> {
 /// - `next_deadline` is empty if nothing is due before the next message. A `tick` before it is allowed and does
 ///   nothing.
 template <class P>
-concept protocol = requires(P& p, const P& const_p, const typename P::address& from,
-                            const typename P::message& message, steady_time now,
-                            typename P::output& out) {
-    p.start(now, out);
-    { p.receive(from, message, now, out) } -> std::same_as<std::expected<void, typename P::error>>;
-    p.tick(now, out);
-    { const_p.next_deadline() } -> std::same_as<std::optional<steady_time>>;
-    out.messages;
-    out.events;
-    out.clear();
-};
+concept protocol =
+    requires(P& p, const P& const_p, const typename P::address& from,
+             const typename P::message& message, steady_time now, typename P::output& out) {
+        p.start(now, out);
+        {
+            p.receive(from, message, now, out)
+        } -> std::same_as<std::expected<void, typename P::error>>;
+        p.tick(now, out);
+        { const_p.next_deadline() } -> std::same_as<std::optional<steady_time>>;
+        out.messages;
+        out.events;
+        out.clear();
+    };
 
 /// A protocol that waits until its records are on stable storage.
 ///

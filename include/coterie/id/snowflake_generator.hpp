@@ -334,8 +334,7 @@ private:
         if (claimed.has_value()) [[likely]]
             return claimed;
         if (!detail::waits_for(options_.clock, claimed.error().code)) return claimed;
-        return detail::with_waiting(options_.clock, sleeper_,
-                                           [this, n] { return claim(n); });
+        return detail::with_waiting(options_.clock, sleeper_, [this, n] { return claim(n); });
     }
 
     /// Whether ids may be made in a unit of time, by the lease and by the mark. The lease has to last until the

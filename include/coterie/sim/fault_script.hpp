@@ -15,5 +15,5 @@
 //
 // fault_kind (sim/fault_kind.hpp) lists all faults with their texts.
 
-#include <coterie/sim/fault.hpp>  // IWYU pragma: export
+#include <coterie/sim/fault.hpp>               // IWYU pragma: export
 #include <coterie/sim/parse_fault_script.hpp>  // IWYU pragma: export

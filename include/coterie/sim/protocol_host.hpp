@@ -16,10 +16,10 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/core/callback.hpp>
 #include <coterie/sim/network.hpp>
 #include <coterie/sim/node.hpp>
 #include <coterie/sim/world.hpp>
