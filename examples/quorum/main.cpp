@@ -111,7 +111,7 @@ void add_pacelc(CLI::App& app, pacelc_request& q, int& status) {
     write->needs(read);
     command->add_option("--zones", q.zones, "replicas of each zone: 3,2; default 1,1,1")
         ->delimiter(',')
-        ->check(examples::between(1U, 64U));
+        ->check(examples::between(0U, 64U));
     command->add_option("--within", q.within, "ms one way within a zone")
         ->check(examples::between(0.0, 1e9))
         ->capture_default_str();

@@ -44,7 +44,8 @@ std::expected<pacelc, const char*> judge_request(const pacelc_request& q) {
         return *std::move(report);
     };
     const auto net = network::uniform(q.zones, delay(q.within), delay(q.across));
-    if (!net.has_value()) return std::unexpected("--zones: expected 1 to 8 zones");
+    if (!net.has_value())
+        return std::unexpected("--zones: expected 1 to 8 zones, with 1 to 64 replicas in all");
     if (q.read_level.empty()) return said(pacelc::of(nrw{net->nodes().size(), q.r, q.w}, *net));
     const auto read = level_of(q.read_level), write = level_of(q.write_level);
     const auto verdict = judge(net->replicas(), read, write);
@@ -91,7 +92,8 @@ std::vector<std::string> level_names() {
 
 int show_pacelc(const pacelc_request& q) {
     const unsigned replicas = std::accumulate(q.zones.begin(), q.zones.end(), 0U);
-    if (q.read_level.empty() && refuse_sizes({replicas, q.r, q.w})) return bad_input;
+    if (q.read_level.empty() && replicas > 0 && refuse_sizes({replicas, q.r, q.w}))
+        return bad_input;
     const auto report = judge_request(q);
     if (!report.has_value()) {
         fmt::print(stderr, "quorum: {}\n", report.error());
