@@ -64,7 +64,8 @@ std::optional<std::string> find_newer_format(const std::string& folder) {
     std::error_code error;
     std::filesystem::recursive_directory_iterator files(
         folder, std::filesystem::directory_options::skip_permission_denied, error);
-    for (; !error && files != end(files); files.increment(error)) {
+    const std::filesystem::recursive_directory_iterator end;
+    for (; !error && files != end; files.increment(error)) {
         const std::filesystem::path& file = files->path();
         if (file.extension() != ".log" && file.extension() != ".snapshot") continue;
         // Opening a pipe would wait for its writer.
