@@ -67,8 +67,9 @@ async def eventually(attempt, what):
 class Cluster:
     """The nodes keep their data in <folder>/<name>.data. All are killed at the end of `async with`."""
 
-    def __init__(self, engine, folder):
+    def __init__(self, engine, folder, *options):
         self.engine = engine
+        self.options = options
         self.folder = folder
         self.network = Network(NAMES, seed=1)
         self.running = {}
@@ -92,7 +93,7 @@ class Cluster:
         node = self.running[name] = await Store.start(
             name, programs / "kv", "--name", name, "--engine", self.engine, "--store", self.data(name),
             "--clients", "127.0.0.1:0", "--listen", "127.0.0.1:0", "--advertise", advertise,
-            "--nodes", ",".join([f"{name}={advertise}", *peers]), *options)
+            "--nodes", ",".join([f"{name}={advertise}", *peers]), *self.options, *options)
         node.programs = programs
         node.idle_connections = []
         return node

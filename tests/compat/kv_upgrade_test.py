@@ -31,7 +31,7 @@ class Client:
         self.prefix = f"client{number}/"
         self.random = random.Random(number)
         self.cluster = cluster
-        self.acknowledged = acknowledged  # returns the counter of the current stage
+        self.acknowledged = acknowledged  # returns the counts of this stage, by node and by (node, key)
         self.strings = {}  # the last acknowledged value of each key
         self.unknown = collections.defaultdict(set)  # values that may take effect at any later time
         self.counter, self.set = self.prefix + "counter", self.prefix + "set"
@@ -53,7 +53,7 @@ class Client:
             await asyncio.sleep(0.02)
             return False
         if stage is self.acknowledged():
-            stage[name] += 1
+            stage.update([name, (name, words[1])])
         return True
 
     async def write_string(self, name, key, value):
@@ -147,6 +147,10 @@ class Upgrade:
             for task in self.load:
                 if task.done():
                     task.result()
+            # A node forwards updates of the keys that it has no replica of, so each key must pass through each node.
+            keys = [key for client in self.clients for key in (client.counter, client.set)]
+            if len(names) == len(NAMES) and not all(self.acknowledged[name, key] for name in names for key in keys):
+                return False
             return all(self.acknowledged[name] >= WRITES_PER_STAGE for name in names)
 
         for leader in names if self.is_raft else [None]:
@@ -155,7 +159,7 @@ class Upgrade:
                 await self.configure(leader)
             self.acknowledged = collections.Counter()
             await eventually(have_all_acknowledged, f"{', '.join(map(self.label, names))} acknowledged writes")
-            self.total += self.acknowledged.total()
+            self.total += sum(self.acknowledged[name] for name in names)
             print(f"{self.cluster.engine}{f', {leader} leads' if leader else ''}: acknowledged by",
                   ", ".join(f"{self.label(name)} {self.acknowledged[name]}" for name in names), flush=True)
 
@@ -207,9 +211,9 @@ class Upgrade:
 
 
 class RollingUpgrade(unittest.TestCase):
-    def upgrade(self, engine):
+    def upgrade(self, engine, *options):
         async def run(old, folder):
-            async with Cluster(engine, folder) as cluster:
+            async with Cluster(engine, folder, *options) as cluster:
                 await Upgrade(cluster, old).run()
 
         releases = sorted(path.parent.name for path in RELEASES.glob(f"*/kv-{engine}.tar.xz"))
@@ -225,6 +229,10 @@ class RollingUpgrade(unittest.TestCase):
 
     def test_dynamo(self):
         self.upgrade("dynamo")
+
+    def test_dynamo_with_forwarding_and_hints(self):
+        """With two replicas of a key, the third node forwards its updates and keeps its hints."""
+        self.upgrade("dynamo", "--n", "2")
 
 
 if __name__ == "__main__":
