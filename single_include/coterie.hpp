@@ -4992,12 +4992,23 @@ struct event_list : std::vector<outgoing_event<Event>> {
     using vector = std::vector<outgoing_event<Event>>;
     using vector::push_back;
     using vector::vector;
-    using vector::operator=;
+
+    event_list() = default;
+    event_list(vector events) : vector(std::move(events)) {}
 
     template <std::convertible_to<Event> E = Event>
         requires(!std::same_as<std::remove_cvref_t<E>, outgoing_event<Event>>)
     void push_back(E&& event) {
         vector::push_back(outgoing_event<Event>{static_cast<Event>(std::forward<E>(event))});
+    }
+
+    template <class... Arguments>
+    outgoing_event<Event>& emplace_back(Arguments&&... arguments) {
+        if constexpr (std::is_constructible_v<outgoing_event<Event>, Arguments...>) {
+            return vector::emplace_back(std::forward<Arguments>(arguments)...);
+        } else {
+            return vector::emplace_back(Event(std::forward<Arguments>(arguments)...));
+        }
     }
 };
 
@@ -7569,7 +7580,8 @@ std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
     if (r.ok()) state.store = Value::store_type::decode(r, state.context, how...);
     if constexpr (requires { state.store.has_dot_twice(); }) {
         if (r.ok() &&
-            r.count_memory(state.store.rows(), sizeof(dot<typename Value::replica_type>)) &&
+            r.count_memory(state.store.rows(),
+                           sizeof(causality::dot<typename Value::replica_type>)) &&
             state.store.has_dot_twice())
             r.fail(decode_errc::invalid_value);
     }

@@ -43,7 +43,9 @@
 namespace {
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::hours;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
 
 /// Writes each number that it receives, and passes on one less. It has no status, restore or replay.
 struct countdown {
@@ -70,7 +72,7 @@ struct countdown {
 
 /// A store without a ledger, which keeps only the four members that a record had.
 struct store_without_ledger {
-    retry::memory_call_store<int, int> records = {};
+    retry::memory_call_store<int, int> records;
 
     [[nodiscard]] const retry::call_record<int>* find(int key) const { return records.find(key); }
     void put(int key, retry::call_record<int> r) {
@@ -84,12 +86,12 @@ struct store_without_ledger {
 }  // namespace
 
 TEST_CASE("a generator runs on a manual clock with the default sleeper") {
-    manual_clock clock(wall_time(1'700'000'000s));
+    manual_clock clock(wall_time(seconds(1'700'000'000)));
     id::snowflake_generator<id::layouts::twitter, manual_clock&> ids(
-        id::static_lease(3), {.clock = {.max_wait = 2ms}}, clock);
+        id::static_lease(3), {.clock = {.max_wait = milliseconds(2)}}, clock);
     for (int made = 0; made < 4096; ++made) REQUIRE(ids.next().has_value());
     CHECK(ids.next().error().code == id::id_errc::sequence_exhausted);
-    clock.advance(1ms);
+    clock.advance(milliseconds(1));
     CHECK(ids.next().has_value());
 }
 
@@ -114,17 +116,17 @@ TEST_CASE("a protocol of the first shape runs on its host, and finds its journal
     };
     const sim::node_id a = world.add<program>("a", net, logs[0], make);
     const sim::node_id b = world.add<program>("b", net, logs[1], make);
-    world.run_for(1ms);
+    world.run_for(milliseconds(1));
     std::vector<std::string> events;
     world.program<program>(b)->on_event([&](const std::string& e) { events.push_back(e); });
     world.program<program>(a)->call(
         [b](countdown& /*p*/, steady_time /*now*/, auto& out) { out.messages.push_back({b, 4}); });
-    world.run_for(1s);
+    world.run_for(seconds(1));
     CHECK(events == std::vector<std::string>{"4", "2", "0"});
 
     world.crash(b);
     world.restart(b);
-    world.run_for(1s);
+    world.run_for(seconds(1));
     CHECK(world.program<program>(b)->protocol().written == std::vector{4, 2, 0});
     CHECK(sim::to_text(record).contains("crash"));
 }
@@ -140,48 +142,64 @@ TEST_CASE("an output takes bare events, and keeps what the others wait for") {
     out.events.push_back({.event = {3, "waits"}, .after = 7});
     auto waiting = out.events.back();
     out.events.push_back(waiting);
+    out.events.emplace_back(4, "arguments");
+    out.events.emplace_back(event{5, "waits"}, 8U);
     std::vector<std::pair<int, persist_token>> seen;
     for (const auto& e : out.events) {
         const event& bare = e;
         seen.emplace_back(bare.number, e.after);
     }
-    CHECK(seen == std::vector<std::pair<int, persist_token>>{{1, 0}, {2, 0}, {3, 7}, {3, 7}});
+    CHECK(seen == std::vector<std::pair<int, persist_token>>{
+                      {1, 0}, {2, 0}, {3, 7}, {3, 7}, {4, 0}, {5, 8}});
+}
+
+TEST_CASE("the events of an output still go to and from the vector of ec43dc4") {
+    const std::vector<outgoing_event<int>> two{{1, 0}, {2, 7}};
+    protocol_output<int, int, int> out{.addresses = {}, .messages = {}, .events = two};
+    CHECK(std::vector<outgoing_event<int>>(out.events) == two);
+    out.events = {};
+    CHECK(out.events.empty());
+    out.events = two;
+    CHECK(out.events == two);
+    out.events = {{.event = 3, .after = 9}};
+    CHECK(out.events.at(0).after == 9);
 }
 
 TEST_CASE("anti_entropy takes its session from the options that come first") {
     using replica = crdt::anti_entropy<crdt::g_set<int>, int>;
-    replica here({.session = 9, .interval = 5ms}, {1});
+    replica here({.session = 9, .interval = milliseconds(5)}, {1});
     replica::output out;
     here.start(steady_time(), out);
     REQUIRE(out.messages.size() == 1);
     CHECK(out.messages[0].message.session == 9);
-    CHECK(here.next_deadline() == steady_time(5ms));
+    CHECK(here.next_deadline() == steady_time(milliseconds(5)));
     REQUIRE(here.update(steady_time(), [](auto& set) { return set.add(7); }).has_value());
     CHECK(here.buffered() == 1);
 }
 
 TEST_CASE("an idempotency table runs on a store without a ledger") {
     using retry::claim_verdict;
-    retry::idempotency_table<int, int, store_without_ledger> table({.remember_for = 1h}, {}, 41);
-    const steady_time issued(5h);
+    retry::idempotency_table<int, int, store_without_ledger> table({.remember_for = hours(1)}, {},
+                                                                   41);
+    const steady_time issued{hours(5)};
     const auto first = table.begin(1, 7, issued, issued);
     CHECK(first.token == 42);
     REQUIRE(table.abandon(1, first.token).has_value());
 
     const auto second = table.begin(1, 7, issued, issued);
     REQUIRE(second.verdict == claim_verdict::run);
-    REQUIRE(table.complete(1, second.token, 200, issued + 1s).has_value());
-    CHECK(table.begin(1, 7, issued + 2s, issued).verdict == claim_verdict::replay);
-    CHECK(table.begin(1, 7, issued + 2h, issued).verdict == claim_verdict::expired);
-    CHECK(table.horizon() == issued + 1s);
+    REQUIRE(table.complete(1, second.token, 200, issued + seconds(1)).has_value());
+    CHECK(table.begin(1, 7, issued + seconds(2), issued).verdict == claim_verdict::replay);
+    CHECK(table.begin(1, 7, issued + hours(2), issued).verdict == claim_verdict::expired);
+    CHECK(table.horizon() == issued + seconds(1));
 }
 
 TEST_CASE("a record that was made without `since` does not run again once it is forgotten") {
-    const steady_time issued(5h);
+    const steady_time issued{hours(5)};
     retry::memory_call_store<int, int> store;
-    store.put(1, {.fingerprint = 7, .token = 1, .until = issued + 1h, .result = 200});
+    store.put(1, {.fingerprint = 7, .token = 1, .until = issued + hours(1), .result = 200});
     retry::idempotency_table<int, int> table({}, std::move(store), 1);
-    CHECK(table.begin(1, 7, issued + 2h, issued).verdict == retry::claim_verdict::expired);
+    CHECK(table.begin(1, 7, issued + hours(2), issued).verdict == retry::claim_verdict::expired);
 }
 
 TEST_CASE("a last token never lowers the one in a ledger") {

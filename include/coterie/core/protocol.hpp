@@ -67,13 +67,25 @@ struct event_list : std::vector<outgoing_event<Event>> {
     using vector = std::vector<outgoing_event<Event>>;
     using vector::push_back;
     using vector::vector;
-    using vector::operator=;
+
+    event_list() = default;
+    event_list(vector events) : vector(std::move(events)) {}  // NOLINT(google-explicit-constructor)
 
     /// Appends an event with `after` 0.
     template <std::convertible_to<Event> E = Event>
         requires(!std::same_as<std::remove_cvref_t<E>, outgoing_event<Event>>)
     void push_back(E&& event) {
         vector::push_back(outgoing_event<Event>{static_cast<Event>(std::forward<E>(event))});
+    }
+
+    /// Appends what the arguments make: an outgoing_event if they can, or else a bare event.
+    template <class... Arguments>
+    outgoing_event<Event>& emplace_back(Arguments&&... arguments) {
+        if constexpr (std::is_constructible_v<outgoing_event<Event>, Arguments...>) {
+            return vector::emplace_back(std::forward<Arguments>(arguments)...);
+        } else {
+            return vector::emplace_back(Event(std::forward<Arguments>(arguments)...));
+        }
     }
 };
 

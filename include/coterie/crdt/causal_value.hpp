@@ -270,7 +270,8 @@ std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
     if (r.ok()) state.store = Value::store_type::decode(r, state.context, how...);
     if constexpr (requires { state.store.has_dot_twice(); }) {
         if (r.ok() &&
-            r.count_memory(state.store.rows(), sizeof(dot<typename Value::replica_type>)) &&
+            r.count_memory(state.store.rows(),
+                           sizeof(causality::dot<typename Value::replica_type>)) &&
             state.store.has_dot_twice())
             r.fail(decode_errc::invalid_value);
     }

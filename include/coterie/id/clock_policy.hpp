@@ -12,7 +12,6 @@
 #include <utility>
 
 #include <coterie/core/clock.hpp>
-#include <coterie/core/sleeper.hpp>
 #include <coterie/id/error.hpp>
 
 namespace coterie::inline v0::id {

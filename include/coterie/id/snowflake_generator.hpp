@@ -126,7 +126,7 @@ private:
 /// Makes Snowflakes of one worker, for any number of threads.
 ///
 /// A clock, lease, mark or sleeper may be a reference type: then the generator shares it, and several threads read the
-/// clock. With a manual clock `next`, `next_n` and `reserve` need a manual_sleeper (core/sleeper.hpp).
+/// clock. With a manual clock `next`, `next_n` and `reserve` can wait only by a manual_sleeper.
 /// The worker id is all node fields of the layout, side by side. All ids differ. The ids of one thread grow while the
 /// worker id is the same, if id_type::is_monotonic.
 ///

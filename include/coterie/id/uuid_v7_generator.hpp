@@ -48,7 +48,7 @@ struct uuid_v7_options {
 /// Makes version 7 UUIDs, each larger than the last.
 ///
 /// A clock, entropy source or sleeper may be a reference type: then the generator shares it. With a manual clock
-/// `next` and `next_n` need a manual_sleeper (core/sleeper.hpp).
+/// `next` and `next_n` can wait only by a manual_sleeper.
 /// Errors: clock_regressed, sequence_exhausted, before_epoch, time_exhausted, no_entropy. The policy in the options
 /// decides about the first two. After an error the next call goes on.
 /// Complexity: one clock read, and 4 (method 1: 8) bytes of entropy. Thread safety: none; fork() is safe.

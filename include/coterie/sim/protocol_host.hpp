@@ -16,15 +16,12 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/network.hpp>
 #include <coterie/sim/node.hpp>
 #include <coterie/sim/world.hpp>
-#include <coterie/sim/world_events.hpp>
-#include <coterie/trace/node_id.hpp>
 
 namespace coterie::inline v0::sim {
 

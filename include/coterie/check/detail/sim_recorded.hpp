@@ -10,7 +10,6 @@
 
 #include <coterie/check/detail/sim_names.hpp>  // IWYU pragma: export
 #include <coterie/check/history.hpp>
-#include <coterie/check/model.hpp>
 #include <coterie/check/recorded.hpp>
 #include <coterie/check/recorded_error.hpp>
 #include <coterie/check/register_model.hpp>
