@@ -6339,10 +6339,7 @@ inline constexpr std::array envelope_magic{std::byte{'C'}, std::byte{'R'}, std::
 inline constexpr std::size_t checksum_size = 4;
 
 template <class L>
-concept has_later_envelope = requires(reader& r) {
-    codec<L>::envelope_version;
-    codec<L>::has_version(r);
-};
+concept has_later_envelope = requires { codec<L>::envelope_version; };
 
 template <class L>
 inline constexpr std::uint8_t envelope_version = 1;
@@ -6385,9 +6382,8 @@ std::expected<L, decode_error> open(std::span<const std::byte> bytes, const deco
         r.fail(decode_errc::invalid_value);
     }
     if constexpr (detail::has_later_envelope<L>) {
-        if (r.ok() && codec<L>::has_version(r) != (version > 1)) {
+        if (r.ok() && codec<L>::has_version(r) != (version > 1))
             return std::unexpected(decode_error{decode_errc::invalid_value, header});
-        }
     }
     return coterie::detail::read_to_end<L>(r);
 }
@@ -8428,9 +8424,6 @@ template <shareable Value, replica_name Replica>
 // <coterie/crdt/detail/counter_map_wire.hpp>
 namespace coterie::inline v0::crdt::detail {
 
-inline constexpr std::uint16_t counter_map_marker = 0x0080;
-inline constexpr std::uint8_t counter_map_version = 2;
-
 template <shareable Counter>
 count_share<Counter> decode_counts(reader& r) {
     count_share<Counter> share;
@@ -8450,36 +8443,32 @@ count_share<Counter> decode_old_share(reader& r, const typename Counter::replica
     if (search::layout(r) == wire_release::commit_ec43dc4) return decode_counts<Counter>(r);
     count_share<Counter> share;
     decode_carried(r, share);
+    if (share.carried.empty()) return share;
 
-    for (const Counter& counter : share.carried) {
-        bool has_counted = false;
-        for (const auto* const table : counter_access::tables(counter)) {
-            has_counted = has_counted || table->at(updater) != 0;
-        }
-        if (!has_counted) search::mark_unlikely(r);
-    }
+    const auto sides = counter_access::tables(share.carried.front());
+    if (sides.front()->at(updater) == 0 && sides.back()->at(updater) == 0) search::mark_unlikely(r);
     return share;
 }
 
 template <class Map, shareable Counter>
 struct counter_map_codec {
-    static constexpr std::uint8_t envelope_version = counter_map_version;
+    static constexpr std::uint16_t marker = 0x0080;
+    static constexpr std::uint8_t envelope_version = 2;
 
     static constexpr bool has_version(reader r) noexcept {
-        return r.fixed<std::uint16_t>() == counter_map_marker;
+        return r.fixed<std::uint16_t>() == marker;
     }
 
     static void encode(writer& w, const Map& map) {
-        w.fixed(counter_map_marker);
-        w.version(counter_map_version);
+        w.fixed(marker);
+        w.version(envelope_version);
         encode_causal(w, map);
     }
     static std::expected<Map, decode_error> decode(reader& r) {
         if (has_version(r)) {
             (void)r.fixed<std::uint16_t>();
-            if (r.version(counter_map_version) != counter_map_version) {
-                return r.fail(decode_errc::unsupported_version);
-            }
+            if (r.version(envelope_version) != envelope_version)
+                r.fail(decode_errc::unsupported_version);
             return decode_causal<Map>(r);
         }
         for (coterie::detail::layout_search search(r);;) {
@@ -20398,16 +20387,22 @@ public:
     };
 
     explicit idempotency_table(const idempotency_options& o = {})
-        : idempotency_table(o, Store(), call_ledger()) {}
+        : idempotency_table(o, Store(), 0) {}
 
     idempotency_table(const idempotency_options& o, Store store)
         requires ledger_store<Store>
-        : idempotency_table(o, std::move(store), call_ledger()) {
+        : idempotency_table(o, std::move(store), 0) {
         if (ledger_.last_token == 0) skip_unknown_tokens();
     }
 
     idempotency_table(const idempotency_options& o, Store store, std::uint64_t last_token)
-        : idempotency_table(o, std::move(store), call_ledger{.last_token = last_token}) {}
+        : options_(o), store_(std::move(store)) {
+        constexpr std::chrono::hours longest(20 * 365 * 24);
+        COTERIE_ASSERT(o.remember_for.count() > 0 && o.remember_for <= longest);
+        COTERIE_ASSERT(o.lease.count() > 0 && o.lease <= longest && o.capacity > 0);
+        if constexpr (ledger_store<Store>) ledger_ = store_.ledger();
+        if (ledger_.last_token < last_token) ledger_.last_token = last_token;
+    }
 
     [[nodiscard]] claim begin(const Key& key, std::uint64_t fingerprint, steady_time now,
                               steady_time issued);
@@ -20432,17 +20427,6 @@ public:
     [[nodiscard]] steady_time horizon() const noexcept { return ledger_.horizon; }
 
 private:
-    idempotency_table(const idempotency_options& o, Store store, const call_ledger& known)
-        : options_(o), store_(std::move(store)), ledger_(known) {
-        constexpr std::chrono::hours longest(20 * 365 * 24);
-        COTERIE_ASSERT(o.remember_for.count() > 0 && o.remember_for <= longest);
-        COTERIE_ASSERT(o.lease.count() > 0 && o.lease <= longest && o.capacity > 0);
-        if constexpr (ledger_store<Store>) {
-            ledger_ = store_.ledger();
-            if (ledger_.last_token < known.last_token) ledger_.last_token = known.last_token;
-        }
-    }
-
     claim answer(const Key& key, const call_record<Result>& record, std::uint64_t fingerprint);
     claim take(const Key& key, std::uint64_t fingerprint);
     const call_record<Result>* running(const Key& key, std::uint64_t token);
@@ -20626,8 +20610,7 @@ private:
         retry::call_record<Result> x;
         x.fingerprint = r.fixed<std::uint64_t>();
         x.token = r.varint();
-        x.since =
-            has_since ? steady_time(std::chrono::nanoseconds(r.svarint())) : steady_time::min();
+        if (has_since) x.since = steady_time(std::chrono::nanoseconds(r.svarint()));
         x.until = steady_time(std::chrono::nanoseconds(r.svarint()));
         x.result = r.value<std::optional<Result>>();
         x.was_abandoned = has_since && r.boolean();

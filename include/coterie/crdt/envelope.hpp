@@ -63,10 +63,7 @@ inline constexpr std::size_t checksum_size = 4;
 
 /// A type whose bytes have changed since the first envelope.
 template <class L>
-concept has_later_envelope = requires(reader& r) {
-    codec<L>::envelope_version;
-    codec<L>::has_version(r);
-};
+concept has_later_envelope = requires { codec<L>::envelope_version; };
 
 template <class L>
 inline constexpr std::uint8_t envelope_version = 1;
@@ -109,9 +106,8 @@ std::expected<L, decode_error> open(std::span<const std::byte> bytes, const deco
         r.fail(decode_errc::invalid_value);
     }
     if constexpr (detail::has_later_envelope<L>) {
-        if (r.ok() && codec<L>::has_version(r) != (version > 1)) {
+        if (r.ok() && codec<L>::has_version(r) != (version > 1))
             return std::unexpected(decode_error{decode_errc::invalid_value, header});
-        }
     }
     return coterie::detail::read_to_end<L>(r);
 }

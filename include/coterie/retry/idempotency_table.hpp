@@ -204,7 +204,7 @@ public:
     };
 
     explicit idempotency_table(const idempotency_options& o = {})
-        : idempotency_table(o, Store(), call_ledger()) {}
+        : idempotency_table(o, Store(), 0) {}
     /// Makes a table of a store that may have records already.
     ///
     /// The options may differ from the earlier ones. If there are more than `capacity` records, the first call
@@ -212,7 +212,7 @@ public:
     /// 2^48 above those of the oldest records.
     idempotency_table(const idempotency_options& o, Store store)
         requires ledger_store<Store>
-        : idempotency_table(o, std::move(store), call_ledger()) {
+        : idempotency_table(o, std::move(store), 0) {
         if (ledger_.last_token == 0) skip_unknown_tokens();
     }
     /// Makes a table of a store that has records but no ledger, as those of 6e15778 have.
@@ -220,7 +220,13 @@ public:
     /// `last_token` is the largest token that was ever given. Unless the store keeps the ledger from now on, a call
     /// that was forgotten before a restart may run again after it.
     idempotency_table(const idempotency_options& o, Store store, std::uint64_t last_token)
-        : idempotency_table(o, std::move(store), call_ledger{.last_token = last_token}) {}
+        : options_(o), store_(std::move(store)) {
+        constexpr std::chrono::hours longest(20 * 365 * 24);
+        COTERIE_ASSERT(o.remember_for.count() > 0 && o.remember_for <= longest);
+        COTERIE_ASSERT(o.lease.count() > 0 && o.lease <= longest && o.capacity > 0);
+        if constexpr (ledger_store<Store>) ledger_ = store_.ledger();
+        if (ledger_.last_token < last_token) ledger_.last_token = last_token;
+    }
 
     /// Takes a call that the client issued at `issued`, by the table's clock. Returns: what to do.
     ///
@@ -261,17 +267,6 @@ public:
     [[nodiscard]] steady_time horizon() const noexcept { return ledger_.horizon; }
 
 private:
-    idempotency_table(const idempotency_options& o, Store store, const call_ledger& known)
-        : options_(o), store_(std::move(store)), ledger_(known) {
-        constexpr std::chrono::hours longest(20 * 365 * 24);
-        COTERIE_ASSERT(o.remember_for.count() > 0 && o.remember_for <= longest);
-        COTERIE_ASSERT(o.lease.count() > 0 && o.lease <= longest && o.capacity > 0);
-        if constexpr (ledger_store<Store>) {
-            ledger_ = store_.ledger();
-            if (ledger_.last_token < known.last_token) ledger_.last_token = known.last_token;
-        }
-    }
-
     claim answer(const Key& key, const call_record<Result>& record, std::uint64_t fingerprint);
     claim take(const Key& key, std::uint64_t fingerprint);
     const call_record<Result>* running(const Key& key, std::uint64_t token);

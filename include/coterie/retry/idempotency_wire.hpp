@@ -52,8 +52,7 @@ private:
         retry::call_record<Result> x;
         x.fingerprint = r.fixed<std::uint64_t>();
         x.token = r.varint();
-        x.since =
-            has_since ? steady_time(std::chrono::nanoseconds(r.svarint())) : steady_time::min();
+        if (has_since) x.since = steady_time(std::chrono::nanoseconds(r.svarint()));
         x.until = steady_time(std::chrono::nanoseconds(r.svarint()));
         x.result = r.value<std::optional<Result>>();
         x.was_abandoned = has_since && r.boolean();

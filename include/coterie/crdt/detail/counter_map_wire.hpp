@@ -21,9 +21,6 @@
 
 namespace coterie::inline v0::crdt::detail {
 
-inline constexpr std::uint16_t counter_map_marker = 0x0080;
-inline constexpr std::uint8_t counter_map_version = 2;
-
 /// Reads the counts of a share.
 template <shareable Counter>
 count_share<Counter> decode_counts(reader& r) {
@@ -46,38 +43,34 @@ count_share<Counter> decode_old_share(reader& r, const typename Counter::replica
     if (search::layout(r) == wire_release::commit_ec43dc4) return decode_counts<Counter>(r);
     count_share<Counter> share;
     decode_carried(r, share);
+    if (share.carried.empty()) return share;
     // An update nearly always counts something under the name of its replica.
-    for (const Counter& counter : share.carried) {
-        bool has_counted = false;
-        for (const auto* const table : counter_access::tables(counter)) {
-            has_counted = has_counted || table->at(updater) != 0;
-        }
-        if (!has_counted) search::mark_unlikely(r);
-    }
+    const auto sides = counter_access::tables(share.carried.front());
+    if (sides.front()->at(updater) == 0 && sides.back()->at(updater) == 0) search::mark_unlikely(r);
     return share;
 }
 
 /// The codec of a map whose innermost values are `Counter`s.
 template <class Map, shareable Counter>
 struct counter_map_codec {
-    static constexpr std::uint8_t envelope_version = counter_map_version;
+    static constexpr std::uint16_t marker = 0x0080;
+    static constexpr std::uint8_t envelope_version = 2;
 
     /// Returns whether the next bytes name their version. It reads a copy of the reader.
     static constexpr bool has_version(reader r) noexcept {
-        return r.fixed<std::uint16_t>() == counter_map_marker;
+        return r.fixed<std::uint16_t>() == marker;
     }
 
     static void encode(writer& w, const Map& map) {
-        w.fixed(counter_map_marker);
-        w.version(counter_map_version);
+        w.fixed(marker);
+        w.version(envelope_version);
         encode_causal(w, map);
     }
     static std::expected<Map, decode_error> decode(reader& r) {
         if (has_version(r)) {
             (void)r.fixed<std::uint16_t>();
-            if (r.version(counter_map_version) != counter_map_version) {
-                return r.fail(decode_errc::unsupported_version);
-            }
+            if (r.version(envelope_version) != envelope_version)
+                r.fail(decode_errc::unsupported_version);
             return decode_causal<Map>(r);
         }
         for (coterie::detail::layout_search search(r);;) {
