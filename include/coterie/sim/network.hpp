@@ -35,7 +35,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/callback.hpp>
+#include <coterie/core/callback.hpp>  // IWYU pragma: keep
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>

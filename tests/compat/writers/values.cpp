@@ -318,10 +318,8 @@ bool write_marks(const std::filesystem::path& folder) {
 
 }  // namespace
 
-int main(
-    int argc,
-    char**
-        argv) {  // NOLINT(bugprone-exception-escape): an exception ends the run with its message.
+// NOLINTNEXTLINE(bugprone-exception-escape): an exception ends the run with its message.
+int main(int argc, char** argv) {
     const std::uint64_t rounds = argc == 3 ? std::strtoull(argv[2], nullptr, 10) : 1;
     if (argc < 2 || argc > 3 || rounds == 0 || !std::filesystem::create_directories(argv[1])) {
         std::fputs("usage: write <new folder> [rounds]\n", stderr);
