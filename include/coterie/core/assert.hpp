@@ -8,6 +8,9 @@
 // To write a log or to end the program in your own way, call `set_assert_handler` once, before threads start. To
 // replace the check itself, define COTERIE_ASSERT on the command line for the whole program. Do not define it in one
 // source file alone: the same inline functions would then differ.
+//
+// Invalid options are a broken precondition too, and the message names the option. Each options struct has a member
+// `find_bad()`, which returns that message or null. Call it first for options that come from a file.
 
 #include <cstdio>
 #include <cstdlib>
@@ -16,6 +19,19 @@
 /// Checks a precondition, in every build mode. If it is broken, it calls the assert handler.
 #define COTERIE_ASSERT(...) \
     ((__VA_ARGS__) ? void() : ::coterie::detail::assert_failed(#__VA_ARGS__, __FILE__, __LINE__))
+// Checks an options struct. The handler gets the text of `find_bad()`, which names the option.
+#define COTERIE_DETAIL_REQUIRE_VALID(options) \
+    ((options).find_bad() == nullptr          \
+         ? void()                             \
+         : ::coterie::detail::assert_failed((options).find_bad(), __FILE__, __LINE__))
+#elif !defined(COTERIE_DETAIL_REQUIRE_VALID)
+// A program's own COTERIE_ASSERT takes no message, so the name of the option is printed first.
+#define COTERIE_DETAIL_REQUIRE_VALID(options)                                             \
+    do {                                                                                  \
+        if (const char* const bad_option = (options).find_bad())                          \
+            ::coterie::detail::print_broken_precondition(bad_option, __FILE__, __LINE__); \
+        COTERIE_ASSERT((options).find_bad() == nullptr);                                  \
+    } while (false)
 #endif
 
 namespace coterie::inline v0 {
