@@ -14,8 +14,8 @@
 
 #include <bit>
 #include <chrono>
-#include <cmath>
 #include <cstdint>
+#include <ratio>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
@@ -180,7 +180,10 @@ void basic_cubic_throttle<Sharing>::refill(double t) noexcept {
 
 template <class Sharing>
 void basic_cubic_throttle<Sharing>::measure(double t) noexcept {
-    const double half_second = std::floor(t * 2) / 2;
+    using halves = std::chrono::duration<std::int64_t, std::ratio<1, 2>>;
+    // NOLINTNEXTLINE(misc-include-cleaner): <chrono> it is
+    const auto passed = std::chrono::floor<halves>(std::chrono::duration<double>(t));
+    const double half_second = static_cast<double>(passed.count()) / 2;
     requests_ += 1;
     if (half_second <= measured_at_) return;
     const double rate = requests_ / (half_second - measured_at_);
@@ -236,9 +239,10 @@ steady_time basic_cubic_throttle<Sharing>::ready_at(steady_time now) noexcept {
         if (capacity_ >= 1) return now;
         // From when it was filled last, which is later than `now` if the clock has stepped back.
         const double t = filled_at_ + (1 - capacity_) / fill_rate_;
-        const double wait = std::ceil(t * 1e9);
-        if (wait >= 0x1p63) return steady_time::max();
-        return saturating_add(start_, std::chrono::nanoseconds(static_cast<std::int64_t>(wait)));
+        const std::chrono::duration<double, std::nano> wait(t * 1e9);
+        if (wait.count() >= 0x1p63) return steady_time::max();
+        // NOLINTNEXTLINE(misc-include-cleaner): <chrono> it is
+        return saturating_add(start_, std::chrono::ceil<std::chrono::nanoseconds>(wait));
     });
 }
 
