@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: BSL-1.0
+#include "common/text_input.hpp"
+
+#include <array>
+#include <cerrno>
+#include <cstddef>
+#include <cstdio>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include <coterie/core/utf8.hpp>
+
+namespace examples {
+
+namespace {
+
+constexpr std::string_view utf8_bom = "\xEF\xBB\xBF", utf16le_bom = "\xFF\xFE",
+                           utf16be_bom = "\xFE\xFF";
+
+[[noreturn]] void refuse_encoding(const std::string& what) {
+    throw std::runtime_error(what + "; expected text in UTF-8 or UTF-16");
+}
+
+void append_utf8(std::string& out, char32_t code) {
+    const unsigned tail = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+    constexpr std::array<char32_t, 4> lead{0, 0xC0, 0xE0, 0xF0};
+    out.push_back(static_cast<char>(lead[tail] | code >> (6 * tail)));
+    for (unsigned i = tail; i-- > 0;)
+        out.push_back(static_cast<char>(0x80 | (code >> (6 * i) & 0x3F)));
+}
+
+std::string from_utf16(std::string_view bytes, bool is_big_endian) {
+    // A shell that appends to such a file writes a newline of one byte.
+    if (bytes.ends_with('\n') && bytes[bytes.size() - 2] != '\0')
+        refuse_encoding("UTF-16 is joined with another encoding");
+    if (bytes.size() % 2 != 0) refuse_encoding("UTF-16 ends inside a character");
+    const auto take = [&]() -> char32_t {
+        if (bytes.empty()) return 0;
+        const char32_t first = static_cast<unsigned char>(bytes[0]),
+                       second = static_cast<unsigned char>(bytes[1]);
+        bytes.remove_prefix(2);
+        return is_big_endian ? first << 8 | second : second << 8 | first;
+    };
+    std::string text;
+    while (!bytes.empty()) {
+        char32_t code = take();
+        if (code == 0) refuse_encoding("binary data or UTF-32");
+        if (code == 0xFFFE) {  // This is the BOM of a joined file in the other byte order.
+            is_big_endian = !is_big_endian;
+            continue;
+        }
+        if (code >= 0xD800 && code <= 0xDFFF) {
+            const char32_t low = take();
+            if (code > 0xDBFF || low < 0xDC00 || low > 0xDFFF)
+                refuse_encoding("binary data or broken UTF-16");
+            code = 0x10000 + ((code - 0xD800) << 10) + (low - 0xDC00);
+        }
+        append_utf8(text, code);
+    }
+    return text;
+}
+
+/// Without a BOM, UTF-16 shows by the zero byte of each ASCII character. A stray zero byte is not enough.
+std::string from_unmarked_utf16(std::string_view bytes) {
+    std::array<std::size_t, 2> zeros{};
+    for (std::size_t i = 0; i < bytes.size(); ++i) zeros[i % 2] += bytes[i] == '\0' ? 1U : 0U;
+    const bool is_big_endian = zeros[0] > zeros[1];
+    if (zeros[is_big_endian ? 0 : 1] * 8 < bytes.size()) refuse_encoding("binary data");
+    const std::string_view head = bytes.substr(0, bytes.find('\0'));
+    if (head.contains(utf16le_bom) || head.contains(utf16be_bom))
+        refuse_encoding("UTF-16 is joined with another encoding");
+    return from_utf16(bytes, is_big_endian);
+}
+
+bool is_windows_1252(std::string_view bytes) {
+    bool has_invalid = false;
+    for (; !bytes.empty(); bytes.remove_prefix(1)) {
+        const auto c = coterie::detail::first_character(bytes);
+        if (c.size > 1) return false;
+        has_invalid = has_invalid || !c.is_valid;
+    }
+    return has_invalid;
+}
+
+std::string from_windows_1252(std::string_view bytes) {
+    // The other bytes are their own code points.
+    constexpr std::u16string_view from_0x80 = u"€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8DŽ\x8F\x90‘’“”•–—˜™š›œ\x9DžŸ";
+    static_assert(from_0x80.size() == 0x20);
+    std::string text;
+    for (const char c : bytes) {
+        const char32_t byte = static_cast<unsigned char>(c);
+        append_utf8(text, byte >= 0x80 && byte < 0xA0 ? from_0x80[byte - 0x80] : byte);
+    }
+    return text;
+}
+
+}  // namespace
+
+std::string decode_text(std::string bytes) {
+    if (bytes.starts_with(utf16le_bom) || bytes.starts_with(utf16be_bom))
+        bytes = from_utf16(bytes, bytes.starts_with(utf16be_bom));
+    else if (bytes.contains('\0'))
+        bytes = from_unmarked_utf16(bytes);
+    else if (is_windows_1252(bytes))
+        bytes = from_windows_1252(bytes);
+
+    std::string text;
+    text.reserve(bytes.size());
+    for (std::string_view rest = bytes; !rest.empty();) {
+        if (rest.starts_with(utf8_bom)) {
+            rest.remove_prefix(utf8_bom.size());
+            continue;
+        }
+        text.push_back(rest.front() == '\r' ? '\n' : rest.front());
+        rest.remove_prefix(rest.starts_with("\r\n") ? 2 : 1);
+    }
+    // The command `copy a+b` of Windows ends its result with Ctrl-Z.
+    if (text.ends_with('\x1A')) text.pop_back();
+    return text;
+}
+
+std::string read_text(const std::string& path) {
+    const bool is_stdin = path == "-";
+    const std::string name = is_stdin ? "standard input" : path;
+    std::FILE* const file = is_stdin ? stdin : std::fopen(path.c_str(), "rb");
+    int error = file == nullptr ? errno : 0;
+    std::string bytes;
+    if (file != nullptr) {
+        std::array<char, 1 << 16> block{};
+        while (std::feof(file) == 0 && std::ferror(file) == 0)
+            bytes.append(block.data(), std::fread(block.data(), 1, block.size(), file));
+        if (std::ferror(file) != 0) error = errno;
+        if (!is_stdin) std::fclose(file);
+    }
+    if (error != 0)
+        throw std::runtime_error(name +
+                                 ": cannot be read: " + std::generic_category().message(error));
+    try {
+        return decode_text(std::move(bytes));
+    } catch (const std::runtime_error& why) {
+        throw std::runtime_error(name + ": " + why.what());
+    }
+}
+
+std::string for_terminal(std::string_view text) {
+    std::string out;
+    while (!text.empty()) {
+        const auto c = coterie::detail::first_character(text);
+        const bool is_control = (c.code < 0x20 && c.code != '\n' && c.code != '\t') ||
+                                (c.code >= 0x7F && c.code < 0xA0);
+        if (!c.is_valid)
+            coterie::detail::append_escape(out, static_cast<unsigned char>(text.front()));
+        else if (is_control)
+            coterie::detail::append_escape(out, c.code);
+        else
+            out.append(text.substr(0, c.size));
+        text.remove_prefix(c.size);
+    }
+    return out;
+}
+
+}  // namespace examples
