@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The next (time, sequence) of each Snowflake worker in this process. It outlives the generators, so a generator that
+// is made for one request goes on where the last one stopped.
+//
+// The words are a static table of at most 512 KiB for each layout, of which only the used pages take memory. A table
+// needs no lock, allocation or destructor, so it works after fork() and while the program ends.
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <type_traits>
+
+#include <coterie/core/bits.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/id/layout.hpp>
+
+namespace coterie::inline v0::id::detail {
+
+/// A clock that is known to show the machine's time. Any other may be a test's, whose generators must be independent.
+template <class Clock, class C = std::remove_cvref_t<Clock>>
+concept machine_clock = std::is_same_v<C, system_clock> || std::is_same_v<C, coarse_clock> ||
+                        std::is_same_v<C, std::chrono::system_clock>;
+
+/// Returns the word of a worker. With more than 16 node bits, two workers may share one. Their ids still differ.
+template <class Layout>
+std::atomic<std::uint64_t>& process_word(std::uint64_t worker) noexcept {
+    constexpr unsigned bits = role_bits<Layout>(field_role::node);
+    constexpr std::uint64_t size = bits < 13 ? ones(bits + 3) + 1 : 65'536;
+    static constinit std::atomic<std::uint64_t> words[size]{};
+    // An odd factor gives each worker its own word. A factor above 8 puts neighbours into different cache lines.
+    return words[(bits <= 16 ? worker * 9 : coterie::detail::mix64(worker)) % size];
+}
+
+}  // namespace coterie::inline v0::id::detail

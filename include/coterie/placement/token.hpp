@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Tokens: the 64-bit numbers by which keys are placed. A token must be spread evenly over all 64 bits, and must be the
+// same on every machine. The calls that end in `_key` make it from the key itself:
+//
+//   ring.owner_of_key("cart 17");                      // the same as ring.owner(placement::key_token("cart 17"))
+//   ring.owner_of_key(user_id);
+//
+// The other calls take a token that you have made, for example by hash64 of core/hash.hpp. Do not make it by
+// std::hash. That returns an integer unchanged, so all small integers go to one node, and it differs between machines.
+
+#include <bit>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <type_traits>
+#include <utility>
+
+#include <coterie/core/bits.hpp>
+
+namespace coterie::inline v0::placement {
+
+namespace detail {
+
+template <class T, class... Others>
+concept one_of = (std::same_as<std::remove_cvref_t<T>, Others> || ...);
+
+template <class T>
+concept key_byte = one_of<T, char, char8_t, signed char, unsigned char, std::byte>;
+
+// Whether char and wchar_t have a sign depends on the machine, so their tokens would too.
+template <class T>
+concept integer_key = std::integral<T> && sizeof(T) <= 8 && !one_of<T, bool, char, wchar_t>;
+
+template <class T>
+concept c_string_key = one_of<std::decay_t<T>, char*, const char*, char8_t*, const char8_t*>;
+
+template <class T>
+concept byte_array_key = std::is_bounded_array_v<T> && key_byte<std::remove_extent_t<T>>;
+
+template <class T>
+concept byte_range_key = requires(const T& key) {
+    { key.size() } -> std::convertible_to<std::size_t>;
+    { *key.data() } -> key_byte;
+};
+
+/// The hash of keys and of the names of nodes. Stored data was placed by it, so it never changes.
+template <class Byte>
+constexpr std::uint64_t stable_hash(const Byte* bytes, std::size_t size,
+                                    std::uint64_t seed) noexcept {
+    std::uint64_t hash = coterie::detail::mix64(seed ^ size);
+    std::uint64_t word = 0;
+    for (std::size_t i = 0; i < size; ++i) {
+        word = word << 8 | static_cast<unsigned char>(bytes[i]);
+        if (i % 8 == 7 || i + 1 == size)
+            hash = coterie::detail::mix64(hash ^ std::exchange(word, 0)) + 0x9E37'79B9'7F4A'7C15;
+    }
+    return hash;
+}
+
+}  // namespace detail
+
+/// A type whose values can be placed: a string, contiguous bytes, or an integer of up to 64 bits.
+template <class T>
+concept placement_key = detail::integer_key<T> || detail::c_string_key<T> ||
+                        detail::byte_array_key<T> || detail::byte_range_key<T>;
+
+/// Returns the token of a key, which is the same on every machine and in every release.
+///
+/// A string is its bytes. A pointer to char, or an array of char, ends before its first zero. An integer is the 8
+/// big-endian bytes of its value, whatever its type. docs/placement.md defines the hash. It is not hash64, and it does
+/// not protect against an attacker who chooses keys.
+/// Requires: a pointer is not null. Complexity: linear in the bytes.
+template <placement_key Key>
+[[nodiscard]] constexpr std::uint64_t key_token(const Key& key) noexcept {
+    // Names of nodes have the seed 0 by default. With another seed, a key that equals such a name is not special.
+    constexpr std::uint64_t seed = 0x6A09'E667'F3BC'C909;
+    if constexpr (detail::integer_key<Key>) {
+        std::byte bytes[8]{};
+        coterie::detail::store<std::endian::big>(static_cast<std::uint64_t>(key), bytes);
+        return detail::stable_hash(bytes, sizeof(bytes), seed);
+    } else if constexpr (detail::c_string_key<Key>) {
+        constexpr std::size_t most = std::is_bounded_array_v<Key> ? std::extent_v<Key> : SIZE_MAX;
+        std::size_t size = 0;
+        while (size < most && key[size] != 0) ++size;
+        return detail::stable_hash(key, size, seed);
+    } else if constexpr (detail::byte_array_key<Key>) {
+        return detail::stable_hash(key, std::extent_v<Key>, seed);
+    } else {
+        return detail::stable_hash(key.data(), static_cast<std::size_t>(key.size()), seed);
+    }
+}
+
+/// A parameter that takes a hash as a token.
+///
+/// A 64-bit hash is the token. A hash of 32 bits or fewer is first spread over 64 bits, because all such hashes would
+/// lie on one node. Zero stays zero. An `int` between -2^20 and 2^20 is taken for a literal token, and stays too.
+class hash_token {
+public:
+    constexpr hash_token() = default;
+    /// Converts a hash.
+    template <std::convertible_to<std::uint64_t> Hash>
+    // NOLINTNEXTLINE(google-explicit-constructor): to be a parameter
+    constexpr hash_token(const Hash& hash) noexcept : value_(static_cast<std::uint64_t>(hash)) {
+        if constexpr (std::integral<Hash> && sizeof(Hash) <= 4) {
+            constexpr std::uint64_t literals = std::uint64_t{1} << 20;
+            const bool is_literal =
+                std::same_as<Hash, int> && (value_ < literals || 0 - value_ < literals);
+            if (!is_literal) value_ = coterie::detail::mix64(value_ & 0xFFFF'FFFF);
+        }
+    }
+
+    /// Returns the token.
+    [[nodiscard]] constexpr std::uint64_t value() const noexcept { return value_; }
+
+private:
+    std::uint64_t value_ = 0;
+};
+
+}  // namespace coterie::inline v0::placement
