@@ -201,63 +201,6 @@ public:
         : own_files{std::move(files)}, record_log_on(std::move(log)) {}
 };
 
-/// The first option that makes no sense, or nothing.
-inline std::optional<std::string> find_bad_option(const asio_host_options& o) {
-    using std::chrono::nanoseconds;
-    const auto is_name = [](const std::string& s) {
-        return !s.empty() && s.size() <= max_session_name;
-    };
-    if (!is_name(o.name)) return "name: expected 1 to 127 bytes";
-    if (!is_name(o.cluster)) return "cluster: expected 1 to 127 bytes";
-    const auto at = parse_endpoint(o.listen);
-    if (!at.has_value())
-        return "listen: expected an IP address and a port, as 127.0.0.1:7101, not " + o.listen;
-    if (o.advertise.empty() && at->address().is_unspecified())
-        return "advertise: expected an address, since listen is " + o.listen;
-    const auto is_address = [](const std::string& s) {
-        const auto parts = split_address(s);
-        return parts.has_value() && parts->port != 0 && s.size() <= max_greeting;
-    };
-    if (!o.advertise.empty() && !is_address(o.advertise))
-        return "advertise: expected host:port, not " + o.advertise;
-    for (const auto& [name, address] : o.peers) {
-        if (!is_name(name)) return "peers: expected names of 1 to 127 bytes";
-        if (!is_address(address))
-            return std::string("peers: expected host:port for ").append(name) + ", not " + address;
-    }
-    for (const std::string& address : o.seeds)
-        if (!is_address(address)) return "seeds: expected host:port, not " + address;
-    if (o.max_datagram > 60'000) return "max_datagram: expected at most 60000 bytes";
-    if (o.max_message < o.max_datagram || o.max_message > std::size_t{1} << 30)
-        return "max_message: expected at least max_datagram and at most 1 GiB";
-    if (o.max_queue < o.max_message) return "max_queue: expected at least max_message";
-    if (o.max_peers < o.peers.size() || o.max_peers == 0)
-        return "max_peers: expected at least 1, and room for peers";
-    if (o.max_strangers == 0) return "max_strangers: expected at least 1";
-    if (o.max_connections == 0) return "max_connections: expected at least 1";
-    if (o.disk_threads == 0) return "disk_threads: expected at least 1";
-    const auto is_time = [](nanoseconds t) {
-        return std::chrono::milliseconds(1) <= t && t <= std::chrono::hours(24 * 365);
-    };
-    if (!is_time(o.connect_timeout)) return "connect_timeout: expected 1 ms to 365 days";
-    if (!is_time(o.message_timeout)) return "message_timeout: expected 1 ms to 365 days";
-    if (!is_time(o.silence)) return "silence: expected 1 ms to 365 days";
-    if (!(o.accepts.per_second > 0) || o.accepts.burst == 0)
-        return "accepts: expected a rate and a burst above 0";
-    if (o.reconnect.base <= nanoseconds::zero() || o.reconnect.cap < o.reconnect.base ||
-        !(o.reconnect.multiplier >= 1)) {
-        return "reconnect: expected 0 < base <= cap and a multiplier of at least 1";
-    }
-    if (const char* const bad = o.log.find_bad()) return std::string("log.") + bad;
-    // Else a peer could end this node by a message that its protocol writes down.
-    constexpr std::size_t around = std::size_t{64} << 10;
-    if (o.log.max_record_bytes < o.max_message + around)
-        return "log.max_record_bytes: expected at least max_message and 64 KiB more";
-    if (o.log.max_collected_bytes < o.log.max_record_bytes + group_commit::most_collected)
-        return "log.max_collected_bytes: expected at least max_record_bytes and 8 MiB more";
-    return std::nullopt;
-}
-
 }  // namespace detail
 
 template <packet_seal Seal>
@@ -266,8 +209,8 @@ auto basic_asio_host<Seal>::open(asio::io_context& io, asio_host_options options
     const auto fail = [](asio_host_errc code, std::string detail) {
         return std::unexpected(asio_host_error{code, std::move(detail)});
     };
-    if (auto bad = detail::find_bad_option(options); bad.has_value())
-        return fail(asio_host_errc::bad_option, *std::move(bad));
+    if (const auto bad = detail::find_bad_option(options); bad.text != nullptr)
+        return fail(asio_host_errc::bad_option, std::string(bad.within) + bad.text + bad.value);
     const detail::udp::endpoint at = *detail::parse_endpoint(options.listen);
     if (std::same_as<Seal, unsealed> && !at.address().is_loopback() && !options.allow_open_network)
         return fail(asio_host_errc::open_network, "listen is " + options.listen);

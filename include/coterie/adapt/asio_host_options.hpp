@@ -13,6 +13,8 @@
 #include <string_view>
 #include <vector>
 
+#include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/adapt/introduction.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/record_log.hpp>
@@ -73,6 +75,9 @@ struct asio_host_options {
                                            .cap = std::chrono::seconds(10)};
     /// Threads that write records; each works for one protocol at a time.
     unsigned disk_threads = 1;
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] const char* find_bad() const noexcept;
 };
 
 /// Why a host cannot be opened.
@@ -143,5 +148,83 @@ struct network_status {
 
     friend bool operator==(const network_status&, const network_status&) = default;
 };
+
+// --- details ---------------------------------------------------------------------------------------
+
+namespace detail {
+
+/// The text of find_bad(), and what the error of a host adds to it.
+struct bad_host_option {
+    const char* text = nullptr;
+    std::string value{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
+    const char* within = "";
+};
+
+inline bad_host_option find_bad_option(const asio_host_options& o) {
+    using std::chrono::nanoseconds;
+    const auto is_name = [](const std::string& s) {
+        return !s.empty() && s.size() <= max_session_name;
+    };
+    if (!is_name(o.name)) return {"name: expected 1 to 127 bytes"};
+    if (!is_name(o.cluster)) return {"cluster: expected 1 to 127 bytes"};
+    const listen_address at = classify_listen_address(o.listen);
+    if (at == listen_address::invalid)
+        return {"listen: expected an IP address and a port, as 127.0.0.1:7101",
+                ", not " + o.listen};
+    if (o.advertise.empty() && at == listen_address::unspecified)
+        return {"advertise: expected an address", ", since listen is " + o.listen};
+    const auto is_address = [](const std::string& s) {
+        const auto parts = split_address(s);
+        return parts.has_value() && parts->port != 0 && s.size() <= max_greeting;
+    };
+    if (!o.advertise.empty() && !is_address(o.advertise))
+        return {"advertise: expected host:port", ", not " + o.advertise};
+    for (const auto& [name, address] : o.peers) {
+        if (!is_name(name)) return {"peers: expected names of 1 to 127 bytes"};
+        if (!is_address(address))
+            return {"peers: expected host:port", (" for " + name + ", not ").append(address)};
+    }
+    for (const std::string& address : o.seeds)
+        if (!is_address(address)) return {"seeds: expected host:port", ", not " + address};
+    if (o.max_datagram > 60'000) return {"max_datagram: expected at most 60000 bytes"};
+    if (o.max_message < o.max_datagram || o.max_message > std::size_t{1} << 30)
+        return {"max_message: expected at least max_datagram and at most 1 GiB"};
+    if (o.max_queue < o.max_message) return {"max_queue: expected at least max_message"};
+    if (o.max_peers < o.peers.size() || o.max_peers == 0)
+        return {"max_peers: expected at least 1, and room for peers"};
+    if (o.max_strangers == 0) return {"max_strangers: expected at least 1"};
+    if (o.max_connections == 0) return {"max_connections: expected at least 1"};
+    if (o.disk_threads == 0) return {"disk_threads: expected at least 1"};
+    const auto is_time = [](nanoseconds t) {
+        return std::chrono::milliseconds(1) <= t && t <= std::chrono::hours(24 * 365);
+    };
+    if (!is_time(o.connect_timeout)) return {"connect_timeout: expected 1 ms to 365 days"};
+    if (!is_time(o.message_timeout)) return {"message_timeout: expected 1 ms to 365 days"};
+    if (!is_time(o.silence)) return {"silence: expected 1 ms to 365 days"};
+    if (!(o.accepts.per_second > 0 && o.accepts.per_second <= 1e9) || o.accepts.burst == 0 ||
+        1e9 / o.accepts.per_second * o.accepts.burst > 0x1p61)
+        return {
+            "accepts: expected at most 1e9 a second, and a burst above 0 that fills within 73 "
+            "years"};
+    if (o.reconnect.base <= nanoseconds::zero() || o.reconnect.cap < o.reconnect.base ||
+        !(o.reconnect.multiplier >= 1))
+        return {"reconnect: expected 0 < base <= cap and a multiplier of at least 1"};
+    if (const char* const bad = o.log.find_bad()) return {.text = bad, .within = "log."};
+    // Else a peer could end this node by a message that its protocol writes down.
+    constexpr std::size_t around = std::size_t{64} << 10;
+    if (o.log.max_record_bytes < o.max_message + around)
+        return {.text = "max_record_bytes: expected at least max_message and 64 KiB more",
+                .within = "log."};
+    if (o.log.max_collected_bytes < o.log.max_record_bytes + group_commit::most_collected)
+        return {.text = "max_collected_bytes: expected at least max_record_bytes and 8 MiB more",
+                .within = "log."};
+    return {};
+}
+
+}  // namespace detail
+
+inline const char* asio_host_options::find_bad() const noexcept {
+    return detail::find_bad_option(*this).text;
+}
 
 }  // namespace coterie::inline v0::adapt

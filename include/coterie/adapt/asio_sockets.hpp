@@ -3,16 +3,13 @@
 
 // Sockets on one strand, and addresses as texts: "10.0.0.7:7101", "[::1]:7101", "db-3.example.com:7101".
 
-#include <charconv>
 #include <cstddef>
-#include <cstdint>
 #include <expected>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -28,6 +25,7 @@
 #include <asio/socket_base.hpp>
 #include <asio/strand.hpp>
 
+#include <coterie/adapt/detail/address_text.hpp>  // IWYU pragma: export
 #include <coterie/core/callback.hpp>
 
 namespace coterie::inline v0::adapt::detail {
@@ -38,29 +36,6 @@ using udp_socket = asio::basic_datagram_socket<asio::ip::udp, strand>;
 using tcp_socket = asio::basic_stream_socket<asio::ip::tcp, strand>;
 using tcp_acceptor = asio::basic_socket_acceptor<asio::ip::tcp, strand>;
 using asio::ip::udp;
-
-/// The two parts of an address.
-struct host_and_port {
-    std::string host;
-    std::uint16_t port;
-};
-
-/// Takes "host:port" apart; the host of IPv6 stands in brackets. Returns nothing where it is no such text.
-inline std::optional<host_and_port> split_address(std::string_view text) {
-    const std::size_t colon = text.rfind(':');
-    if (colon == std::string_view::npos || colon == 0) return std::nullopt;
-    std::string_view host = text.substr(0, colon);
-    if (host.front() == '[' && host.back() == ']') {
-        host = host.substr(1, host.size() - 2);
-    } else if (host.find(':') != std::string_view::npos) {
-        return std::nullopt;
-    }
-    std::uint16_t port = 0;
-    const char* const end = text.data() + text.size();
-    const auto [rest, error] = std::from_chars(text.data() + colon + 1, end, port);
-    if (host.empty() || error != std::errc{} || rest != end) return std::nullopt;
-    return host_and_port{std::string(host), port};
-}
 
 /// An IP address and a port, from a text that needs no look-up.
 inline std::optional<udp::endpoint> parse_endpoint(std::string_view text) {

@@ -32,6 +32,7 @@
 #include <coterie/adapt/asio_store_stream.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/chosen_seal.hpp>
+#include <coterie/adapt/detail/address_text.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/server.hpp>
 #include <coterie/core/callback.hpp>
@@ -54,6 +55,16 @@ struct store_server_options {
     store_stream_times times{};
     /// Allows other addresses than loopback without a key. Everybody on the network can then read and change all keys.
     bool allow_open_network = false;
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] const char* find_bad() const noexcept {
+        if (detail::classify_listen_address(listen) == detail::listen_address::invalid)
+            return "listen: expected an IP address and a port, as 127.0.0.1:7201";
+        if (max_clients == 0) return "max_clients: expected more than 0";
+        if (max_requests == 0) return "max_requests: expected more than 0";
+        if (max_request_bytes == 0) return "max_request_bytes: expected more than 0";
+        return times.find_bad();
+    }
 };
 
 /// Counters and state of a server of keys.
@@ -170,12 +181,9 @@ inline auto store_server::open(const executor_type& on, store_server_options opt
         return std::unexpected(asio_host_error{code, std::move(detail)});
     };
     const auto at = detail::parse_endpoint(options.listen);
-    if (!at.has_value())
-        return fail(
-            asio_host_errc::bad_option,
-            "listen: expected an IP address and a port, as 127.0.0.1:7201, not " + options.listen);
-    if (options.max_clients == 0 || options.max_requests == 0)
-        return fail(asio_host_errc::bad_option, "limits: expected more than 0");
+    if (const char* const bad = options.find_bad())
+        return fail(asio_host_errc::bad_option,
+                    at.has_value() ? bad : bad + (", not " + options.listen));
     if (!seal.has_key() && !at->address().is_loopback() && !options.allow_open_network)
         return fail(asio_host_errc::open_network, options.listen);
     std::unique_ptr<store_server> made(new store_server(on, std::move(options), std::move(seal)));

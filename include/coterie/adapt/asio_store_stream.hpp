@@ -49,6 +49,15 @@ struct store_stream_times {
     [[nodiscard]] std::chrono::nanoseconds check_interval() const noexcept {
         return std::min({connect_timeout, message_timeout, silence}) / 4;
     }
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        constexpr std::chrono::milliseconds least(1);
+        if (connect_timeout < least) return "connect_timeout: expected 1 ms or more";
+        if (message_timeout < least) return "message_timeout: expected 1 ms or more";
+        if (silence < least) return "silence: expected 1 ms or more";
+        return nullptr;
+    }
 };
 
 namespace detail {

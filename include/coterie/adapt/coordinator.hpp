@@ -138,7 +138,7 @@ public:
     result<holding> lock_all(std::vector<std::string> names,
                              coordination::lock_options options = {},
                              const std::stop_token& stop = {});
-    /// Waits for a worker id that no other client has.
+    /// Waits for a worker id that no other client has. Errors: as of `lock`; invalid if `options.find_bad()` names an option.
     result<holding> claim_worker(coordination::worker_options options = {},
                                  const std::stop_token& stop = {});
 

@@ -10,6 +10,7 @@
 // With TLS a server is "https://etcd-1:2379". The user needs the right to read and write all keys that the program
 // names, and those that begin with client_options::marks.
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -22,6 +23,7 @@
 #include <coterie/adapt/httplib_transport.hpp>
 #include <coterie/adapt/protocol_thread.hpp>
 #include <coterie/adapt/store_link.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 
@@ -31,6 +33,9 @@ namespace coterie::inline v0::adapt {
 struct etcd_options {
     etcd_protocol_options protocol{};
     http_security security{};
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return protocol.find_bad(); }
 };
 
 /// The connection of a coordinator to etcd, by an HTTP transport of your choice.
@@ -43,7 +48,9 @@ struct etcd_options {
 template <http_transport Transport>
 class basic_etcd_link final : public store_link {
 public:
-    explicit basic_etcd_link(etcd_options options = {}) : options_(std::move(options)) {}
+    explicit basic_etcd_link(etcd_options options = {}) : options_(std::move(options)) {
+        COTERIE_DETAIL_REQUIRE_VALID(options_);
+    }
     ~basic_etcd_link() override {
         if (protocol_) protocol_->stop();
         http_.reset();  // it still posts to the protocol's thread, which does nothing any more
@@ -88,7 +95,10 @@ using etcd_link = basic_etcd_link<httplib_transport>;
 template <http_transport Transport>
 void basic_etcd_link<Transport>::open(callback<void(message&&)> on_answer) {
     on_answer_ = std::move(on_answer);
-    const std::size_t most = options_.protocol.max_requests + options_.protocol.max_watches + 1;
+    // The sum must not wrap if one of the two is "no limit".
+    constexpr std::size_t half = ~std::size_t{0} / 2;
+    const std::size_t most = std::min(options_.protocol.max_requests, half) +
+                             std::min(options_.protocol.max_watches, half) + 1;
     http_ = std::make_unique<http_threads<Transport>>(
         options_.security, http_limits{.max_threads = most},
         [this](http_message&& m) { receive(std::move(m)); });

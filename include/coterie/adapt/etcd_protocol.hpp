@@ -24,6 +24,7 @@
 #include <coterie/adapt/http_transport.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
@@ -52,6 +53,15 @@ struct etcd_protocol_options {
     std::chrono::nanoseconds idle_time = std::chrono::seconds(5);
     /// Bytes of changes that each watch remembers.
     std::size_t max_history_bytes = std::size_t{1} << 20;
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (max_requests == 0) return "max_requests: expected more than 0";
+        if (patience.count() <= 0) return "patience: expected more than 0";
+        if (poll_time.count() <= 0) return "poll_time: expected more than 0";
+        if (look_time.count() <= 0) return "look_time: expected more than 0";
+        return nullptr;
+    }
 };
 
 /// Why the etcd client refuses a message.
@@ -92,7 +102,9 @@ public:
     using error = etcd_protocol_errc;
     using output = protocol_output<address, message, event>;
 
-    explicit etcd_protocol(etcd_protocol_options options = {}) : options_(std::move(options)) {}
+    explicit etcd_protocol(etcd_protocol_options options = {}) : options_(std::move(options)) {
+        COTERIE_DETAIL_REQUIRE_VALID(options_);
+    }
 
     /// Sends a request to a server.
     void ask(const std::string& server, event question, steady_time now, output& out);

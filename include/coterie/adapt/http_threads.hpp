@@ -20,6 +20,7 @@
 #include <vector>
 
 #include <coterie/adapt/http_transport.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 
 namespace coterie::inline v0::adapt {
@@ -30,6 +31,14 @@ struct http_limits {
     std::size_t max_answer_bytes = std::size_t{16} << 20;  ///< bytes of an answer, and of a line
     /// Unread lines of all streams; then the streams wait for `line_is_read`.
     std::size_t max_unread_lines = 4;
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (max_threads == 0) return "max_threads: expected more than 0";
+        if (max_answer_bytes == 0) return "max_answer_bytes: expected more than 0";
+        if (max_unread_lines == 0) return "max_unread_lines: expected more than 0";
+        return nullptr;
+    }
 };
 
 /// Sends HTTP requests on threads. Connections are kept open for the next request.
@@ -42,7 +51,9 @@ public:
     /// Makes it with a handler: `on_message(message)` is called by these threads.
     http_threads(http_security security, const http_limits& limits,
                  callback<void(http_message&&)> on_message)
-        : security_(std::move(security)), limits_(limits), on_message_(std::move(on_message)) {}
+        : security_(std::move(security)), limits_(limits), on_message_(std::move(on_message)) {
+        COTERIE_DETAIL_REQUIRE_VALID(limits);
+    }
     http_threads(const http_threads&) = delete;
     http_threads& operator=(const http_threads&) = delete;
     /// Gives up all requests under way.

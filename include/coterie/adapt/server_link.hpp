@@ -33,6 +33,7 @@
 #include <coterie/adapt/chosen_seal.hpp>
 #include <coterie/adapt/store_link.hpp>
 #include <coterie/coordination/request.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 
@@ -48,7 +49,9 @@ public:
     using store_errc = coordination::store_errc;
 
     server_connections(chosen_seal seal, const store_stream_times& times)
-        : seal_(std::move(seal)), times_(times) {}
+        : seal_(std::move(seal)), times_(times) {
+        COTERIE_DETAIL_REQUIRE_VALID(times);
+    }
     server_connections(const server_connections&) = delete;
     server_connections& operator=(const server_connections&) = delete;
     ~server_connections() = default;

@@ -55,6 +55,17 @@ struct session_options {
     /// A random number for this start of the process, the same for all of its sessions. With 0, each session draws its
     /// own, and a peer takes each new session for a restart.
     std::uint64_t boot = 0;
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (cluster.empty() || cluster.size() > max_session_name)
+            return "cluster: expected 1 to 127 bytes";
+        if (name.empty() || name.size() > max_session_name) return "name: expected 1 to 127 bytes";
+        if (greeting.size() > max_greeting) return "greeting: expected at most 800 bytes";
+        if (peer.size() > max_session_name || peer == name)
+            return "peer: expected at most 127 bytes, and another node than name";
+        return nullptr;
+    }
 };
 
 /// The kind of a packet that a session has accepted.
@@ -179,10 +190,7 @@ session<Seal, Entropy>::session(session_options options, Seal seal, Entropy entr
       seal_(std::forward<Seal>(seal)),
       entropy_(std::forward<Entropy>(entropy)) {
     static_assert(1 + sizeof(seal_number) + max_introduction + Seal::overhead <= handshake_size);
-    COTERIE_ASSERT(!options_.cluster.empty() && options_.cluster.size() <= max_session_name);
-    COTERIE_ASSERT(!options_.name.empty() && options_.name.size() <= max_session_name);
-    COTERIE_ASSERT(options_.peer.size() <= max_session_name && options_.peer != options_.name);
-    COTERIE_ASSERT(options_.greeting.size() <= max_greeting);
+    COTERIE_DETAIL_REQUIRE_VALID(options_);
 }
 
 template <packet_seal Seal, entropy_source Entropy>

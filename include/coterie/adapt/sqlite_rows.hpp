@@ -48,6 +48,8 @@ enum class sqlite_errc : std::uint8_t {
     damaged,
     /// The disk has failed, or there is no memory. To do: check the machine.
     failed,
+    /// An option is invalid. To do: correct the one that `detail` names.
+    bad_option,
 };
 
 [[nodiscard]] constexpr const char* describe(sqlite_errc code) noexcept {
@@ -60,6 +62,7 @@ enum class sqlite_errc : std::uint8_t {
         case sqlite_errc::unsupported_version: return "unsupported format version";
         case sqlite_errc::damaged: return "damaged";
         case sqlite_errc::failed: return "the disk failed";
+        case sqlite_errc::bad_option: return "bad option";
     }
     return "unknown error of an SQLite file";
 }
@@ -98,6 +101,14 @@ struct sqlite_options {
     /// When the log has this size in bytes, it is copied into the file.
     std::size_t log_bytes = std::size_t{16} << 20;
     const char* vfs = nullptr;  ///< the name of SQLite's file layer; null: that of the system
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        // SQLite would refuse a larger row only at the sync, after it was accepted.
+        if (max_row_bytes == 0 || max_row_bytes >= 1'000'000'000)
+            return "max_row_bytes: expected more than 0 and less than 1 GB";
+        return nullptr;
+    }
 };
 
 /// An open SQLite file of rows. Most functions return the codes of SQLite.
@@ -415,6 +426,8 @@ inline bool sqlite_rows::is_empty() const {
 inline std::expected<sqlite_rows, sqlite_error> sqlite_rows::open(const std::string& path,
                                                                   const sqlite_options& options,
                                                                   version_check is_newer) {
+    if (const char* const bad = options.find_bad())
+        return std::unexpected(sqlite_error{sqlite_errc::bad_option, path, bad});
     sqlite_rows rows;
     rows.file_ = path;
     // Else some names would have a meaning of their own.

@@ -27,6 +27,7 @@
 #include <coterie/coordination/lock.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
@@ -43,7 +44,9 @@ public:
 
     /// `run(job)` has the thread of this object call it, by `act`.
     zookeeper_client(zookeeper_options options, callback<void(job&&)> run)
-        : options_(std::move(options)), run_(std::move(run)) {}
+        : options_(std::move(options)), run_(std::move(run)) {
+        COTERIE_DETAIL_REQUIRE_VALID(options_);
+    }
 
     /// The servers, where the options name none. Before the first question.
     void know(const std::vector<std::string>& servers) {
@@ -172,7 +175,8 @@ inline bool zookeeper_client::begin_session(std::uint64_t asked, std::chrono::na
                                                          [this](zookeeper_event&& e) { take(e); });
     view_ = std::make_unique<zookeeper_view>(*connection_, options_.max_keys);
     asked_lease_ = asked;
-    lease_until_ = asked == 0 ? steady_time::max() : saturating_add(now_, ttl + options_.patience);
+    lease_until_ = asked == 0 ? steady_time::max()
+                              : saturating_add(saturating_add(now_, ttl), options_.patience);
     if (connection_->open(options_,
                           std::chrono::duration_cast<std::chrono::milliseconds>(ttl + ttl / 2)))
         return true;

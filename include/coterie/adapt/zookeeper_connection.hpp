@@ -40,6 +40,16 @@ struct zookeeper_options {
     std::size_t max_waiting = 10'000;  ///< requests without an answer
     /// ZooKeeper's jute.maxbuffer, in bytes. ZooKeeper closes the connection if a request is larger.
     std::size_t max_request_bytes = 1'000'000;
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (patience.count() <= 0) return "patience: expected more than 0";
+        if (poll_time.count() <= 0) return "poll_time: expected more than 0";
+        if (max_keys == 0) return "max_keys: expected more than 0";
+        if (max_waiting == 0) return "max_waiting: expected more than 0";
+        if (max_request_bytes == 0) return "max_request_bytes: expected more than 0";
+        return nullptr;
+    }
 };
 
 namespace detail {

@@ -82,6 +82,12 @@ struct kernel_clock_options {
     /// Added to the kernel's maximum error. Not negative. Use it for daemons that set the maximum error to zero:
     /// systemd-timesyncd and phc2sys. Use it also for an offset that a daemon has measured but not yet corrected.
     std::chrono::nanoseconds additional_error{0};
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (additional_error.count() < 0) return "additional_error: expected 0 or more";
+        return nullptr;
+    }
 };
 
 /// Reads the clock's error from the Linux kernel, by adjtimex(2).
@@ -95,7 +101,7 @@ public:
     /// Requires: options that are not negative.
     explicit constexpr kernel_clock_error(const kernel_clock_options& options) noexcept
         : options_(options) {
-        COTERIE_ASSERT(options.additional_error.count() >= 0);
+        COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
     /// Returns the error at this moment.
@@ -169,6 +175,12 @@ struct bounded_clock_options {
     /// The time for which one reading of the error is used. A longer one makes the interval wider. Not negative; zero
     /// reads it each time.
     std::chrono::nanoseconds cache_for = std::chrono::milliseconds(100);
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (cache_for.count() < 0) return "cache_for: expected 0 or more";
+        return nullptr;
+    }
 };
 
 /// A wall clock that returns an interval around the true time.
@@ -195,7 +207,7 @@ public:
           clock_(std::forward<Clock>(clock)),
           source_(std::forward<Source>(source)),
           steady_(std::forward<SteadyClock>(steady)) {
-        COTERIE_ASSERT(options.cache_for.count() >= 0);
+        COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
     /// Returns the interval that the true time is in.

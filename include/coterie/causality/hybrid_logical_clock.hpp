@@ -31,6 +31,7 @@
 #include <coterie/causality/hybrid_rules.hpp>
 #include <coterie/causality/hybrid_timestamp.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
 #include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/sharing.hpp>
 
@@ -45,6 +46,13 @@ struct hybrid_clock_options {
     /// than max_offset, a restart may wait for the difference. After a restart the clock may be ahead by this time and
     /// the error of its machine. Keep that sum below max_offset: then other nodes accept its timestamps.
     std::chrono::milliseconds mark_ahead = std::chrono::milliseconds(500);
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (max_offset.count() < 0) return "max_offset: expected 0 or more";
+        if (mark_ahead.count() < 0) return "mark_ahead: expected 0 or more";
+        return nullptr;
+    }
 };
 
 /// A hybrid clock for one thread.
@@ -62,7 +70,7 @@ public:
     /// Requires: options that are not negative.
     explicit constexpr hybrid_logical_clock(const hybrid_clock_options& options = {},
                                             Clock clock = Clock(), Mark mark = Mark())
-        : rules_(options.max_offset, options.mark_ahead),
+        : rules_(coterie::detail::checked(options).max_offset, options.mark_ahead),
           clock_(std::forward<Clock>(clock)),
           mark_(std::forward<Mark>(mark)) {
         [[maybe_unused]] const auto begun = resume();
@@ -147,7 +155,7 @@ public:
     /// \copydoc hybrid_logical_clock::hybrid_logical_clock
     explicit atomic_hybrid_logical_clock(const hybrid_clock_options& options = {},
                                          Clock clock = Clock(), Mark mark = Mark())
-        : rules_(options.max_offset, options.mark_ahead),
+        : rules_(coterie::detail::checked(options).max_offset, options.mark_ahead),
           clock_(std::forward<Clock>(clock)),
           mark_(std::forward<Mark>(mark)) {
         [[maybe_unused]] const auto begun = resume();

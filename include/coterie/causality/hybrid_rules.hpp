@@ -12,7 +12,6 @@
 
 #include <coterie/causality/clock_error.hpp>
 #include <coterie/causality/hybrid_timestamp.hpp>
-#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/high_water_mark.hpp>
 
@@ -28,10 +27,7 @@ public:
     constexpr hybrid_rules(std::chrono::milliseconds max_offset,
                            std::chrono::milliseconds mark_ahead) noexcept
         : max_offset_(static_cast<std::uint64_t>(max_offset.count())),
-          mark_ahead_(static_cast<std::uint64_t>(mark_ahead.count())) {
-        COTERIE_ASSERT(max_offset.count() >= 0);
-        COTERIE_ASSERT(mark_ahead.count() >= 0);
-    }
+          mark_ahead_(static_cast<std::uint64_t>(mark_ahead.count())) {}
 
     /// Whether the next word after `word` is just one more, if the clock says `now`: a comparison, and no
     /// division. Where the product wraps, `word` is later than any reading: the comparison may fail then, but

@@ -49,11 +49,21 @@ struct replicated_options {
     std::uint64_t max_under_way = 1'024;
     /// Clients that are remembered; then the one that was silent longest is forgotten; > 0.
     std::size_t max_sessions = 65'536;
-    /// A client that is silent for this time, by the log's clock, is forgotten. > 0.
+    /// A client that is silent for this time, by the log's clock, is forgotten. At least 1 ms.
     std::chrono::nanoseconds session_timeout = std::chrono::hours(1);
     /// Bytes of commands between two snapshots. If the last snapshot was larger, its size counts.
     std::size_t snapshot_after_bytes = std::size_t{16} << 20;
     bool tells_applied = false;  ///< whether the event `applied` comes
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (const char* const bad = raft.find_bad()) return bad;
+        if (max_under_way == 0) return "max_under_way: expected more than 0";
+        if (max_sessions == 0) return "max_sessions: expected more than 0";
+        if (session_timeout < std::chrono::milliseconds(1))
+            return "session_timeout: expected 1 ms or more";
+        return nullptr;
+    }
 };
 
 /// What a replicated state tells the application.

@@ -40,7 +40,11 @@ basic_raft<C, E, M>::basic_raft(raft_identity identity, raft_options options)
       options_(options),
       random_(identity_.boot, "raft " + identity_.name) {
     COTERIE_ASSERT(!identity_.name.empty() && identity_.name.size() <= max_name);
-    COTERIE_ASSERT(options_.find_bad() == nullptr);
+    COTERIE_DETAIL_REQUIRE_VALID(options_);
+    // A follower adds margins to these limits. "No limit" must not wrap to a small one.
+    constexpr std::size_t most = ~std::size_t{0} / 2;
+    options_.max_snapshot_bytes = std::min(options_.max_snapshot_bytes, most);
+    options_.max_uncommitted_bytes = std::min(options_.max_uncommitted_bytes, most / 2);
 }
 
 template <replicable C, class E, class M>

@@ -91,13 +91,15 @@ struct raft_options {
     /// Returns the name of the first option that makes no sense and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (heartbeat_interval.count() <= 0) return "heartbeat_interval: expected more than 0";
-        if (election_timeout < 2 * heartbeat_interval || election_timeout > std::chrono::hours(24))
-            return "election_timeout: expected two heartbeats to a day";
+        if (election_timeout / 2 < heartbeat_interval || election_timeout > std::chrono::hours(24))
+            return "election_timeout: expected twice heartbeat_interval to a day";
         if (max_drift_ppm >= 500'000) return "max_drift_ppm: expected less than 500000";
-        if (max_command_bytes == 0 || max_message_bytes == 0 || max_in_flight == 0 ||
-            max_in_flight_bytes == 0)
-            return "limits of messages: expected more than 0";
+        if (max_command_bytes == 0) return "max_command_bytes: expected more than 0";
+        if (max_message_bytes == 0) return "max_message_bytes: expected more than 0";
+        if (max_in_flight == 0) return "max_in_flight: expected more than 0";
+        if (max_in_flight_bytes == 0) return "max_in_flight_bytes: expected more than 0";
         if (max_uncommitted_bytes == 0) return "max_uncommitted_bytes: expected more than 0";
+        if (max_snapshot_bytes == 0) return "max_snapshot_bytes: expected more than 0";
         if (snapshot_part_bytes == 0) return "snapshot_part_bytes: expected more than 0";
         return nullptr;
     }

@@ -38,8 +38,7 @@ basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicat
       raft_(identity, options.raft),
       random_(identity.boot, "replicated " + identity.name),
       machine_(std::move(machine)) {
-    COTERIE_ASSERT(options_.max_under_way > 0 && options_.max_sessions > 0);
-    COTERIE_ASSERT(options_.session_timeout.count() > 0);
+    COTERIE_DETAIL_REQUIRE_VALID(options_);
     patience_ = options_.raft.election_timeout;
 }
 

@@ -39,7 +39,6 @@
 #include <coterie/coordination/transaction.hpp>  // IWYU pragma: export
 #include <coterie/coordination/watch.hpp>
 #include <coterie/coordination/worker_ids.hpp>  // IWYU pragma: export
-#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
@@ -87,7 +86,7 @@ public:
 
     /// Requires: options.find_bad() == nullptr.
     client(client_options options, rng random)
-        : session_(checked(std::move(options)), random), random_(random) {}
+        : session_(std::move(options), random), random_(random) {}
 
     /// Waits for a lock until all who asked before have given it back. Then comes the event `acquired`, with the
     /// fencing token, and later `lost` or `released`. If the lock is not acquired: `timed_out`, `lost`, or `failed`
@@ -104,10 +103,11 @@ public:
         return begin(detail::registration_task(std::move(key), std::move(value)), now, out);
     }
     /// Takes a worker id that no other client has. Events: `acquired`, then `extended` from time to time, then `lost`
-    /// or `released`. Stop making ids before you give it back.
+    /// or `released`. Stop making ids before you give it back. The event is `failed` (invalid) if `options.find_bad()`
+    /// names an option.
     std::uint64_t claim_worker(worker_options options, wall_time wall, steady_time now,
                                output& out) {
-        if (options.count == 0)
+        if (options.find_bad() != nullptr)
             return answer({.what = event::failed, .error = store_errc::invalid}, out);
         set_wall(wall, now);
         return begin(detail::worker_task(std::move(options), rng(random_())), now, out);
@@ -176,10 +176,6 @@ private:
     using task = std::variant<single_request, detail::lock_task, detail::watch_task,
                               detail::registration_task, detail::worker_task>;
 
-    [[nodiscard]] static client_options checked(client_options options) {
-        COTERIE_ASSERT(options.find_bad() == nullptr);
-        return options;
-    }
     struct entry {
         task what;
         std::uint64_t question = 0;  // that has no answer yet
@@ -232,7 +228,7 @@ inline std::uint64_t client::lock_all(std::vector<std::string> names, lock_optio
     // Who does not want to wait gives the store time for two servers.
     const client_options& o = session_.options();
     const auto patience =
-        options.wait.count() > 0 ? o.timeout : std::min(o.timeout, 2 * o.patience);
+        options.wait.count() > 0 || o.patience > o.timeout / 2 ? o.timeout : 2 * o.patience;
     return begin(detail::lock_task(std::move(names), std::move(options), patience, now), now, out);
 }
 

@@ -31,12 +31,14 @@ struct client_options {
     std::string marks = "coterie/clients/";
 
     /// Returns the name of the first option that makes no sense and what was expected, or null.
-    [[nodiscard]] const char* find_bad() const noexcept {
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (const char* bad = lease.find_bad()) return bad;
         if (servers.empty()) return "servers: expected one at least";
-        if (patience.count() <= 0 || poll_patience.count() <= 0 || timeout.count() <= 0)
-            return "patience: expected more than 0";
-        if (max_transactions == 0 || max_waiting == 0) return "limits: expected more than 0";
+        if (patience.count() <= 0) return "patience: expected more than 0";
+        if (poll_patience.count() <= 0) return "poll_patience: expected more than 0";
+        if (timeout.count() <= 0) return "timeout: expected more than 0";
+        if (max_transactions == 0) return "max_transactions: expected more than 0";
+        if (max_waiting == 0) return "max_waiting: expected more than 0";
         if (marks.empty()) return "marks: expected the beginning of a key";
         return nullptr;
     }

@@ -26,6 +26,7 @@
 
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline v0::coordination {
@@ -46,6 +47,17 @@ struct keyspace_limits {
     std::chrono::nanoseconds min_ttl = std::chrono::milliseconds(100);
     /// The longest ttl of a lease.
     std::chrono::nanoseconds max_ttl = std::chrono::hours(24);
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (max_changes == 0) return "max_changes: expected more than 0";
+        if (max_request_bytes == 0) return "max_request_bytes: expected more than 0";
+        if (max_answer_bytes == 0) return "max_answer_bytes: expected more than 0";
+        if (max_bytes == 0) return "max_bytes: expected more than 0";
+        if (max_ttl.count() <= 0 || max_ttl < min_ttl)
+            return "max_ttl: expected more than 0, and min_ttl or more";
+        return nullptr;
+    }
 };
 
 /// The keys and leases of a store, and the last changes. A value with a codec.
@@ -68,7 +80,11 @@ public:
     keyspace() = default;
     /// Makes a store without keys. The first transaction makes the revision after `revision`.
     explicit keyspace(const keyspace_limits& limits, std::uint64_t revision = 1)
-        : limits_(limits), revision_(revision), forgotten_(revision) {}
+        : limits_(limits), revision_(revision), forgotten_(revision) {
+        COTERIE_DETAIL_REQUIRE_VALID(limits);
+        // The decoder refuses a snapshot in which a lease could have no ttl.
+        limits_.min_ttl = std::max(limits_.min_ttl, std::chrono::nanoseconds(1));
+    }
 
     /// Carries out a request that changes something: grant, renew, revoke, expire, commit. Other requests are
     /// `invalid`.

@@ -16,6 +16,7 @@
 #include <chrono>
 #include <cstdint>
 
+#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
 namespace coterie::inline v0::coordination {
@@ -44,7 +45,11 @@ struct lease_options {
 /// A lease as its holder sees it. Thread safety: none.
 class lease {
 public:
-    explicit constexpr lease(const lease_options& options) noexcept : options_(options) {}
+    /// Requires: a valid `stop_time` and `max_drift_ppm`. The ttl comes with each grant, so `options.ttl` is not used.
+    explicit constexpr lease(const lease_options& options) noexcept : options_(options) {
+        options_.ttl = std::chrono::hours(24);
+        COTERIE_DETAIL_REQUIRE_VALID(options_);
+    }
 
     /// Begins a lease that the store has granted for `ttl`. `asked_at` is the time before the request was sent.
     constexpr void grant(std::uint64_t number, std::chrono::nanoseconds ttl,

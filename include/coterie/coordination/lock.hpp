@@ -33,6 +33,9 @@ struct lock_options {
     std::string value{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
     /// The longest time to wait. 0: take the lock only if it is free.
     std::chrono::nanoseconds wait = std::chrono::nanoseconds::max();
+
+    /// Returns null: every value of these options is valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 /// Returns whether a lock can have this name. It must not be empty, and no part may begin with '~'.

@@ -24,6 +24,7 @@
 #include <coterie/coordination/keyspace.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/server.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
@@ -101,6 +102,7 @@ inline std::expected<replicated_server, host_error> add_replicated_server(
     host& node, const std::string& name, const consensus::raft_identity& identity,
     const server_options& options, consensus::replicated_options log,
     callback<void(const server_event&)> on_answer) {
+    COTERIE_DETAIL_REQUIRE_VALID(options);
     log.tells_applied = true;
     const auto keys =
         node.add(name + "-keys", replicated_keys(identity, log, keyspace(options.limits)));

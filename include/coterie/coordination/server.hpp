@@ -23,6 +23,7 @@
 #include <coterie/coordination/keyspace.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
@@ -37,6 +38,15 @@ struct server_options {
     std::chrono::nanoseconds poll_time = std::chrono::seconds(20);  ///< the longest wait of a poll
     /// How often the server looks for leases that have ended. They can last so much longer.
     std::chrono::nanoseconds lease_check = std::chrono::milliseconds(100);
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (const char* const bad = limits.find_bad()) return bad;
+        if (max_waiting == 0) return "max_waiting: expected more than 0";
+        if (poll_time.count() <= 0) return "poll_time: expected more than 0";
+        if (lease_check.count() <= 0) return "lease_check: expected more than 0";
+        return nullptr;
+    }
 };
 
 /// An event of a server of keys. It asks for a change of replicated keys, or answers its own process.
@@ -96,10 +106,14 @@ public:
     using output = protocol_output<address, message, event>;
 
     /// Makes a server that keeps the keys itself, in memory.
-    explicit server(const server_options& options = {}) : options_(options), own_(options.limits) {}
+    explicit server(const server_options& options = {}) : options_(options), own_(options.limits) {
+        COTERIE_DETAIL_REQUIRE_VALID(options);
+    }
     /// Makes a server for keys that others keep. The events `apply` change them. Requires: `keys` outlives the server.
     server(const keyspace& keys, const server_options& options)
-        : options_(options), others_(&keys) {}
+        : options_(options), others_(&keys) {
+        COTERIE_DETAIL_REQUIRE_VALID(options);
+    }
 
     /// Returns the keys as this node has them.
     [[nodiscard]] const keyspace& keys() const noexcept {

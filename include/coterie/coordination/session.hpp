@@ -28,6 +28,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/retry/backoff.hpp>
@@ -54,7 +55,7 @@ public:
 
     /// Requires: options.find_bad() == nullptr.
     session(client_options options, rng random)
-        : options_(std::move(options)),
+        : options_(std::move(coterie::detail::checked(options))),
           random_(random),
           lease_(options_.lease),
           next_question_(1 + random_() % first_question) {}

@@ -43,6 +43,18 @@ struct worker_options {
     std::chrono::nanoseconds ahead = std::chrono::seconds(30);
     /// The longest time to wait for a free worker id.
     std::chrono::nanoseconds wait = std::chrono::nanoseconds::max();
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        // Both times are added to the wall time.
+        constexpr std::chrono::years most(100);
+        if (count == 0) return "count: expected more than 0";
+        if (max_clock_error.count() < 0 || max_clock_error > most)
+            return "max_clock_error: expected 0 to 100 years";
+        if (ahead.count() <= 0 || ahead > most)
+            return "ahead: expected more than 0 and at most 100 years";
+        return nullptr;
+    }
 };
 
 namespace detail {

@@ -90,10 +90,12 @@ public:
     /// Opens a log or makes a new one. Reads all records after the snapshot and checks them. A log that is damaged or of
     /// a later version is not changed.
     ///
-    /// Requires: the options make sense.
-    /// Errors: damaged with the place, missing, unsupported_version, no_log, no_space, files_failed.
+    /// Errors: bad_option, damaged with the place, missing, unsupported_version, no_log, no_space, files_failed.
     static result<record_log> open(Files& files, std::string directory,
                                    const record_log_options& options = {}) {
+        if (const char* const bad = options.find_bad())
+            return std::unexpected(
+                record_log_error{.code = record_log_errc::bad_option, .file = {}, .option = bad});
         record_log log(files, std::move(directory), options);
         if (const auto done = log.recover(); !done.has_value())
             return std::unexpected(done.error());
@@ -166,9 +168,7 @@ private:
     using reader = detail::segment_reader<Files>;
 
     record_log(Files& files, std::string directory, const record_log_options& options)
-        : files_(files, std::move(directory)), options_(options) {
-        COTERIE_ASSERT(options.find_bad() == nullptr);
-    }
+        : files_(files, std::move(directory)), options_(options) {}
 
     [[nodiscard]] std::string path(const segment& s) const { return files_.path(s.first, ".log"); }
     [[nodiscard]] std::string snapshot_path() const { return files_.path(covered_, ".snapshot"); }
@@ -237,7 +237,8 @@ auto record_log<Files>::append(std::span<const std::byte> record) -> result<std:
         return std::unexpected(usable.error());
     if (leftovers_.has_value())
         if (const auto done = repair(); !done.has_value()) return std::unexpected(done.error());
-    if (record.size() > options_.max_record_bytes)
+    // No write() makes room for a record above max_collected_bytes.
+    if (record.size() > options_.max_record_bytes || record.size() > options_.max_collected_bytes)
         return detail::log_error(record_log_errc::record_too_large);
     if (collected_.size() + record.size() > options_.max_collected_bytes)
         return detail::log_error(record_log_errc::too_much_collected);

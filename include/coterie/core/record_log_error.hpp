@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include <coterie/core/error.hpp>
 #include <coterie/core/file_system.hpp>
@@ -35,6 +36,8 @@ enum class record_log_errc : std::uint8_t {
     record_too_large,
     /// Too many bytes wait for write(). To do: call write() more often.
     too_much_collected,
+    /// An option is invalid. To do: correct the one that record_log_error::option names.
+    bad_option,
 };
 
 [[nodiscard]] constexpr const char* describe(record_log_errc code) noexcept {
@@ -50,6 +53,7 @@ enum class record_log_errc : std::uint8_t {
         case record_log_errc::record_too_large: return "the record is too large";
         case record_log_errc::too_much_collected:
             return "too many bytes are collected, call write()";
+        case record_log_errc::bad_option: return "bad option";
     }
     return "unknown record log error";
 }
@@ -67,6 +71,8 @@ struct record_log_error {
     std::uint64_t offset = 0;
     /// The error of the file layer, for files_failed.
     file_errc cause = file_errc::io_error;
+    /// The invalid option and what was expected, for bad_option.
+    std::string_view option{};  // NOLINT(readability-redundant-member-init): or g++ warns
 
     /// Appends "log/00000000000000000012.log, byte 4711: checksum does not match" to a string.
     template <class Out>
@@ -78,6 +84,9 @@ struct record_log_error {
         }
         if (!file.empty()) out.append(": ");
         out.append(code == record_log_errc::files_failed ? describe(cause) : describe(code));
+        if (option.empty()) return;
+        out.append(": ");
+        out.append(option);
     }
 
     friend bool operator==(const record_log_error&, const record_log_error&) = default;

@@ -47,6 +47,9 @@ struct heartbeat_monitor_options {
     /// The largest number of watched nodes.
     std::uint32_t max_nodes = 10'000;
 
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return ticks.find_bad(); }
+
     friend bool operator==(const heartbeat_monitor_options&,
                            const heartbeat_monitor_options&) = default;
 };

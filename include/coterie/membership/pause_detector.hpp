@@ -26,6 +26,13 @@ struct pause_detector_options {
     /// A gap that is longer than so many intervals is a pause; above 0.
     std::uint32_t missed_ticks = 10;
 
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (tick_interval.count() <= 0) return "tick_interval: expected more than 0";
+        if (missed_ticks == 0) return "missed_ticks: expected more than 0";
+        return nullptr;
+    }
+
     friend bool operator==(const pause_detector_options&, const pause_detector_options&) = default;
 };
 
@@ -67,7 +74,7 @@ private:
 
 constexpr pause_detector::pause_detector(const pause_detector_options& options) noexcept
     : tick_interval_(options.tick_interval), longest_gap_(std::chrono::nanoseconds::max()) {
-    COTERIE_ASSERT(options.tick_interval.count() > 0 && options.missed_ticks > 0);
+    COTERIE_DETAIL_REQUIRE_VALID(options);
     if (tick_interval_ <= longest_gap_ / options.missed_ticks)
         longest_gap_ = tick_interval_ * options.missed_ticks;
 }

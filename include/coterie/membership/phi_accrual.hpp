@@ -17,8 +17,8 @@
 #include <cstdint>
 #include <optional>
 
-#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
 #include <coterie/membership/interval_window.hpp>
 #include <coterie/membership/phi.hpp>
 
@@ -37,6 +37,17 @@ struct phi_accrual_options {
     std::chrono::nanoseconds acceptable_pause = std::chrono::seconds(3);
     /// The expected interval before the first heartbeats, give or take a quarter.
     std::chrono::nanoseconds first_interval = std::chrono::seconds(1);
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (!(threshold > 0)) return "threshold: expected more than 0";
+        if (window == 0 || window > interval_window::max_limit)
+            return "window: expected 1 to 65536";
+        if (min_deviation.count() <= 0) return "min_deviation: expected more than 0";
+        if (acceptable_pause.count() < 0) return "acceptable_pause: expected 0 or more";
+        if (first_interval.count() < 0) return "first_interval: expected 0 or more";
+        return nullptr;
+    }
 
     friend bool operator==(const phi_accrual_options&, const phi_accrual_options&) = default;
 };
@@ -96,14 +107,10 @@ phi_accrual(const phi_accrual_options&) -> phi_accrual<>;
 
 template <interval_distribution Distribution>
 phi_accrual<Distribution>::phi_accrual(const phi_accrual_options& options)
-    : score_(score_at<Distribution>(options.threshold)),
+    : score_(score_at<Distribution>(coterie::detail::checked(options).threshold)),
       min_deviation_(static_cast<double>(options.min_deviation.count())),
       acceptable_pause_(static_cast<double>(options.acceptable_pause.count())),
       intervals_(options.window) {
-    COTERIE_ASSERT(options.threshold > 0);
-    COTERIE_ASSERT(options.min_deviation.count() > 0);
-    COTERIE_ASSERT(options.acceptable_pause.count() >= 0);
-    COTERIE_ASSERT(options.first_interval.count() >= 0);
     const auto expected = options.first_interval < interval_window::longest
                               ? options.first_interval
                               : interval_window::longest;

@@ -35,6 +35,9 @@ struct stability_limits {
     /// limit.
     std::chrono::nanoseconds unstable_for = std::chrono::seconds(15);
 
+    /// Returns null: every value of these options is valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+
     friend constexpr bool operator==(const stability_limits&, const stability_limits&) = default;
 };
 

@@ -17,6 +17,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/membership/basic_swim.hpp>
@@ -37,28 +38,21 @@ namespace coterie::inline v0::membership {
 template <class M>
 basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
     : identity_(std::move(identity)),
-      options_(std::move(options)),
+      options_(std::move(coterie::detail::checked(options))),
       process_(static_cast<std::uint32_t>(coterie::detail::mix64(identity_.boot) >> 32) | 1),
       random_(identity_.boot, "swim"),
       health_(options_.health_levels) {
-    const swim_options& o = options_;
+    // The limits in swim_options::find_bad() are the sizes of these arrays.
+    static_assert(most_helpers == 8 && most_doubts == 8 &&
+                  detail::suspicion_table::max_expected == 7 &&
+                  detail::message_body::room == 1'190 + 10);
     COTERIE_ASSERT(!identity_.name.empty() && identity_.name.size() <= max_member_name);
     COTERIE_ASSERT(identity_.address.size() <= max_member_address);
-    COTERIE_ASSERT(o.max_metadata <= 512 && identity_.metadata.size() <= o.max_metadata);
+    COTERIE_ASSERT(identity_.metadata.size() <= options_.max_metadata);
     COTERIE_ASSERT(identity_.incarnation > 0 && identity_.incarnation < max_incarnation);
-    COTERIE_ASSERT(o.probe_timeout.count() > 0 && o.probe_timeout < o.probe_interval);
-    COTERIE_ASSERT(o.probe_interval <= std::chrono::hours(24));
-    COTERIE_ASSERT(static_cast<double>(o.suspicion_multiplier) *
-                           static_cast<double>(o.probe_interval.count()) <=
-                       1e15 &&
-                   o.suspicion_max_multiplier <= 100);
-    COTERIE_ASSERT(o.gossip_interval.count() > 0 && o.gossip_fanout <= most_helpers);
-    COTERIE_ASSERT(o.indirect_probes <= most_helpers);
-    COTERIE_ASSERT(o.confirmations <= detail::suspicion_table::max_expected);
-    COTERIE_ASSERT(o.suspicion_multiplier > 0 && o.suspicion_max_multiplier > 0);
-    COTERIE_ASSERT(o.max_packet >= 1'060 && o.max_packet <= detail::message_body::room - 10);
-    COTERIE_ASSERT(o.max_broadcast <= 512 && o.max_reports <= most_doubts);
-    COTERIE_ASSERT(o.max_state_part > 0 && o.max_members > 0);
+    // A large cluster multiplies this interval, which must not overflow.
+    options_.push_pull_interval =
+        std::clamp(options_.push_pull_interval, nanoseconds(0), nanoseconds::max() / 64);
     sequence_ = static_cast<std::uint32_t>(random_());
     const std::vector<std::byte> profile = encode_own_profile();
     rows_.add(

@@ -35,7 +35,7 @@ struct swim_identity {
     std::uint64_t incarnation = 1;
 };
 
-/// Times, numbers and limits of `swim`. A time of 0 switches off its task.
+/// Times, numbers and limits of `swim`.
 struct swim_options {
     // Finding out who is dead.
     /// Between probes; > 0, up to a day.
@@ -48,7 +48,7 @@ struct swim_options {
     // Suspicion: see `suspicion_timeout` and `suspicion_time`.
     /// The shortest time to object, in probe intervals; it also grows with the logarithm of the members.
     std::size_t suspicion_multiplier = 4;
-    /// the time to object is so many times as long while nobody confirms the suspicion; >= 1
+    /// the time to object is so many times as long while nobody confirms the suspicion; 1 to 100
     std::size_t suspicion_max_multiplier = 6;
     /// the number of confirmations after which the time to object is shortest; at most 7
     std::size_t confirmations = 2;
@@ -58,12 +58,12 @@ struct swim_options {
     bool tells_suspects = true;
 
     // Passing on news.
-    /// The time between two rounds of news.
+    /// The time between two rounds of news; > 0.
     std::chrono::nanoseconds gossip_interval = std::chrono::milliseconds(200);
-    std::size_t gossip_fanout = 3;  ///< members that get news each time
+    std::size_t gossip_fanout = 3;  ///< members that get news each time; at most 8
     /// How often a node passes news on: this, times the logarithm of the members.
     std::size_t retransmit_multiplier = 4;
-    /// The time between exchanges of the whole state with some member. It is longer in large clusters.
+    /// The time between exchanges of the whole state with some member. It is longer in large clusters. 0: never.
     std::chrono::nanoseconds push_pull_interval = std::chrono::seconds(30);
 
     // Coming and going.
@@ -71,7 +71,7 @@ struct swim_options {
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::vector<std::string> contacts{};
     /// How long a node remembers members that are dead or have left. Make it longer than the partitions that should
-    /// heal.
+    /// heal. 0: for ever.
     std::chrono::nanoseconds forget_after = std::chrono::hours(24);
     address_change moves = address_change::accepted;
 
@@ -82,11 +82,38 @@ struct swim_options {
     std::size_t max_state_part = std::size_t{256} << 10;  ///< a larger state goes in parts
     std::size_t max_metadata = 512;                       ///< of a member, in bytes; at most 512
     std::size_t max_broadcast = 512;  ///< the largest message of an application; at most 512
-    /// The number of unreachable members that a node reports, and of reports about one member.
+    /// The number of unreachable members that a node reports, and of reports about one member; at most 8.
     std::size_t max_reports = 4;
 
     /// Whether timers begin at a random moment of their interval. If false, the nodes of a test tick together.
     bool staggers = true;
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (probe_interval.count() <= 0 || probe_interval > std::chrono::hours(24))
+            return "probe_interval: expected more than 0 and at most a day";
+        if (probe_timeout.count() <= 0 || probe_timeout >= probe_interval)
+            return "probe_timeout: expected more than 0 and less than probe_interval";
+        if (indirect_probes > 8) return "indirect_probes: expected at most 8";
+        // A longer time to object would overflow in a large cluster.
+        const auto most_intervals =
+            static_cast<std::uint64_t>(std::chrono::seconds(1'000'000) / probe_interval);
+        if (suspicion_multiplier == 0 || suspicion_multiplier > most_intervals)
+            return "suspicion_multiplier: expected 1 to 1000000 s / probe_interval";
+        if (suspicion_max_multiplier == 0 || suspicion_max_multiplier > 100)
+            return "suspicion_max_multiplier: expected 1 to 100";
+        if (confirmations > 7) return "confirmations: expected at most 7";
+        if (health_levels <= 0) return "health_levels: expected more than 0";
+        if (gossip_interval.count() <= 0) return "gossip_interval: expected more than 0";
+        if (gossip_fanout > 8) return "gossip_fanout: expected at most 8";
+        if (max_members == 0) return "max_members: expected more than 0";
+        if (max_packet < 1'060 || max_packet > 1'190) return "max_packet: expected 1060 to 1190";
+        if (max_state_part == 0) return "max_state_part: expected more than 0";
+        if (max_metadata > 512) return "max_metadata: expected at most 512";
+        if (max_broadcast > 512) return "max_broadcast: expected at most 512";
+        if (max_reports > 8) return "max_reports: expected at most 8";
+        return nullptr;
+    }
 
     /// Returns options for nodes in different places: slower, and more patient.
     [[nodiscard]] static swim_options wan() {

@@ -21,6 +21,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <span>
 #include <utility>
@@ -60,6 +61,19 @@ struct limits {
     std::optional<mean_time> latency = std::nullopt;
     /// How many nodes of a quorum may fail, whichever they are, with a quorum left among those asked.
     unsigned resilience = 0;
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        const auto is_valid = [](double limit) {
+            return limit > 0 && limit < std::numeric_limits<double>::infinity();
+        };
+        if (load.has_value() && !is_valid(*load)) return "load: expected a finite number above 0";
+        if (network_load.has_value() && !is_valid(*network_load))
+            return "network_load: expected a finite number above 0";
+        if (latency.has_value() && !is_valid(latency->count()))
+            return "latency: expected a finite number above 0";
+        return nullptr;
+    }
 };
 
 /// Why there is no plan.
@@ -180,8 +194,7 @@ public:
 
     [[nodiscard]] std::expected<plan, optimize_error> run() {
         for (const criterion* c : {&load_, &network_, &latency_})
-            if (c->limited && (c->is_goal || !(c->limit > 0 && c->limit < infinite)))
-                return failure(optimize_errc::invalid_limit);
+            if (c->limited && c->is_goal) return failure(optimize_errc::invalid_limit);
         if (auto done = start(); !done.has_value()) return std::unexpected(done.error());
         plan played = played_plan();
         const bool unlimited = !load_.limited && !network_.limited && !latency_.limited;
@@ -583,6 +596,8 @@ inline std::expected<plan, optimize_error> optimize(const quorum_system& system,
                                                     std::size_t effort) {
     if (!work.valid_for(system.node_count()))
         return std::unexpected(optimize_error{optimize_errc::invalid_workload});
+    if (within.find_bad() != nullptr)
+        return std::unexpected(optimize_error{optimize_errc::invalid_limit});
     return detail::optimizer(system, goal, work, within, effort).run();
 }
 

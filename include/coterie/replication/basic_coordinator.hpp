@@ -68,6 +68,15 @@ struct read_options {
     bool is_own = false;
     /// The longest time until the answer; 0: coordinator_options::timeout.
     std::chrono::nanoseconds timeout{0};
+
+    /// Returns the name of the first option that no ring can satisfy and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (r == 0 && (quorum::is_serial(level) || level == quorum::consistency_level::any))
+            return "level: expected neither any nor a serial level";
+        if (is_atomic && is_sloppy) return "is_sloppy: expected false with is_atomic";
+        if (is_atomic && max_age.count() > 0) return "max_age: expected 0 with is_atomic";
+        return nullptr;
+    }
 };
 
 /// The number of copies that a write waits for, and what else it guarantees.
@@ -86,6 +95,15 @@ struct write_options {
     bool is_sloppy = false;
     /// The longest time until the answer; 0: coordinator_options::timeout.
     std::chrono::nanoseconds timeout{0};
+
+    /// Returns the name of the first option that no ring can satisfy and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (w == 0 && quorum::is_serial(level)) return "level: expected no serial level";
+        if (is_atomic && is_sloppy) return "is_sloppy: expected false with is_atomic";
+        if (is_atomic && level == quorum::consistency_level::any)
+            return "level: expected another level than any with is_atomic";
+        return nullptr;
+    }
 };
 
 /// Why a read or a write was not sent. Nothing has happened.
@@ -124,6 +142,15 @@ struct coordinator_options {
     /// How messages travel. Hundreds of messages at once overflow the datagram socket of a peer. Then take the stream,
     /// here and in replica_options.
     channel via = channel::datagram;
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (timeout.count() <= 0) return "timeout: expected more than 0";
+        if (speculate_at >= 1000) return "speculate_at: expected less than 1000";
+        if (hint_after.count() < 0) return "hint_after: expected 0 or more";
+        if (max_requests == 0 || max_requests > 65'536) return "max_requests: expected 1 to 65536";
+        return nullptr;
+    }
 };
 
 /// Counters of a coordinator, for operators.

@@ -74,6 +74,18 @@ struct replica_options {
     /// The time between two pages; 0: never.
     std::chrono::nanoseconds page_interval = std::chrono::milliseconds(200);
     std::size_t page = 256;  ///< keys that are gone through at a time; > 0
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (grace.count() < 0) return "grace: expected 0 or more";
+        if (max_waiting == 0) return "max_waiting: expected more than 0";
+        if (hint_retry.count() <= 0) return "hint_retry: expected more than 0";
+        if (hint_rate == 0) return "hint_rate: expected more than 0";
+        if (max_comparisons == 0) return "max_comparisons: expected more than 0";
+        if (compare_retry.count() <= 0) return "compare_retry: expected more than 0";
+        if (page == 0) return "page: expected more than 0";
+        return nullptr;
+    }
 };
 
 /// Counters of a replica, for operators.

@@ -20,6 +20,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/quorum/consistency_level.hpp>
@@ -41,7 +42,7 @@ basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> i
                                                            const coordinator_options& options,
                                                            any_wall_clock clock)
     : identity_(std::move(identity)),
-      options_(options),
+      options_(coterie::detail::checked(options)),
       clock_({}, std::move(clock)),
       writer_{.id = number_of(identity_.name), .incarnation = identity_.boot},
       view_(std::move(view)),
@@ -49,9 +50,6 @@ basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> i
       sequence_(coterie::detail::mix64(identity_.boot) >> 18),
       slow_(options.speculate_at == 0 ? 990 : options.speculate_at, std::chrono::milliseconds(10)) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
-    COTERIE_ASSERT(options.timeout.count() > 0 && options.hint_after.count() >= 0);
-    COTERIE_ASSERT(options.speculate_at < 1000);
-    COTERIE_ASSERT(options.max_requests > 0 && options.max_requests <= 65'536);
     set_ring(ring_view(view_));
 }
 
@@ -313,8 +311,8 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     if (q.has_seen) q.seen = *seen;
     if (options.is_own && !keep_own(q)) return refuse(q, not_sent::unavailable);
     if (q.is_sloppy) q.reserved = slots::all(2 * q.size) - slots::all(q.size);
-    if (!demand(q, q.needs, options.r, options.pr, options.level, false) ||
-        (options.is_atomic && (options.is_sloppy || options.max_age.count() > 0)) ||
+    if (options.find_bad() != nullptr ||
+        !demand(q, q.needs, options.r, options.pr, options.level, false) ||
         (options.max_age.count() > 0 && q.size > 1 && q.needs.missing({}).first == 1))
         return refuse(q, not_sent::invalid_option);
     if (options.is_atomic && !Mistakes::has(replication_mistake::no_write_back))
@@ -363,7 +361,9 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
                   Mistakes::has(replication_mistake::strict_counts_fallbacks);
     q.is_atomic = false;
     q.repair = read_repair::none;
-    if (options.is_atomic && q.is_sloppy) return std::unexpected(not_sent::invalid_option);
+    if (options.find_bad() != nullptr ||
+        (options.is_atomic && Mistakes::has(replication_mistake::strict_counts_fallbacks)))
+        return std::unexpected(not_sent::invalid_option);
     if (q.is_sloppy) q.reserved = slots::all(2 * q.size) - slots::all(q.size);
     if (!demand(q, q.needs, options.w, options.pw, options.level, true))
         return std::unexpected(not_sent::invalid_option);

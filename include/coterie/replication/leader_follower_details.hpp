@@ -30,7 +30,9 @@ basic_leader_follower<M>::basic_leader_follower(leader_follower_identity identit
                                                 leader_follower_options options)
     : identity_(std::move(identity)), options_(options) {
     COTERIE_ASSERT(!identity_.name.empty());
-    COTERIE_ASSERT(options_.find_bad() == nullptr);
+    COTERIE_DETAIL_REQUIRE_VALID(options_);
+    // A leader waits for a multiple of this time, which must not overflow.
+    options_.answer_timeout = std::min(options_.answer_timeout, options_.answer_timeout.max() / 4);
 }
 
 template <class M>

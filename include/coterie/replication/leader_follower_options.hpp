@@ -77,14 +77,19 @@ struct leader_follower_options {
             return "acknowledging_followers: expected more than 0";
         if (acknowledges_at_once && mode != shipping_mode::asynchronous)
             return "acknowledges_at_once: expected the asynchronous mode";
-        if (heartbeat_interval.count() <= 0 || answer_timeout < heartbeat_interval)
-            return "answer_timeout: expected a heartbeat_interval or more, and that more than 0";
-        if (max_command_bytes == 0 || max_message_bytes == 0 || max_in_flight_bytes == 0 ||
-            max_snapshot_bytes == 0 || snapshot_part_bytes == 0)
-            return "limits of messages: expected more than 0";
-        if (max_waiting_bytes == 0 || max_log_bytes / 4 < max_waiting_bytes ||
-            max_log_bytes / 4 < kept_bytes)
-            return "max_log_bytes: expected four times max_waiting_bytes and kept_bytes, or more";
+        if (heartbeat_interval.count() <= 0) return "heartbeat_interval: expected more than 0";
+        if (answer_timeout < heartbeat_interval)
+            return "answer_timeout: expected heartbeat_interval or more";
+        if (max_command_bytes == 0) return "max_command_bytes: expected more than 0";
+        if (max_message_bytes == 0) return "max_message_bytes: expected more than 0";
+        if (max_in_flight_bytes == 0) return "max_in_flight_bytes: expected more than 0";
+        if (max_waiting_bytes == 0) return "max_waiting_bytes: expected more than 0";
+        if (max_snapshot_bytes == 0) return "max_snapshot_bytes: expected more than 0";
+        if (snapshot_part_bytes == 0) return "snapshot_part_bytes: expected more than 0";
+        if (max_log_bytes / 4 < max_waiting_bytes)
+            return "max_log_bytes: expected four times max_waiting_bytes or more";
+        if (max_log_bytes / 4 < kept_bytes)
+            return "max_log_bytes: expected four times kept_bytes or more";
         return nullptr;
     }
 };

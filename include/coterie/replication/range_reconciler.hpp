@@ -83,9 +83,7 @@ public:
           options_(options),
           cluster_(hash_of_cluster(secret)),
           next_(coterie::detail::mix64(boot)) {
-        COTERIE_ASSERT(options.timeout.count() > 0 && options.attempts > 0);
-        COTERIE_ASSERT(options.max_message > 0 && options.max_items > 0);
-        COTERIE_ASSERT(options.hash_bytes > 0 && options.hash_bytes <= 8);
+        COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
     /// Returns the set of items.
@@ -252,7 +250,8 @@ std::expected<void, reconcile_errc> range_reconciler<IdSize, Address>::receive(c
     }
     if (!s->differences.take(items_, m, found_)) return refuse(error::malformed);
     // A peer that keeps to the rules never says that so many ranges differ.
-    if (s->differences.waiting() > options_.max_message + 65'536)
+    if (const std::size_t waiting = s->differences.waiting();
+        waiting > 65'536 && waiting - 65'536 > options_.max_message)
         end(*s, reconcile_news::failed, out);
     else
         go_on(*s, now, out);

@@ -48,6 +48,16 @@ struct reconcile_options {
     /// The length of the short hashes, in bytes: 1 to 8. With 4, one reconciliation in about a million takes one more
     /// round trip, because two items have the same short hash.
     unsigned hash_bytes = 4;
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (timeout.count() <= 0) return "timeout: expected more than 0";
+        if (attempts == 0) return "attempts: expected more than 0";
+        if (max_message == 0) return "max_message: expected more than 0";
+        if (max_items == 0) return "max_items: expected more than 0";
+        if (hash_bytes == 0 || hash_bytes > 8) return "hash_bytes: expected 1 to 8";
+        return nullptr;
+    }
 };
 
 /// Counters of a range_reconciler since it was made, for operators.

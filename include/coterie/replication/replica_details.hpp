@@ -19,6 +19,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
@@ -38,7 +39,7 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
                                                    const replica_options& options,
                                                    any_wall_clock clock)
     : identity_(std::move(identity)),
-      options_(options),
+      options_(coterie::detail::checked(options)),
       clock_({}, std::move(clock)),
       view_(std::move(view)),
       // Answers to an earlier life of this node have other numbers.
@@ -47,9 +48,8 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
               Mistakes::has(replication_mistake::range_from_one) ? 16 : options.least_w),
       items_(identity_.boot, identity_.secret, {.timeout = options.compare_retry}) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
-    COTERIE_ASSERT(options.grace.count() >= 0 && options.hint_retry.count() > 0);
-    COTERIE_ASSERT(options.hint_rate > 0 && options.page > 0);
-    COTERIE_ASSERT(options.max_comparisons > 0 && options.compare_retry.count() > 0);
+    // Each attempt doubles this time, which must not overflow.
+    options_.compare_retry = std::min(options_.compare_retry, std::chrono::nanoseconds::max() / 64);
     ranges_.set_view(view_);
 }
 

@@ -37,6 +37,12 @@ struct replicated_map_options {
     coordinator_options requests{};
     replica_options copies{};
     // NOLINTEND(readability-redundant-member-init)
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (const char* const bad = requests.find_bad()) return bad;
+        return copies.find_bad();
+    }
 };
 
 /// Counters of a replicated map, for operators.

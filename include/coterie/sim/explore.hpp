@@ -59,6 +59,9 @@ struct explore_options {
     trace::trace* recorder = nullptr;
     /// The file in which to draw the run of the shrunk failure, as SVG. Empty: none.
     std::string diagram{};  // NOLINT(readability-redundant-member-init): or g++ warns
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return shrink.find_bad(); }
 };
 
 /// A failure that explore() found, as found and as made small.

@@ -58,6 +58,9 @@ struct host_limits {
     std::size_t max_message = std::size_t{16} << 20;
     /// The most bytes that wait on the stream to one node. Further messages are refused.
     std::size_t max_queue = std::size_t{32} << 20;
+
+    /// Returns null: every value of these options is valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 namespace detail {

@@ -130,6 +130,16 @@ struct nemesis_profile {
     probability disk_failing = percent(50);
     /// Whether a majority is always up: neither down nor paused, nor with a frozen clock. Set it to false for one node.
     bool minority_down = true;
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (between.count() < 0) return "between: expected 0 or more";
+        if (lasting.count() < 0) return "lasting: expected 0 or more";
+        if (weights.drift > 0 &&
+            (drift.parts_per_billion < 0 || drift.parts_per_billion >= 500'000'000))
+            return "drift: expected 0 or more, and less than 500000 ppm";
+        return nullptr;
+    }
 };
 
 /// Draws a random fault script, in order of time. The last fault is `calm`.
@@ -569,6 +579,7 @@ private:
 template <random_bit_generator G>
 fault_script draw_script(const nemesis_profile& profile, std::span<const std::string> nodes,
                          G&& random) {
+    COTERIE_DETAIL_REQUIRE_VALID(profile);
     return detail::script_drawer(profile, nodes, random).draw();
 }
 

@@ -38,6 +38,14 @@ struct ntp_discipline {
     std::chrono::nanoseconds step_above = std::chrono::milliseconds(128);
     /// The largest change of the clock's rate.
     drift max_slew = ppm(500);
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (interval < std::chrono::milliseconds(1)) return "interval: expected 1 ms or more";
+        if (precision.count() < 0) return "precision: expected 0 or more";
+        if (max_slew.parts_per_billion < 0) return "max_slew: expected 0 or more";
+        return nullptr;
+    }
 };
 
 /// The two clocks of a simulated machine, as functions of the true time.

@@ -33,6 +33,9 @@ struct shrink_options {
     trace::node_id min_nodes = 1;
     /// The smallest number of operations to try.
     std::uint64_t min_operations = 0;
+
+    /// Returns null: every value of these options is valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 /// A failure that was made small.

@@ -63,6 +63,9 @@ class any_network;
 struct world_options {
     /// The wall time at the beginning. All clocks of machines show it at first.
     wall_time start = wall_time(std::chrono::sys_days(std::chrono::year(2026) / 1 / 1));
+
+    /// Returns null: every value of these options is valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 /// A simulated world: its time, its machines, its network and its faults.
@@ -423,7 +426,7 @@ inline void world::thaw_clock(trace::node_id id) {
 }
 
 inline void world::discipline_clock(trace::node_id id, const ntp_discipline& how) {
-    COTERIE_ASSERT(how.interval >= std::chrono::milliseconds(1));
+    COTERIE_DETAIL_REQUIRE_VALID(how);
     correct_clock(id, how, ++disciplines_[id]);
 }
 

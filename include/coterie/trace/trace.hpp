@@ -114,6 +114,9 @@ struct trace_options {
     std::size_t keep = 10'000'000;
     /// The most bytes to keep of a text.
     std::size_t max_text = 1024;
+
+    /// Returns null: every value of these options is valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 /// A record of the events of a run.

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Checks options inside a member initializer, before a member can use them.
+
+#include <coterie/core/assert.hpp>
+
+namespace coterie::inline v0::detail {
+
+/// Returns `options`. Requires: options.find_bad() == nullptr.
+template <class Options>
+[[nodiscard]] constexpr Options& checked(Options& options) {
+    COTERIE_DETAIL_REQUIRE_VALID(options);
+    return options;
+}
+
+}  // namespace coterie::inline v0::detail
