@@ -82,9 +82,9 @@ TEST_CASE("the server says when the next copy may come, or that none may") {
     hedge_budget budget;
     hedge_state call(three, start, {}, budget);
     CHECK(call.on_failure(start + 1ms, error_class::throttled, 5s));
-    CHECK(call.next_at() == start + 1ms + 5s);
-    CHECK(call.try_send(start + 6s));
-    CHECK(!call.on_failure(start + 6s, error_class::throttled, -1ns));
+    CHECK((call.next_at() > start + 1ms + 5s && call.next_at() <= start + 1ms + 6s));
+    CHECK(call.try_send(start + 7s));
+    CHECK(!call.on_failure(start + 7s, error_class::throttled, -1ns));
     CHECK(!call.next_at().has_value());
 }
 
@@ -294,7 +294,9 @@ private:
             due_.reset();
             may_send_ = false;
         } else {
-            schedule(now + c.pushback.value_or(0ns));
+            // The failure of another copy does not cancel a pushback.
+            pushed_back_to_ = std::max(pushed_back_to_, now + c.pushback.value_or(0ns));
+            schedule(pushed_back_to_);
         }
         has_failed = has_failed || (in_flight_ == 0 && !due_);
     }
@@ -305,6 +307,7 @@ private:
     int tokens_;
     std::multimap<steady_time, std::size_t> failures_;
     std::optional<steady_time> due_;
+    steady_time pushed_back_to_ = start;
     int in_flight_ = 0;
     bool may_send_ = true;
 };
@@ -350,7 +353,8 @@ TEST_CASE("copies go out as gRPC A6 says, whatever the delays, deadlines, failur
     int late_copies = 0;
     for (int run = 0; run < 20'000; ++run) {
         const hedging_policy policy{.delay = ms(0, 60),
-                                    .max_attempts = uniform_between(random, 1U, 5U)};
+                                    .max_attempts = uniform_between(random, 1U, 5U),
+                                    .retry_after_spread = 0};
         const deadline until = bernoulli(random, 0.8) ? deadline(start + ms(1, 150)) : deadline();
         std::vector<a6::copy> copies(5);
         for (auto& c : copies) {

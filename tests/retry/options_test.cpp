@@ -130,19 +130,3 @@ TEST_CASE("options are refused at construction, or what they ask for happens") {
             retry::token_rate{.per_second = a, .burst = static_cast<std::uint32_t>(b)}));
     }
 }
-
-TEST_CASE("options that could never work are refused") {
-    const auto refused = [](const auto& o) {
-        return test::broken_precondition([&] { (void)comes_back(o); });
-    };
-    CHECK(refused(retry::cubic_options{.min_capacity = 0.5}) ==
-          "o.min_fill_rate > 0 && o.min_capacity >= 1 && o.scale > 0");
-    CHECK(refused(retry::cubic_options{.beta = 1}) ==
-          "0 < o.smooth && o.smooth <= 1 && 0 < o.beta && o.beta < 1");
-    CHECK(refused(retry::ratio_budget::options{.min_per_second = 0.05}) ==
-          "reserve_ <= 2'000'000 && (reserve_ > 0 || o.min_per_second == 0)");
-    CHECK(refused(retry::token_budget::options{.token_ratio = 0.0009}) ==
-          "0 < max_ && ratio_ <= max_ && (ratio_ > 0 || o.token_ratio == 0)");
-    CHECK(refused(retry::hedge_budget::options{.per_success = 0.0009}) ==
-          "1000 <= max_ && earned_ <= 1000 && (earned_ > 0 || o.per_success == 0)");
-}

@@ -6,6 +6,7 @@
 #include <expected>
 #include <optional>
 #include <set>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include <coterie/retry/circuit_breaker.hpp>
 #include <coterie/retry/concurrency_limit.hpp>
 #include <coterie/retry/error.hpp>
+#include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
 #include "retry/scripted.hpp"
@@ -284,6 +286,110 @@ TEST_CASE("a coroutine that is destroyed while it waits for the server leaves th
     CHECK(s.breaker.tally(start).calls == 0);
 }
 
+TEST_CASE("an operation that throws has failed, and holds no permit afterwards") {
+    workbench b;
+    const pipeline guards{retry::breaker_gate{b.breaker}, retry::concurrency_gate{b.limit}};
+    const auto throws = [](attempt) -> answer { throw std::runtime_error("down"); };
+    for (int i = 0; i < 2; ++i) CHECK_THROWS_AS(b.call(guards, throws), std::runtime_error);
+    CHECK(b.breaker.state(b.clock.now()) == breaker_state::open);
+
+    b.clock.advance(1h);
+    CHECK_THROWS_AS(b.call(guards, throws), std::runtime_error);  // the only probe
+    CHECK(b.breaker.state(b.clock.now()) == breaker_state::open);
+    CHECK((b.limit.in_flight() == 0 && b.limit.limit() == 10));
+
+    b.clock.advance(1h);
+    CHECK(b.call(guards, [](attempt) -> answer { return 1; }) == 1);
+    CHECK(b.breaker.state(b.clock.now()) == breaker_state::closed);
+}
+
+TEST_CASE("a coroutine that throws has failed, before its first wait or after it") {
+    struct throwing_attempt : test::event_loop::waiting {
+        static test::scripted_result await_resume() { throw std::runtime_error("down"); }
+    };
+    for (const bool waits : {false, true}) {
+        guarded_services s(1);
+        test::event_loop loop;
+        retry::concurrency_budget budget;
+        const auto t = s.guards().call_async<test::task, test::scripted_result>(
+            policy, {}, retry::retry_environment{loop.clock, loop, s.random, budget},
+            [&](attempt) {
+                if (!waits) throw std::runtime_error("down");
+                return throwing_attempt{{&loop, start}};
+            },
+            as_it_is);
+        CHECK(loop.run_one() == waits);
+        REQUIRE(t.is_done());
+        CHECK_THROWS_AS(t.result(), std::runtime_error);
+        CHECK(s.breaker.tally(start) == retry::call_tally{1, 1, 0});
+        CHECK(s.throttle.reject_probability(start) > 0);
+        CHECK((s.limit.in_flight() == 0 && budget.calls() == 0));
+    }
+}
+
+TEST_CASE("a gate that throws says nothing about the service, and no permit is lost") {
+    struct broken_bucket {
+        static bool try_take(steady_time) { throw std::runtime_error("no bucket"); }
+    } bucket;
+    workbench b;
+    const pipeline guards{retry::breaker_gate{b.breaker}, retry::rate_gate{bucket},
+                          retry::concurrency_gate{b.limit}};
+    CHECK_THROWS_AS(b.call(guards, [](attempt) -> answer { return 1; }), std::runtime_error);
+    CHECK((b.limit.in_flight() == 0 && b.breaker.tally(start).calls == 0));
+}
+
+TEST_CASE("without time for the first attempt no gate is asked, whatever the type of the error") {
+    struct no_default {
+        explicit no_default(int) {}
+    };
+    using result = std::expected<int, no_default>;
+    const auto transient = [](const no_default&) { return error_class::transient; };
+    const retry::deadline passed(start);
+    workbench b;
+    test::event_loop loop;
+    int attempts = 0;
+    const auto blocking = b.all().call(
+        policy, passed, b.here, [&](attempt) -> result { return ++attempts; }, transient);
+    const auto async = b.all().call_async<test::task, result>(
+        policy, passed, retry::retry_environment{loop.clock, loop, b.random},
+        [&](attempt) -> test::task<result> { co_return ++attempts; }, transient);
+    REQUIRE((attempts == 0 && async.is_done()));
+    for (const auto& e : {blocking.error(), async.result().error()}) {
+        CHECK((e.reason == stop_reason::deadline && e.attempts == 0 && !e.may_be_done));
+        CHECK((!e.error.error && e.error.refused_by == retry::refused_by_deadline));
+    }
+    CHECK(b.bucket.tokens(start) == 3);
+
+    // Without a pipeline only the operation can make such an error.
+    CHECK(retry::retry_call(
+              policy, passed, b.here, [&](attempt) -> result { return ++attempts; }, transient) ==
+          1);
+}
+
+TEST_CASE("a Retry-After is spread through gates too, in both drivers") {
+    const test::script throttled{{0s, retry::failure(error_class::throttled, 10s)}, {}};
+    std::set<steady_time> ends;
+    for (std::uint64_t seed = 0; seed < 20; ++seed) {
+        guarded_services blocking(seed), async(seed);
+        test::event_loop loop;
+        const auto t = call_async(loop, async, policy, throttled);
+        while (loop.run_one()) {
+        }
+        manual_steady_clock clock(start);
+        manual_sleeper sleeper(clock);
+        (void)blocking.guards().call(
+            policy, {}, retry::retry_environment{clock, sleeper, blocking.random},
+            [&](attempt a) {
+                clock.advance(50ms);
+                return test::play(throttled, a.number);
+            },
+            as_it_is);
+        CHECK((clock.now() >= start + 10s && loop.clock.now() == clock.now()));
+        ends.insert(clock.now());
+    }
+    CHECK(ends.size() == 20);
+}
+
 TEST_CASE("a call without a value goes through as well") {
     workbench b;
     const auto result = b.all().call(
@@ -297,5 +403,6 @@ TEST_CASE("gates have names") {
     CHECK(to_string(gate_kind::throttle) == "throttle");
     CHECK(to_string(gate_kind::rate) == "rate limit");
     CHECK(to_string(gate_kind::concurrency) == "concurrency limit");
+    CHECK(to_string(retry::refused_by_deadline) == "deadline");
     CHECK(to_string(static_cast<gate_kind>(9)) == "not a gate");
 }

@@ -122,6 +122,22 @@ TEST_CASE("the RFC's dates are one time, in all three forms") {
     CHECK(parse_retry_after("120", present) == 120s);
 }
 
+TEST_CASE("seconds may have a fraction, and any value may have white space around it") {
+    CHECK(parse_retry_after("2.0", present) == 2s);
+    CHECK(parse_retry_after("2.", present) == 2s);
+    CHECK(parse_retry_after("0.25", present) == 250ms);
+    CHECK(parse_retry_after(".5", present) == 500ms);
+    CHECK(parse_retry_after("010.050", present) == 10s + 50ms);
+    CHECK(parse_retry_after("1.000000001000", present) == 1s + 1ns);
+    CHECK(parse_retry_after("0." + std::string(1000, '0') + "1", present) == 1ns);
+    CHECK(parse_retry_after("0." + std::string(1000, '9'), present) == 1s);
+    CHECK(parse_retry_after("9223372036.854775806", present) == nanoseconds::max() - 1ns);
+    CHECK(parse_retry_after("9223372036.9", present) == nanoseconds::max());
+    CHECK(parse_retry_after("120\r\n", present) == 120s);
+    CHECK(parse_retry_after("\r\n\t 1.5 \n", present) == 1500ms);
+    CHECK(parse_retry_after("Wed, 01 Jul 2026 12:00:07 GMT\r\n", present) == 7s);
+}
+
 TEST_CASE("what is past is now, and what is too far is the longest duration") {
     CHECK(retry_after_at(wall_time(99s), wall_time(100s)) == 0ns);
     CHECK(retry_after_at(wall_time(100s), wall_time(100s)) == 0ns);
@@ -233,7 +249,12 @@ TEST_CASE("what is no Retry-After is refused where it goes wrong") {
                 {" \t ", {parse_errc::wrong_length, 3}},
                 {"-1", {parse_errc::invalid_character, 0}},
                 {"+1", {parse_errc::invalid_character, 0}},
-                {"1.5", {parse_errc::invalid_character, 1}},
+                {"1.5.2", {parse_errc::invalid_character, 3}},
+                {"1,5", {parse_errc::invalid_character, 1}},
+                {"1e3", {parse_errc::invalid_character, 1}},
+                {" .", {parse_errc::wrong_length, 2}},
+                {"\r\n", {parse_errc::wrong_length, 2}},
+                {"1\r\n2", {parse_errc::invalid_character, 1}},
                 {" 12 s", {parse_errc::invalid_character, 3}},
                 {"0x10", {parse_errc::invalid_character, 1}},
                 {"soon", {parse_errc::invalid_character, 0}},

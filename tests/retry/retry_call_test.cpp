@@ -86,7 +86,7 @@ TEST_CASE("the last error comes back, with the reason and the number of attempts
     CHECK(result.error().error.what == error_class::throttled);
     CHECK(result.error().reason == stop_reason::attempts_exhausted);
     CHECK(result.error().attempts == 4);
-    CHECK(b.clock.now() == start + 15s);
+    CHECK((b.clock.now() > start + 15s && b.clock.now() <= start + 18s));
 }
 
 TEST_CASE("an error says whether an attempt may have been done, also an earlier one") {
@@ -149,6 +149,32 @@ TEST_CASE("nothing is begun that cannot end in time") {
     CHECK(result.error().reason == stop_reason::deadline);
     CHECK(result.error().attempts == 2);
     CHECK(b.clock.now() == start + 1200ms);
+}
+
+TEST_CASE("the first attempt needs time before the deadline too") {
+    const auto runs = [](deadline until, std::chrono::nanoseconds min_attempt_time) {
+        workbench b;
+        retry::concurrency_budget budget;
+        test::decisions seen;
+        bool has_run = false;
+        const auto result = retry_call(
+            retry::retry_policy{.min_attempt_time = min_attempt_time}, until,
+            retry_environment{b.clock, b.sleeper, b.random, budget, seen},
+            [&](attempt) -> std::expected<bool, int> { return has_run = true; },
+            [](int) { return error_class::transient; });
+        CHECK((budget.calls() == 0 && budget.retries() == 0));
+        if (has_run) return true;
+        CHECK(result.error() == retry_error<int>{0, stop_reason::deadline, 0});
+        CHECK(seen.lines == std::vector<std::string>{"0 refused: not before the deadline"});
+        return false;
+    };
+    CHECK(!runs(deadline(start - 1h), 0s));
+    CHECK(!runs(deadline(start), 0s));
+    CHECK(runs(deadline(start + 1ns), 0s));
+    CHECK(!runs(deadline(start + 50ms - 1ns), 50ms));
+    CHECK(runs(deadline(start + 50ms), 50ms));
+    CHECK(runs({}, 1h));
+    CHECK(workbench().run({{}}, deadline(start)).error().error.what == error_class::refused);
 }
 
 TEST_CASE("a sleep that lasts beyond the deadline is the last") {

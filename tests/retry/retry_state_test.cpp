@@ -134,7 +134,7 @@ TEST_CASE("what is tried again, and why not: every class, idempotent or not") {
 }
 
 TEST_CASE("what the server asks for is a floor") {
-    constexpr retry_policy policy{.backoff = plain, .max_attempts = 10};
+    constexpr retry_policy policy{.backoff = plain, .max_attempts = 10, .retry_after_spread = 0};
     retry_state call(policy, start);
     CHECK(failed(call, error_class::throttled, 5s) == start + 5s);
     CHECK(failed(call, error_class::throttled, 1ms) == start + 2s);
@@ -146,7 +146,8 @@ TEST_CASE("what the server asks for is a floor") {
 }
 
 TEST_CASE("a server cannot ask for more than the policy grants") {
-    constexpr retry_policy policy{.backoff = plain, .max_retry_after_excess = 5s};
+    constexpr retry_policy policy{
+        .backoff = plain, .max_retry_after_excess = 5s, .retry_after_spread = 0};
     retry_state call(policy, start);
     CHECK(failed(call, error_class::throttled, 5s) == start + 5s);
     CHECK(failed(call, error_class::throttled, 500h) == start + 2s + 5s);
@@ -155,8 +156,10 @@ TEST_CASE("a server cannot ask for more than the policy grants") {
 
 TEST_CASE("what the server asks for starts the backoff anew, where the policy says so") {
     for (const bool resets : {false, true}) {
-        const retry_policy policy{
-            .backoff = plain, .max_attempts = 10, .retry_after_resets = resets};
+        const retry_policy policy{.backoff = plain,
+                                  .max_attempts = 10,
+                                  .retry_after_resets = resets,
+                                  .retry_after_spread = 0};
         const auto then = [&](nanoseconds if_reset, nanoseconds if_not) {
             return start + (resets ? if_reset : if_not);
         };
@@ -267,7 +270,7 @@ TEST_CASE("the budget sees each call and each failure that could be retried, onc
 }
 
 TEST_CASE("the observer is told of each attempt") {
-    constexpr retry_policy policy{.backoff = plain, .is_idempotent = true};
+    constexpr retry_policy policy{.backoff = plain, .is_idempotent = true, .retry_after_spread = 0};
     retry::no_budget endless;
     observed seen;
     {

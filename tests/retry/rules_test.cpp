@@ -110,7 +110,8 @@ TEST_CASE(
         .backoff = retry::exponential_backoff{.base = seconds(base), .cap = seconds(longest)},
         .throttled = {.base = seconds(throttle_base), .cap = seconds(longest)},
         .max_attempts = 100,
-        .max_retry_after_excess = seconds(5)};
+        .max_retry_after_excess = seconds(5),
+        .retry_after_spread = 0};
 
     rng random(test::seed(), "aws");
     for (std::uint32_t n = 0; n < 12; ++n) {
@@ -193,7 +194,8 @@ TEST_CASE(
     const retry::retry_policy policy{
         .backoff = retry::exponential_backoff{.base = seconds(1), .cap = seconds(4)},
         .max_attempts = static_cast<std::uint32_t>(most),
-        .retry_after_resets = true};
+        .retry_after_resets = true,
+        .retry_after_spread = 0};
     rng random(test::seed(), "pushback");
     for (int i = 0; i < 1000; ++i) {
         retry::retry_state call(policy, {});

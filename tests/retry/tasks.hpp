@@ -23,6 +23,7 @@ class task {
 public:
     struct promise_type {
         std::optional<T> value;
+        std::exception_ptr exception;
         std::coroutine_handle<> awaiting = std::noop_coroutine();
 
         /// Goes on with the one that awaits it, if there is one.
@@ -41,7 +42,7 @@ public:
         std::suspend_never initial_suspend() noexcept { return {}; }
         last final_suspend() noexcept { return {}; }
         void return_value(T v) { value = std::move(v); }
-        void unhandled_exception() { std::terminate(); }
+        void unhandled_exception() { exception = std::current_exception(); }
     };
 
     /// Gives what a task returns to the one that awaits it.
@@ -50,7 +51,10 @@ public:
 
         bool await_ready() const { return handle.done(); }
         void await_suspend(std::coroutine_handle<> h) { handle.promise().awaiting = h; }
-        T await_resume() const { return *std::move(handle.promise().value); }
+        T await_resume() const {
+            if (handle.promise().exception) std::rethrow_exception(handle.promise().exception);
+            return *std::move(handle.promise().value);
+        }
     };
     awaiter operator co_await() const { return {handle_}; }
 
@@ -62,7 +66,10 @@ public:
     }
 
     bool is_done() const { return handle_.done(); }
-    const T& result() const { return *handle_.promise().value; }
+    const T& result() const {
+        if (handle_.promise().exception) std::rethrow_exception(handle_.promise().exception);
+        return *handle_.promise().value;
+    }
 
 private:
     std::coroutine_handle<promise_type> handle_;

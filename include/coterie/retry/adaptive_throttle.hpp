@@ -17,8 +17,8 @@
 #include <cstdint>
 #include <ratio>
 
-#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/share.hpp>
 #include <coterie/core/unfused.hpp>
@@ -31,6 +31,13 @@ namespace coterie::inline v0::retry {
 struct throttle_options {
     double k = 2;
     time_window window{std::chrono::minutes(2)};
+
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (!(k >= 1)) return "k: expected at least 1";
+        if (window.find_bad() != nullptr) return "window: expected a length of at least 1 s";
+        return nullptr;
+    }
 };
 
 /// Options of a cubic_throttle. The defaults are those of AWS's SDKs.
@@ -42,6 +49,17 @@ struct cubic_options {
     double smooth = 0.8;         ///< the weight of the last half second in the measured rate
     double beta = 0.7;           ///< the part of the rate that is left after a refusal
     double scale = 0.4;          ///< how fast the rate grows back
+
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        // A capacity below one call, or no rate at all, would refuse for ever after the first refusal.
+        if (!(min_fill_rate > 0)) return "min_fill_rate: expected more than 0";
+        if (!(min_capacity >= 1)) return "min_capacity: expected at least 1";
+        if (!(0 < smooth && smooth <= 1)) return "smooth: expected more than 0, at most 1";
+        if (!(0 < beta && beta < 1)) return "beta: expected more than 0, less than 1";
+        if (!(scale > 0)) return "scale: expected more than 0";
+        return nullptr;
+    }
 };
 
 namespace detail {
@@ -50,9 +68,8 @@ namespace detail {
 template <class Sharing>
 class basic_adaptive_throttle {
 public:
-    explicit basic_adaptive_throttle(const throttle_options& o = {}) : k_(o.k), window_(o.window) {
-        COTERIE_ASSERT(o.k >= 1);
-    }
+    explicit basic_adaptive_throttle(const throttle_options& o = {})
+        : k_(coterie::detail::checked(o).k), window_(o.window) {}
 
     basic_adaptive_throttle(const basic_adaptive_throttle&) = delete;
     basic_adaptive_throttle& operator=(const basic_adaptive_throttle&) = delete;
@@ -94,11 +111,7 @@ template <class Sharing>
 class basic_cubic_throttle {
 public:
     explicit basic_cubic_throttle(steady_time now, const cubic_options& o = {}) noexcept
-        : options_(o), start_(now) {
-        // A capacity below one call, or no rate at all, would refuse for ever after the first refusal.
-        COTERIE_ASSERT(o.min_fill_rate > 0 && o.min_capacity >= 1 && o.scale > 0);
-        COTERIE_ASSERT(0 < o.smooth && o.smooth <= 1 && 0 < o.beta && o.beta < 1);
-    }
+        : options_(coterie::detail::checked(o)), start_(now) {}
 
     basic_cubic_throttle(const basic_cubic_throttle&) = delete;
     basic_cubic_throttle& operator=(const basic_cubic_throttle&) = delete;

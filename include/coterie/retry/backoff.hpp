@@ -26,6 +26,11 @@
 
 namespace coterie::inline v0::retry {
 
+/// The default `base` and `cap` of a backoff: each follows the other one.
+///
+/// The base is 100 ms, or a tenth of the cap if that is less. The cap is 20 s, or ten times the base if that is more.
+inline constexpr std::chrono::nanoseconds automatic = std::chrono::nanoseconds::min();
+
 /// Draws a delay uniformly from a range below a ceiling.
 ///
 /// `high()` is the end of the range as a multiple of the ceiling. `lowest(highest)` is its begin, if `highest` is its
@@ -86,8 +91,14 @@ class proportional_jitter {
 public:
     constexpr proportional_jitter() noexcept : proportional_jitter(0.2) {}
     explicit constexpr proportional_jitter(double factor) noexcept
-        : high_(1 + factor), low_to_high_((1 - factor) / (1 + factor)) {
-        COTERIE_ASSERT(0 <= factor && factor <= 1);
+        : high_(1 + factor), low_to_high_(factor > 0 ? (1 - factor) / (1 + factor) : 1) {}
+
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (!(1 <= high_ && high_ <= 2)) {
+            return "jitter: expected a backoff with a factor from 0 to 1";
+        }
+        return nullptr;
     }
 
     /// See `jitter`.
@@ -100,7 +111,9 @@ private:
     double low_to_high_;  // divided once, and not for each delay
 };
 
-/// Waits equally long before each attempt. Requires: delay >= 0.
+/// Waits equally long before each attempt.
+///
+/// The default does not wait. Requires: delay >= 0.
 template <jitter Jitter = no_jitter>
 struct constant_backoff {
     std::chrono::nanoseconds delay{};
@@ -114,17 +127,20 @@ struct constant_backoff {
     /// Returns the next delay.
     template <random_bit_generator G>
     constexpr std::chrono::nanoseconds next(state_type& state, G&& random) const;
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept;
     friend bool operator==(const constant_backoff&, const constant_backoff&) = default;
 };
 
 /// Waits longer by `step` each time, up to the cap.
 ///
-/// The ceilings are base, base + step, and so on. Requires: 0 <= base <= cap, step >= 0.
+/// The ceilings are base, base + step, and so on. The default does not wait. An `automatic` cap is at least ten
+/// steps. Requires: 0 <= base <= cap, step >= 0.
 template <jitter Jitter = full_jitter>
 struct linear_backoff {
     std::chrono::nanoseconds base{};
     std::chrono::nanoseconds step{};
-    std::chrono::nanoseconds cap{};
+    std::chrono::nanoseconds cap = automatic;
     [[no_unique_address]] Jitter jitter{};
 
     /// The number of steps that were taken.
@@ -138,6 +154,8 @@ struct linear_backoff {
     constexpr std::chrono::nanoseconds next(state_type& state, G&& random) const;
     /// Returns the state after so many delays. Use it if you store only the number of attempts.
     [[nodiscard]] constexpr state_type state_after(std::uint32_t delays) const noexcept;
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept;
     friend bool operator==(const linear_backoff&, const linear_backoff&) = default;
 };
 
@@ -146,8 +164,8 @@ struct linear_backoff {
 /// The ceilings are base, base * multiplier, and so on. Requires: 0 < base <= cap, multiplier >= 1.
 template <jitter Jitter = full_jitter>
 struct exponential_backoff {
-    std::chrono::nanoseconds base{};
-    std::chrono::nanoseconds cap{};
+    std::chrono::nanoseconds base = automatic;
+    std::chrono::nanoseconds cap = automatic;
     double multiplier = 2;
     [[no_unique_address]] Jitter jitter{};
 
@@ -162,6 +180,8 @@ struct exponential_backoff {
     constexpr std::chrono::nanoseconds next(state_type& state, G&& random) const;
     /// \copydoc linear_backoff::state_after
     [[nodiscard]] constexpr state_type state_after(std::uint32_t delays) const noexcept;
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept;
     friend bool operator==(const exponential_backoff&, const exponential_backoff&) = default;
 };
 
@@ -176,8 +196,8 @@ enum class clamp_order : std::uint8_t {
 ///
 /// This is a policy of its own, not a jitter. Requires: 0 < base <= cap.
 struct decorrelated_jitter {
-    std::chrono::nanoseconds base{};
-    std::chrono::nanoseconds cap{};
+    std::chrono::nanoseconds base = automatic;
+    std::chrono::nanoseconds cap = automatic;
     clamp_order clamp = clamp_order::before_draw;
 
     /// The last delay; zero before the first.
@@ -189,6 +209,8 @@ struct decorrelated_jitter {
     /// Returns the next delay.
     template <random_bit_generator G>
     constexpr std::chrono::nanoseconds next(state_type& state, G&& random) const;
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept;
     friend bool operator==(const decorrelated_jitter&, const decorrelated_jitter&) = default;
 };
 
@@ -198,6 +220,39 @@ namespace detail {
 
 /// Beyond every number of nanoseconds.
 constexpr double unbounded = 0x1p63;
+
+/// Returns what find_bad() says of a jitter or a backoff. A user's type may have no such member.
+template <class Options>
+constexpr const char* find_bad_in(const Options& options) noexcept {
+    if constexpr (requires { options.find_bad(); }) return options.find_bad();
+    return nullptr;
+}
+
+/// Returns the base that applies: see `automatic`.
+constexpr std::chrono::nanoseconds base_of(std::chrono::nanoseconds base,
+                                           std::chrono::nanoseconds cap) noexcept {
+    if (base != automatic) return base;
+    if (cap == automatic || cap >= std::chrono::seconds(1)) return std::chrono::milliseconds(100);
+    return cap.count() >= 10 ? cap / 10 : std::chrono::nanoseconds(1);
+}
+
+/// Returns the cap that applies: see `automatic`.
+constexpr std::chrono::nanoseconds cap_of(std::chrono::nanoseconds base,
+                                          std::chrono::nanoseconds cap) noexcept {
+    if (cap != automatic) return cap;
+    if (base <= std::chrono::seconds(2)) return std::chrono::seconds(20);
+    return base > std::chrono::nanoseconds::max() / 10 ? std::chrono::nanoseconds::max()
+                                                       : base * 10;
+}
+
+/// Checks the base and cap of a backoff that multiplies.
+constexpr const char* find_bad_range(std::chrono::nanoseconds base,
+                                     std::chrono::nanoseconds cap) noexcept {
+    if (base.count() > 0 && base <= cap) return nullptr;
+    if (base_of(base, cap).count() <= 0) return "base: expected a backoff above 0";
+    if (cap_of(base, cap) < base_of(base, cap)) return "cap: expected a backoff of at least base";
+    return nullptr;
+}
 
 /// `units` nanoseconds to the nearest, at most `cap`. Requires: units >= 0.
 constexpr std::chrono::nanoseconds at_most(std::chrono::nanoseconds cap, double units) noexcept {
@@ -235,9 +290,34 @@ constexpr std::chrono::nanoseconds proportional_jitter::lowest(
 }
 
 template <jitter Jitter>
+constexpr const char* constant_backoff<Jitter>::find_bad() const noexcept {
+    if (delay.count() < 0) return "delay: expected a backoff of at least 0";
+    return detail::find_bad_in(jitter);
+}
+
+template <jitter Jitter>
+constexpr const char* linear_backoff<Jitter>::find_bad() const noexcept {
+    if (base.count() < 0) return "base: expected a backoff of at least 0";
+    if (step.count() < 0) return "step: expected a backoff step of at least 0";
+    if (cap < base && cap != automatic) return "cap: expected a backoff of at least base";
+    return detail::find_bad_in(jitter);
+}
+
+template <jitter Jitter>
+constexpr const char* exponential_backoff<Jitter>::find_bad() const noexcept {
+    if (const char* const bad = detail::find_bad_range(base, cap)) return bad;
+    if (!(multiplier >= 1)) return "multiplier: expected a backoff factor of at least 1";
+    return detail::find_bad_in(jitter);
+}
+
+constexpr const char* decorrelated_jitter::find_bad() const noexcept {
+    return detail::find_bad_range(base, cap);
+}
+
+template <jitter Jitter>
 template <random_bit_generator G>
 constexpr std::chrono::nanoseconds constant_backoff<Jitter>::next(state_type&, G&& random) const {
-    COTERIE_ASSERT(delay.count() >= 0);
+    COTERIE_DETAIL_REQUIRE_VALID(*this);
     return detail::draw(jitter, static_cast<double>(delay.count()), std::chrono::nanoseconds::max(),
                         random);
 }
@@ -246,12 +326,12 @@ template <jitter Jitter>
 template <random_bit_generator G>
 constexpr std::chrono::nanoseconds linear_backoff<Jitter>::next(state_type& state,
                                                                 G&& random) const {
-    COTERIE_ASSERT(base.count() >= 0 && base <= cap && step.count() >= 0);
+    COTERIE_DETAIL_REQUIRE_VALID(*this);
     const double ceiling =
         static_cast<double>(base.count()) +
         coterie::detail::unfused(static_cast<double>(step.count()) * state.steps);
     state.steps += 1;
-    return detail::draw(jitter, ceiling, cap, random);
+    return detail::draw(jitter, ceiling, detail::cap_of(base > step ? base : step, cap), random);
 }
 
 template <jitter Jitter>
@@ -264,11 +344,11 @@ template <jitter Jitter>
 template <random_bit_generator G>
 constexpr std::chrono::nanoseconds exponential_backoff<Jitter>::next(state_type& state,
                                                                      G&& random) const {
-    COTERIE_ASSERT(base.count() > 0 && base <= cap && multiplier >= 1);
-    const double ceiling = static_cast<double>(base.count()) * state.growth;
+    COTERIE_DETAIL_REQUIRE_VALID(*this);
+    const double ceiling = static_cast<double>(detail::base_of(base, cap).count()) * state.growth;
     const double grown = state.growth * multiplier;
     state.growth = grown < detail::unbounded ? grown : detail::unbounded;
-    return detail::draw(jitter, ceiling, cap, random);
+    return detail::draw(jitter, ceiling, detail::cap_of(base, cap), random);
 }
 
 template <jitter Jitter>
@@ -279,12 +359,14 @@ constexpr auto exponential_backoff<Jitter>::state_after(std::uint32_t delays) co
 
 template <random_bit_generator G>
 constexpr std::chrono::nanoseconds decorrelated_jitter::next(state_type& state, G&& random) const {
-    COTERIE_ASSERT(base.count() > 0 && base <= cap);
-    const auto most = clamp == clamp_order::before_draw ? cap : std::chrono::nanoseconds::max();
-    const auto previous = state.previous < base ? base : state.previous;
+    COTERIE_DETAIL_REQUIRE_VALID(*this);
+    const auto shortest = detail::base_of(base, cap), longest = detail::cap_of(base, cap);
+    const auto most = clamp == clamp_order::before_draw ? longest : std::chrono::nanoseconds::max();
+    const auto previous = state.previous < shortest ? shortest : state.previous;
     const auto ceiling = previous > most / 3 ? most : previous * 3;
-    const std::chrono::nanoseconds drawn(uniform_between(random, base.count(), ceiling.count()));
-    state.previous = drawn < cap ? drawn : cap;
+    const std::chrono::nanoseconds drawn(
+        uniform_between(random, shortest.count(), ceiling.count()));
+    state.previous = drawn < longest ? drawn : longest;
     return state.previous;
 }
 

@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
 #include <coterie/core/sharing.hpp>
 
 namespace coterie::inline v0::retry {
@@ -22,6 +22,12 @@ namespace coterie::inline v0::retry {
 /// Counts the last `calls` calls. Requires: 1 <= calls <= 10^6.
 struct count_window {
     std::uint32_t calls = 100;
+
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (calls < 1 || calls > 1'000'000) return "calls: expected 1 to 1000000";
+        return nullptr;
+    }
 };
 
 /// Counts the calls of the last `length`.
@@ -30,6 +36,12 @@ struct count_window {
 /// Requires: length >= 1 s.
 struct time_window {
     std::chrono::nanoseconds length = std::chrono::seconds(60);
+
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (length < std::chrono::seconds(1)) return "length: expected at least 1 s";
+        return nullptr;
+    }
 };
 
 /// The numbers of calls, of failures and of slow calls in a window.
@@ -72,9 +84,8 @@ template <class Sharing>
 class count_ring {
 public:
     explicit count_ring(const count_window& w)
-        : places_(w.calls), width_(static_cast<unsigned>(std::bit_width(w.calls))) {
-        COTERIE_ASSERT(1 <= w.calls && w.calls <= 1'000'000);
-    }
+        : places_(coterie::detail::checked(w).calls),
+          width_(static_cast<unsigned>(std::bit_width(w.calls))) {}
 
     /// How many calls it can hold.
     [[nodiscard]] std::uint32_t capacity() const noexcept {
@@ -164,8 +175,7 @@ template <class Sharing>
 class time_slices {
 public:
     explicit time_slices(const time_window& w)
-        : slice_ns_(w.length.count() / static_cast<std::int64_t>(count)) {
-        COTERIE_ASSERT(w.length >= std::chrono::seconds(1));
+        : slice_ns_(coterie::detail::checked(w).length.count() / static_cast<std::int64_t>(count)) {
     }
 
     /// How many calls it can hold at least.

@@ -21,8 +21,8 @@
 #include <optional>
 #include <utility>
 
-#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
 #include <coterie/core/share.hpp>
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/probe_slots.hpp>
@@ -31,7 +31,8 @@ namespace coterie::inline v0::retry {
 
 /// Options of a breaker: when it opens, and for how long.
 ///
-/// The defaults are resilience4j's. Requires: 0 < rates <= 1, 1 <= half_open_calls <= 32.
+/// The defaults are resilience4j's. Requires: 0 < rates <= 1, 1 <= half_open_calls <= 32, open_for >= 0, and the
+/// other times above 0.
 template <call_window Window = count_window>
 struct breaker_options {
     /// The calls that count: a count_window or a time_window.
@@ -50,6 +51,24 @@ struct breaker_options {
     std::uint32_t half_open_calls = 10;
     /// The longest time that a probe may hold its place.
     std::chrono::nanoseconds probe_lease = std::chrono::seconds(60);
+
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (window.find_bad() != nullptr) {
+            return "window: expected 1 to 1000000 calls, or a length of at least 1 s";
+        }
+        if (!(0 < failure_rate && failure_rate <= 1)) {
+            return "failure_rate: expected more than 0, at most 1";
+        }
+        if (!(0 < slow_rate && slow_rate <= 1)) return "slow_rate: expected more than 0, at most 1";
+        if (slow_after.count() <= 0) return "slow_after: expected more than 0";
+        if (open_for.count() < 0) return "open_for: expected at least 0";
+        if (half_open_calls < 1 || half_open_calls > detail::probe_slots::capacity) {
+            return "half_open_calls: expected 1 to 32";
+        }
+        if (probe_lease.count() <= 0) return "probe_lease: expected more than 0";
+        return nullptr;
+    }
 };
 
 /// Says whether a breaker lets calls through.
@@ -99,13 +118,10 @@ template <call_window Window, class Sharing>
 class basic_circuit_breaker {
 public:
     explicit basic_circuit_breaker(const breaker_options<Window>& o = {})
-        : options_(o), window_(o.window) {
+        : options_(coterie::detail::checked(o)), window_(o.window) {
         if (options_.minimum_calls > window_.capacity()) {
             options_.minimum_calls = window_.capacity();
         }
-        COTERIE_ASSERT(0 < o.failure_rate && o.failure_rate <= 1);
-        COTERIE_ASSERT(0 < o.slow_rate && o.slow_rate <= 1);
-        COTERIE_ASSERT(1 <= o.half_open_calls && o.half_open_calls <= probe_slots::capacity);
     }
 
     basic_circuit_breaker(const basic_circuit_breaker&) = delete;

@@ -22,18 +22,42 @@
 
 namespace coterie::inline v0::retry {
 
+namespace detail {
+inline constexpr std::uint32_t default_initial_limit = 20;
+}  // namespace detail
+
 /// Options of a concurrency_limit: the first, smallest and largest limit.
 ///
 /// `backoff_ratio` is the part of the limit that is left after overload. Requires: 1 <= min <= initial <= max <=
 /// 10^6, 0 < backoff_ratio < 1.
 struct concurrency_options {
-    /// The limit at the beginning: calls in flight.
-    std::uint32_t initial = 20;
+    /// The limit at the beginning: calls in flight. The default is 20, or the nearest limit from `min` to `max`.
+    std::uint32_t initial = detail::default_initial_limit;
     /// The smallest limit.
     std::uint32_t min = 1;
-    /// The largest limit.
-    std::uint32_t max = 1000;
+    /// The largest limit. The default is 1000, or `initial` or `min` if that is larger.
+    std::uint32_t max = default_max();
     double backoff_ratio = 0.9;
+
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (min < 1 || min > 1'000'000) return "min: expected 1 to 1000000";
+        if (initial > 1'000'000) return "initial: expected at most 1000000";
+        if (max < min || max > 1'000'000) return "max: expected min to 1000000";
+        if (initial != detail::default_initial_limit && (initial < min || initial > max)) {
+            return "initial: expected min to max";
+        }
+        if (!(0 < backoff_ratio && backoff_ratio < 1)) {
+            return "backoff_ratio: expected more than 0, less than 1";
+        }
+        return nullptr;
+    }
+
+private:
+    constexpr std::uint32_t default_max() const noexcept {
+        const std::uint32_t larger = initial > min ? initial : min;
+        return larger > 1000 ? larger : 1000;
+    }
 };
 
 namespace detail {
@@ -43,9 +67,12 @@ template <class Sharing>
 class basic_concurrency_limit {
 public:
     explicit basic_concurrency_limit(const concurrency_options& o = {}) noexcept
-        : options_(o), state_(o.initial * one) {
-        COTERIE_ASSERT(1 <= o.min && o.min <= o.initial && o.initial <= o.max);
-        COTERIE_ASSERT(o.max <= 1'000'000 && 0 < o.backoff_ratio && o.backoff_ratio < 1);
+        : options_(o),
+          state_((o.initial < o.min   ? o.min
+                  : o.initial > o.max ? o.max
+                                      : o.initial) *
+                 one) {
+        COTERIE_DETAIL_REQUIRE_VALID(o);
     }
 
     basic_concurrency_limit(const basic_concurrency_limit&) = delete;

@@ -35,6 +35,15 @@ struct dedup_options {
     std::chrono::nanoseconds remember_for = std::chrono::hours(24);
     /// The largest number of keys.
     std::size_t capacity = 100'000;
+
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (remember_for.count() <= 0) return "remember_for: expected more than 0";
+        if (capacity == 0 || capacity > ~std::size_t{0} / 16) {
+            return "capacity: expected more than 0, and few enough keys to reserve memory for";
+        }
+        return nullptr;
+    }
 };
 
 /// Remembers the keys of events, to recognise repetitions.
@@ -46,7 +55,7 @@ class dedup_window {
 public:
     explicit dedup_window(const dedup_options& o = {}, const hash_key& k = default_hash_key())
         : options_(o), seen_(0, keyed_hash<Key>(k)) {
-        COTERIE_ASSERT(o.remember_for.count() > 0 && o.capacity > 0);
+        COTERIE_DETAIL_REQUIRE_VALID(o);
         order_.reserve(o.capacity);
         seen_.reserve(o.capacity);
     }

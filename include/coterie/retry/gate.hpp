@@ -30,7 +30,11 @@ enum class gate_kind : std::uint8_t {
     concurrency
 };
 
+/// The `refused_by` of a call whose deadline left no time for the first attempt. No gate was asked.
+inline constexpr gate_kind refused_by_deadline{4};
+
 [[nodiscard]] constexpr const char* describe(gate_kind k) noexcept {
+    if (k == refused_by_deadline) return "deadline";
     switch (k) {
         case gate_kind::breaker: return "circuit breaker";
         case gate_kind::throttle: return "throttle";
@@ -43,7 +47,7 @@ enum class gate_kind : std::uint8_t {
 /// What a call says about the service.
 enum class gate_outcome : std::uint8_t {
     answered,    ///< the service works: a success, or an error of the caller's
-    failed,      ///< the service does not work
+    failed,      ///< the service does not work, or the operation threw an exception
     overloaded,  ///< the service has too much to do, or did not answer in time
     nothing,     ///< nothing: the service was not asked, or nobody waited for the answer
 };

@@ -8,7 +8,7 @@
 //   retry::hedge_budget budget;                                       // one for each service
 //   retry::hedge_state call({.delay = p95, .max_attempts = 2}, now, until, budget);
 //   ... when it is *call.next_at():   if (call.try_send(now)) send a copy; else if (call.is_lost()) all is lost
-//   ... when a copy fails:            if (!call.on_failure(now, error)) all is lost
+//   ... when a copy fails:            if (!call.on_failure(now, error, retry_after, random)) all is lost
 //   ... when a copy succeeds:         call.on_success(), and cancel the others
 //
 // Source: Dean and Barroso, "The Tail at Scale", CACM 56(2), 2013; gRPC proposal A6, "Hedging policy".
@@ -20,9 +20,12 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
+#include <coterie/core/random.hpp>
 #include <coterie/core/share.hpp>
 #include <coterie/core/sharing.hpp>
 #include <coterie/retry/deadline.hpp>
+#include <coterie/retry/detail/spread.hpp>
 #include <coterie/retry/error.hpp>
 
 namespace coterie::inline v0::retry {
@@ -30,11 +33,21 @@ namespace coterie::inline v0::retry {
 /// Options of hedging: the delay before the next copy, and the most copies.
 ///
 /// `max_attempts` includes the first copy. A delay at the 95th percentile of latency costs 5 % more calls. Requires:
-/// delay >= 0, max_attempts >= 1.
+/// delay >= 0, max_attempts >= 1, retry_after_spread >= 0.
 struct hedging_policy {
-    /// The time until the next copy is sent.
+    /// The time until the next copy is sent. The default sends all copies at once, as in gRPC.
     std::chrono::nanoseconds delay{};
     std::uint32_t max_attempts = 2;
+    /// A copy comes at a random time after a wait that the server asked for, later by up to this part of the wait.
+    double retry_after_spread = 0.2;
+
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (delay.count() < 0) return "delay: expected at least 0";
+        if (max_attempts == 0) return "max_attempts: expected at least 1";
+        if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
+        return nullptr;
+    }
 };
 
 namespace detail {
@@ -51,15 +64,27 @@ public:
     struct options {
         double max_tokens = 10;
         double per_success = 0.05;
+
+        /// Returns a message that names an invalid option, or null.
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            using coterie::detail::thousandths;
+            if (!(0 < max_tokens && max_tokens <= 1000) || thousandths(max_tokens) < 1000) {
+                return "max_tokens: expected 1 to 1000";
+            }
+            if (per_success != 0 &&
+                !(0 < per_success && per_success < 2 && thousandths(per_success) > 0 &&
+                  thousandths(per_success) <= 1000)) {
+                return "per_success: expected 0, or 0.001 to 1";
+            }
+            return nullptr;
+        }
     };
 
     basic_hedge_budget() noexcept : basic_hedge_budget(options{}) {}
     explicit basic_hedge_budget(const options& o) noexcept
-        : max_(coterie::detail::thousandths(o.max_tokens)),
+        : max_(coterie::detail::thousandths(coterie::detail::checked(o).max_tokens)),
           earned_(coterie::detail::thousandths(o.per_success)),
-          tokens_(max_) {
-        COTERIE_ASSERT(1000 <= max_ && earned_ <= 1000 && (earned_ > 0 || o.per_success == 0));
-    }
+          tokens_(max_) {}
 
     basic_hedge_budget(const basic_hedge_budget&) = delete;
     basic_hedge_budget& operator=(const basic_hedge_budget&) = delete;
@@ -95,7 +120,7 @@ public:
     hedge_state(const hedging_policy& policy, steady_time now, deadline until,
                 hedge_budget& budget) noexcept
         : policy_(policy), until_(until), budget_(&budget) {
-        COTERIE_ASSERT(policy.delay.count() >= 0 && policy.max_attempts >= 1);
+        COTERIE_DETAIL_REQUIRE_VALID(policy);
         plan(saturating_add(now, policy.delay));
     }
 
@@ -111,12 +136,20 @@ public:
 
     /// Reports that a copy failed. Returns: false if the call has failed; then cancel the copies in flight.
     ///
-    /// If the failure can be tried again, the next copy is due at once, or after `retry_after`. A negative
-    /// `retry_after` means that the server forbids more copies. For a date that has passed give zero, see
-    /// retry_after.hpp. A copy of class `refused` was not sent: it gives its token back, and no more copies are sent.
+    /// If the failure can be tried again, the next copy is due at once, or at a random time after `retry_after`. No
+    /// copy is due before a time that the server has asked for. A negative `retry_after` means that the server forbids
+    /// more copies. For a date that has passed give zero, see retry_after.hpp. A copy of class `refused` was not sent:
+    /// it gives its token back, and no more copies are sent.
+    template <random_bit_generator G>
+    [[nodiscard]] bool on_failure(steady_time now, error_class e,
+                                  std::optional<std::chrono::nanoseconds> retry_after, G&& random);
+    /// Does the same with `now` as the seed. Calls that fail at exactly the same `now` are not spread.
     [[nodiscard]] bool on_failure(
         steady_time now, error_class e,
-        std::optional<std::chrono::nanoseconds> retry_after = std::nullopt) noexcept;
+        std::optional<std::chrono::nanoseconds> retry_after = std::nullopt) noexcept {
+        const auto seed = static_cast<std::uint64_t>(now.time_since_epoch().count());
+        return on_failure(now, e, retry_after, rng(seed));
+    }
 
     /// Reports that a copy succeeded. Cancel the other copies.
     void on_success() noexcept {
@@ -146,6 +179,8 @@ private:
     deadline until_;
     hedge_budget* budget_;
     std::optional<steady_time> next_at_;
+    steady_time not_before_ =
+        steady_time::min();  // the latest time that the server asked for, with its spread
     std::uint32_t attempts_ = 1;
     std::uint32_t in_flight_ = 1;
     bool may_send_ = true;  // until somebody has said no, whatever is planned
@@ -185,8 +220,9 @@ inline bool hedge_state::try_send(steady_time now) noexcept {
     return true;
 }
 
-inline bool hedge_state::on_failure(steady_time now, error_class e,
-                                    std::optional<std::chrono::nanoseconds> retry_after) noexcept {
+template <random_bit_generator G>
+bool hedge_state::on_failure(steady_time now, error_class e,
+                             std::optional<std::chrono::nanoseconds> retry_after, G&& random) {
     if (in_flight_ > 0) --in_flight_;
     if (e == error_class::refused) {
         if (attempts_ > 1) budget_->on_unsent();
@@ -197,7 +233,13 @@ inline bool hedge_state::on_failure(steady_time now, error_class e,
     } else if (retry_after && retry_after->count() < 0) {
         stop();
     } else if (may_send_) {
-        plan(saturating_add(now, retry_after.value_or(std::chrono::nanoseconds::zero())));
+        const auto asked = retry_after.value_or(std::chrono::nanoseconds::zero());
+        if (const auto earliest = saturating_add(now, asked); earliest > not_before_) {
+            const auto range = detail::spread_of(asked, policy_.retry_after_spread);
+            not_before_ = saturating_add(
+                earliest, detail::draw_spread(range, until_.remaining(earliest), random));
+        }
+        plan(not_before_);
     }
     return !is_lost();
 }

@@ -183,6 +183,19 @@ struct idempotency_options {
     std::chrono::nanoseconds remember_for = std::chrono::hours(24);
     std::chrono::nanoseconds lease = std::chrono::seconds(30);
     std::size_t capacity = 100'000;
+
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        constexpr std::chrono::hours longest(20 * 365 * 24);
+        if (remember_for.count() <= 0 || remember_for > longest) {
+            return "remember_for: expected more than 0, at most 20 years";
+        }
+        if (lease.count() <= 0 || lease > longest) {
+            return "lease: expected more than 0, at most 20 years";
+        }
+        if (capacity == 0) return "capacity: expected more than 0";
+        return nullptr;
+    }
 };
 
 /// Says whether a call that has arrived must run, wait or be answered again.
@@ -221,9 +234,7 @@ public:
     /// that was forgotten before a restart may run again after it.
     idempotency_table(const idempotency_options& o, Store store, std::uint64_t last_token)
         : options_(o), store_(std::move(store)) {
-        constexpr std::chrono::hours longest(20 * 365 * 24);
-        COTERIE_ASSERT(o.remember_for.count() > 0 && o.remember_for <= longest);
-        COTERIE_ASSERT(o.lease.count() > 0 && o.lease <= longest && o.capacity > 0);
+        COTERIE_DETAIL_REQUIRE_VALID(o);
         if constexpr (ledger_store<Store>) ledger_ = store_.ledger();
         if (ledger_.last_token < last_token) ledger_.last_token = last_token;
     }

@@ -4,6 +4,7 @@
 // One attempt's way through the gates of a pipeline, and what its result becomes. For the library's own headers.
 
 #include <cstddef>
+#include <exception>
 #include <expected>
 #include <optional>
 #include <tuple>
@@ -27,6 +28,13 @@ consteval bool are_in_order() {
 template <class Result>
 using guarded = std::expected<typename Result::value_type, gate_error<typename Result::error_type>>;
 
+template <class E>
+struct too_late<gate_error<E>> {
+    static constexpr retry_error<gate_error<E>> error() {
+        return {{std::nullopt, refused_by_deadline}, stop_reason::deadline, 0};
+    }
+};
+
 /// What the caller makes of an error, made of what a call through gates fails with.
 template <class Classify>
 struct classify_guarded {
@@ -46,20 +54,26 @@ consteval bool is_asked_last() {
 }
 
 /// One attempt's way through the gates: in by their order, but for those that are asked last; out by the opposite one.
-/// An attempt that is given up says nothing.
+/// An attempt that ends by an exception has failed. An attempt that is given up says nothing.
 template <class Clock, class... Gates>
 class passage {
 public:
-    constexpr passage(const std::tuple<Gates...>& gates, Clock& clock, auto& random)
-        : gates_(gates), clock_(clock) {
-        if (enter<0, false>(random)) (void)enter<0, true>(random);
-    }
+    passage(const std::tuple<Gates...>& gates, Clock& clock) : gates_(gates), clock_(clock) {}
     passage(const passage&) = delete;
     passage& operator=(const passage&) = delete;
-    constexpr ~passage() { leave(gate_outcome::nothing); }
+    ~passage() {
+        const bool has_thrown = exceptions_ && std::uncaught_exceptions() > *exceptions_;
+        leave(has_thrown ? gate_outcome::failed : gate_outcome::nothing);
+    }
 
-    /// The gate that refused, if one did; those before it have their permits back.
-    constexpr std::optional<gate_kind> refused_by() const { return refused_by_; }
+    /// Asks the gates. Returns: the gate that refused, if one did; those before it have their permits back.
+    ///
+    /// The constructor does not ask, so that the destructor returns the permits if a user's gate throws.
+    std::optional<gate_kind> try_enter(auto& random) {
+        if (enter<0, false>(random) && enter<0, true>(random))
+            exceptions_ = std::uncaught_exceptions();
+        return refused_by_;
+    }
 
     /// Leaves the gates as the result says, and passes it on.
     template <class Result>
@@ -93,13 +107,15 @@ private:
             return false;
         }
     }
-    constexpr void leave(gate_outcome o) { leave_first<sizeof...(Gates)>(o); }
+    constexpr void leave(gate_outcome o) {
+        exceptions_.reset();
+        leave_first<sizeof...(Gates)>(o);
+    }
     template <std::size_t N>
     constexpr void leave_first(gate_outcome o) {
         if constexpr (N > 0) {
-            auto& mine = std::get<N - 1>(permits_);
+            auto mine = std::exchange(std::get<N - 1>(permits_), {});
             if (mine) std::get<N - 1>(gates_).leave(*mine, clock_.now(), o);
-            mine.reset();
             leave_first<N - 1>(o);
         }
     }
@@ -108,6 +124,7 @@ private:
     Clock& clock_;
     std::tuple<permit<Gates>...> permits_;
     std::optional<gate_kind> refused_by_;
+    std::optional<int> exceptions_;  // while the operation runs: how many were in flight before it
 };
 
 }  // namespace coterie::inline v0::retry::detail

@@ -11,7 +11,8 @@
 // A call that a gate refuses does not reach the server, and is not tried again. It says nothing about the server: the
 // gates that it has passed get their permits back and count nothing. The same holds for an attempt that was
 // cancelled, or that never ends. The rate is asked last, because its token would not come back. A permanent error
-// counts as a good sign: the server has answered.
+// counts as a good sign: the server has answered. An operation that throws counts as a failure: all gates get their
+// permits back, and the exception passes through.
 
 #include <expected>
 #include <optional>
@@ -47,7 +48,7 @@ public:
     /// Calls `operation(attempt)` through the gates, again and again as the policy says; see retry_call().
     ///
     /// Returns: the value. Or a retry_error: its `error` has the last error or the gate that refused, and its
-    /// `reason` says why there was no further attempt.
+    /// `reason` says why there was no further attempt. If there was no time for any, the gate is `refused_by_deadline`.
     template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, class Budget,
               class Observer, class Operation, class Classify>
     [[nodiscard]] auto call(const retry_policy<Backoff>& policy, deadline until,
@@ -57,8 +58,8 @@ public:
         return retry_call(
             policy, until, here,
             [&](attempt a) -> detail::guarded<result> {
-                detail::passage through(gates_, here.clock, here.random);
-                if (const auto by = through.refused_by()) return refusal<result>(*by);
+                detail::passage through(gates_, here.clock);
+                if (const auto by = through.try_enter(here.random)) return refusal<result>(*by);
                 return through.end(operation(a), classify);
             },
             detail::classify_guarded<Classify&>{classify});
@@ -95,8 +96,8 @@ private:
     static Task<detail::guarded<Result>> pass(const std::tuple<Gates...>& gates, auto& clock,
                                               auto& random, auto& operation, auto& classify,
                                               attempt a) {
-        detail::passage through(gates, clock, random);
-        if (const auto by = through.refused_by()) co_return refusal<Result>(*by);
+        detail::passage through(gates, clock);
+        if (const auto by = through.try_enter(random)) co_return refusal<Result>(*by);
         Result result = co_await operation(a);
         co_return through.end(std::move(result), classify);
     }

@@ -5,7 +5,8 @@
 //
 //   const auto after = retry::parse_retry_after("120", now);                                // 2 min
 //   const auto after = retry::parse_retry_after("Fri, 31 Dec 1999 23:59:59 GMT", now);      // zero: that is over
-//   return retry::failure{retry::error_class::throttled, after ? *after : retry::no_retry};
+//   if (!after) return retry::failure{retry::error_class::throttled};                       // the ordinary backoff
+//   return retry::failure{retry::error_class::throttled, *after};
 //   return retry::failure{retry::error_class::throttled, retry::retry_after_at(date, now)}; // of a date that is read
 //
 // A date that has passed means "now". Do not give the difference `date - now` to on_failure(). It is negative for
@@ -34,8 +35,9 @@ template <class Duration>
 
 /// Reads the text of a Retry-After header. Returns the time to wait.
 ///
-/// The text is a number of seconds or a date, and may have spaces and tabs around it. The result is never negative. A
-/// number that is too large gives the longest duration.
+/// The text is a number of seconds or a date, and may have white space and line ends around it. The number may have a
+/// fraction, as in "0.25", which is rounded up to nanoseconds. The result is never negative. A number that is too large
+/// gives the longest duration.
 ///
 /// Errors: invalid_character; wrong_length if the text is cut off; out_of_range for a day or a time that does not
 /// exist. Complexity: linear in the text.
@@ -241,13 +243,13 @@ constexpr std::chrono::nanoseconds retry_after_at(std::chrono::sys_time<Duration
 
 constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
     std::string_view text, wall_time now) noexcept {
-    constexpr std::string_view blank = " \t";
+    constexpr std::string_view blank = " \t\r\n\f\v";
     const std::size_t first = text.find_first_not_of(blank);
     if (first == std::string_view::npos) {
         return std::unexpected(parse_error{parse_errc::wrong_length, text.size()});
     }
     const std::string_view value = text.substr(first, text.find_last_not_of(blank) - first + 1);
-    if (value.front() < '0' || value.front() > '9') {
+    if ((value.front() < '0' || value.front() > '9') && value.front() != '.') {
         auto date = parse_http_date(value, now);
         if (date) return retry_after_at(*date, now);
         date.error().position += first;
@@ -255,16 +257,28 @@ constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after
     }
     constexpr auto far =
         std::chrono::duration_cast<std::chrono::seconds>(std::chrono::nanoseconds::max()).count();
-    std::int64_t seconds = 0;
+    if (value == ".") return std::unexpected(parse_error{parse_errc::wrong_length, first + 1});
+    const std::size_t point = value.find('.');
+    std::int64_t seconds = 0, fraction = 0, unit = 1'000'000'000;
+    bool has_rest = false;
     for (std::size_t i = 0; i < value.size(); ++i) {
+        if (i == point) continue;
         const char c = value[i];
         if (c < '0' || c > '9') {
             return std::unexpected(parse_error{parse_errc::invalid_character, first + i});
         }
-        if (seconds <= far) seconds = seconds * 10 + (c - '0');
+        if (i > point) {
+            unit /= 10;
+            fraction += unit * (c - '0');
+            if (unit == 0 && c != '0') has_rest = true;
+        } else if (seconds <= far) {
+            seconds = seconds * 10 + (c - '0');
+        }
     }
-    return seconds > far ? std::chrono::nanoseconds::max()
-                         : std::chrono::nanoseconds(std::chrono::seconds(seconds));
+    constexpr auto longest = std::chrono::nanoseconds::max();
+    const std::chrono::nanoseconds part(fraction + (has_rest ? 1 : 0));
+    if (seconds > far || part > longest - std::chrono::seconds(seconds)) return longest;
+    return std::chrono::seconds(seconds) + part;
 }
 
 constexpr std::expected<std::chrono::sys_seconds, parse_error> parse_http_date(

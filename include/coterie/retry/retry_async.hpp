@@ -11,8 +11,10 @@
 
 #include <coroutine>  // IWYU pragma: keep
 #include <expected>
+#include <type_traits>
 #include <utility>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/deadline.hpp>
 #include <coterie/retry/retry_call.hpp>
@@ -32,7 +34,12 @@ template <template <class...> class Task, class Result, backoff_policy Backoff, 
     retry_policy<Backoff> policy, deadline until,
     retry_environment<Clock, Sleeper, Random, Budget, Observer> here, Operation operation,
     Classify classify) {
-    retry_state state(policy, here.clock.now(), until, here.budget, here.observer);
+    using error = Result::error_type;
+    const steady_time start = here.clock.now();
+    retry_state state(policy, start, until, here.budget, here.observer);
+    if constexpr (std::is_default_constructible_v<error>) {
+        if (!state.on_start(start)) co_return std::unexpected(detail::too_late<error>::error());
+    }
     for (;;) {
         Result result = co_await operation(attempt{state.attempts(), until});
         if (result.has_value()) {

@@ -20,8 +20,8 @@
 #include <limits>
 #include <optional>
 
-#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
 #include <coterie/core/share.hpp>
 #include <coterie/core/sharing.hpp>
 #include <coterie/retry/error.hpp>
@@ -46,15 +46,27 @@ public:
     struct options {
         double max_tokens = 10;
         double token_ratio = 0.1;
+
+        /// Returns a message that names an invalid option, or null.
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            using coterie::detail::thousandths;
+            if (!(0 < max_tokens && max_tokens <= 1000) || thousandths(max_tokens) == 0) {
+                return "max_tokens: expected 0.001 to 1000";
+            }
+            if (token_ratio != 0 &&
+                !(0 < token_ratio && token_ratio <= 1000 && thousandths(token_ratio) > 0 &&
+                  thousandths(token_ratio) <= thousandths(max_tokens))) {
+                return "token_ratio: expected 0, or 0.001 to max_tokens";
+            }
+            return nullptr;
+        }
     };
 
     basic_token_budget() noexcept : basic_token_budget(options{}) {}
     explicit basic_token_budget(const options& o) noexcept
-        : max_(coterie::detail::thousandths(o.max_tokens)),
+        : max_(coterie::detail::thousandths(coterie::detail::checked(o).max_tokens)),
           ratio_(coterie::detail::thousandths(o.token_ratio)),
-          missing_(0) {
-        COTERIE_ASSERT(0 < max_ && ratio_ <= max_ && (ratio_ > 0 || o.token_ratio == 0));
-    }
+          missing_(0) {}
 
     basic_token_budget(const basic_token_budget&) = delete;
     basic_token_budget& operator=(const basic_token_budget&) = delete;
@@ -100,12 +112,25 @@ namespace detail {
 template <class Sharing>
 class basic_ratio_budget : public no_budget {
 public:
-    /// Requires: 1 s <= ttl, 10^-6 <= ratio <= 1000; a min_per_second that is 0, or gives at least one retry and at
-    /// most 2 million in `ttl`.
+    /// Requires: 1 s <= ttl; a ratio that is 0, or from 10^-6 to 1000; a min_per_second that is 0, or gives at least
+    /// one retry and at most 2 million in `ttl`.
     struct options {
         std::chrono::nanoseconds ttl = std::chrono::seconds(10);
         double ratio = 0.2;
         double min_per_second = 10;
+
+        /// Returns a message that names an invalid option, or null.
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            if (ttl < std::chrono::seconds(1)) return "ttl: expected at least 1 s";
+            if (ratio != 0 && !(1e-6 <= ratio && ratio <= 1000)) {
+                return "ratio: expected 0, or 0.000001 to 1000";
+            }
+            if (min_per_second != 0 &&
+                !(min_per_second > 0 && reserve_of(*this) > 0 && reserve_of(*this) <= 2'000'000)) {
+                return "min_per_second: expected 0, or 1 to 2000000 retries in ttl";
+            }
+            return nullptr;
+        }
     };
 
     basic_ratio_budget() noexcept : basic_ratio_budget(options{}) {}
@@ -127,6 +152,11 @@ public:
 
 private:
     static constexpr std::size_t slots = 10;
+
+    static constexpr std::uint64_t reserve_of(const options& o) noexcept {
+        return coterie::detail::most_of_share(o.min_per_second / 1e9,
+                                              static_cast<std::uint64_t>(o.ttl.count()));
+    }
 
     // What there was in one tenth of ttl: how often, and the lap round the slots. 32 bits of laps of a second are
     // 136 years; later than that it is the last lap for ever.
@@ -185,12 +215,17 @@ public:
     struct options {
         double ratio = 0.2;
         std::uint32_t min_concurrency = 3;
+
+        /// Returns a message that names an invalid option, or null.
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            if (!(0 <= ratio && ratio <= 1)) return "ratio: expected 0 to 1";
+            return nullptr;
+        }
     };
 
     basic_concurrency_budget() noexcept : basic_concurrency_budget(options{}) {}
-    explicit basic_concurrency_budget(const options& o) noexcept : options_(o) {
-        COTERIE_ASSERT(0 <= o.ratio && o.ratio <= 1);
-    }
+    explicit basic_concurrency_budget(const options& o) noexcept
+        : options_(coterie::detail::checked(o)) {}
 
     basic_concurrency_budget(const basic_concurrency_budget&) = delete;
     basic_concurrency_budget& operator=(const basic_concurrency_budget&) = delete;
@@ -240,19 +275,28 @@ public:
     /// Requires: 0 <= each <= tokens, 0 < tokens <= 10^9.
     struct options {
         std::int32_t tokens = 500;
-        std::int32_t retry_cost = 5;
+        std::int32_t retry_cost = tokens < 5 ? tokens : 5;
         /// The cost of a retry after an ambiguous failure, such as a timeout.
-        std::int32_t timeout_retry_cost = 10;
+        std::int32_t timeout_retry_cost = tokens < 10 ? tokens : 10;
         std::int32_t no_retry_increment = 1;
+
+        /// Returns a message that names an invalid option, or null.
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            if (tokens < 1 || tokens > 1'000'000'000) return "tokens: expected 1 to 10^9";
+            if (retry_cost < 0 || retry_cost > tokens) return "retry_cost: expected 0 to tokens";
+            if (timeout_retry_cost < 0 || timeout_retry_cost > tokens) {
+                return "timeout_retry_cost: expected 0 to tokens";
+            }
+            if (no_retry_increment < 0 || no_retry_increment > tokens) {
+                return "no_retry_increment: expected 0 to tokens";
+            }
+            return nullptr;
+        }
     };
 
     basic_quota_budget() noexcept : basic_quota_budget(options{}) {}
-    explicit basic_quota_budget(const options& o) noexcept : options_(o), missing_(0) {
-        COTERIE_ASSERT(0 < o.tokens && o.tokens <= 1'000'000'000);
-        COTERIE_ASSERT(0 <= o.retry_cost && o.retry_cost <= o.tokens);
-        COTERIE_ASSERT(0 <= o.timeout_retry_cost && o.timeout_retry_cost <= o.tokens);
-        COTERIE_ASSERT(0 <= o.no_retry_increment && o.no_retry_increment <= o.tokens);
-    }
+    explicit basic_quota_budget(const options& o) noexcept
+        : options_(coterie::detail::checked(o)), missing_(0) {}
 
     basic_quota_budget(const basic_quota_budget&) = delete;
     basic_quota_budget& operator=(const basic_quota_budget&) = delete;
@@ -303,13 +347,9 @@ inline void detail::basic_token_budget<Sharing>::take(std::int32_t thousandths) 
 
 template <class Sharing>
 inline detail::basic_ratio_budget<Sharing>::basic_ratio_budget(const options& o) noexcept
-    : slot_ns_(o.ttl.count() / static_cast<std::int64_t>(slots)), ratio_(o.ratio) {
-    COTERIE_ASSERT(o.ttl >= std::chrono::seconds(1) && 1e-6 <= o.ratio && o.ratio <= 1000);
-    COTERIE_ASSERT(0 <= o.min_per_second && o.min_per_second <= 2e6);
-    reserve_ = coterie::detail::most_of_share(o.min_per_second / 1e9,
-                                              static_cast<std::uint64_t>(o.ttl.count()));
-    COTERIE_ASSERT(reserve_ <= 2'000'000 && (reserve_ > 0 || o.min_per_second == 0));
-}
+    : slot_ns_(coterie::detail::checked(o).ttl.count() / static_cast<std::int64_t>(slots)),
+      ratio_(o.ratio),
+      reserve_(reserve_of(o)) {}
 
 /// The number of the slot that it is time for; of the newest, if the clock has stepped back.
 template <class Sharing>

@@ -44,6 +44,8 @@ struct failure {
     /// reads it from text or a date.
     std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
 
+    /// Makes the failure of a call that was not sent: `refused`.
+    constexpr failure() noexcept : what(error_class::refused) {}
     // NOLINTNEXTLINE(google-explicit-constructor): the class alone is the usual case
     constexpr failure(error_class e,
                       std::optional<std::chrono::nanoseconds> after = std::nullopt) noexcept
@@ -53,8 +55,10 @@ struct failure {
 /// The last error of a call, and why there was no further attempt.
 template <class E>
 struct retry_error {
+    /// The error of the last attempt. If `attempts` is 0, it is `E()` and says nothing.
     E error;
     stop_reason reason;
+    /// The number of attempts. It is 0 if the deadline left no time for the first one.
     std::uint32_t attempts;
     /// Whether an earlier attempt, or the last one, was `ambiguous`: the server may have done it.
     bool may_be_done = false;
@@ -81,6 +85,12 @@ template <class Result>
 using retried =
     std::expected<typename Result::value_type, retry_error<typename Result::error_type>>;
 
+/// Makes the error of a call that had no time for an attempt.
+template <class E>
+struct too_late {
+    static constexpr retry_error<E> error() { return {E(), stop_reason::deadline, 0}; }
+};
+
 /// The value of a result, in another kind of result.
 template <class To, class Result>
 constexpr To succeeded(Result& result) {
@@ -99,13 +109,22 @@ constexpr To succeeded(Result& result) {
 ///
 /// Returns: the value; or the last error, why there was no further attempt, and the number of attempts. A sleep that
 /// was cancelled, or that lasted beyond the deadline, ends the call. Thread safety: that of the environment's parts.
+///
+/// If the deadline leaves no time for the first attempt, there is none, and the error is default-constructed. An error
+/// type without a default constructor can come only from the operation, so the first attempt then always runs. A
+/// `pipeline` has no such limit. An exception of the operation ends the call and passes through.
 template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, class Budget,
           class Observer, class Operation, class Classify>
 [[nodiscard]] constexpr auto retry_call(
     const retry_policy<Backoff>& policy, deadline until,
     const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here, Operation&& operation,
     Classify&& classify) -> detail::retried<std::invoke_result_t<Operation&, attempt>> {
-    retry_state state(policy, here.clock.now(), until, here.budget, here.observer);
+    using error = std::invoke_result_t<Operation&, attempt>::error_type;
+    const steady_time start = here.clock.now();
+    retry_state state(policy, start, until, here.budget, here.observer);
+    if constexpr (std::is_default_constructible_v<error>) {
+        if (!state.on_start(start)) return std::unexpected(detail::too_late<error>::error());
+    }
     for (;;) {
         auto result = operation(attempt{state.attempts(), until});
         if (result.has_value()) {

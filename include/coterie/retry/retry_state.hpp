@@ -6,6 +6,7 @@
 //
 //   constexpr retry::retry_policy policy{.backoff = retry::exponential_backoff{.base = 50ms, .cap = 5s}};
 //   retry::retry_state call(policy, now, retry::deadline::in(2s, now));
+//   if (!call.on_start(now)) return;                                  // too late for the first attempt
 //   const auto again = call.on_failure(now, retry::error_class::transient, std::nullopt, random);
 //   if (again) timer.start(*again); else log(describe(again.error()));
 //
@@ -22,6 +23,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/deadline.hpp>
+#include <coterie/retry/detail/spread.hpp>
 #include <coterie/retry/error.hpp>
 
 namespace coterie::inline v0::retry {
@@ -31,10 +33,10 @@ namespace coterie::inline v0::retry {
 /// A policy is a value that all calls may share.
 template <backoff_policy Backoff = exponential_backoff<>>
 struct retry_policy {
-    /// The delays between attempts.
+    /// The delays between attempts. The default backoff grows from 100 ms to 20 s, with full jitter.
     Backoff backoff{};
     /// The delays after a `throttled` failure: the server has too much to do. They go on where `backoff` is, with a
-    /// base and cap of their own.
+    /// base and cap of their own. While this is a default backoff of the library, `backoff` applies.
     Backoff throttled = backoff;
     /// The most attempts, the first one included.
     std::uint32_t max_attempts = 4;
@@ -47,12 +49,29 @@ struct retry_policy {
     std::chrono::nanoseconds max_retry_after_excess = std::chrono::nanoseconds::max();
     /// Whether the backoff starts anew after a wait that the server asked for, as in gRPC.
     bool retry_after_resets = false;
+    /// A retry comes at a random time after a wait that the server asked for, later by up to this part of the wait.
+    double retry_after_spread = 0.2;
+
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        // A single attempt never asks a backoff.
+        if (max_attempts > 1) {
+            if (const char* const bad = detail::find_bad_in(backoff)) return bad;
+            if (detail::find_bad_in(throttled) != nullptr) {
+                return "throttled: expected a valid backoff; its find_bad() names the field";
+            }
+        }
+        if (max_retry_after_excess.count() < 0)
+            return "max_retry_after_excess: expected at least 0";
+        if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
+        return nullptr;
+    }
 };
 
 /// The `retry_after` of a server that forbids a retry.
 ///
-/// Give it also if the server's wish cannot be read. Every negative duration means the same. So do not give
-/// `date - now`, which is negative for a date that has passed. See retry_after.hpp.
+/// Every negative duration means the same. So do not give `date - now`, which is negative for a date that has passed.
+/// If the server's wish cannot be read, give no `retry_after`. See retry_after.hpp.
 inline constexpr std::chrono::nanoseconds no_retry{-1};
 
 /// Allows all retries. A budget of your own has the same hooks.
@@ -97,7 +116,7 @@ struct no_observer {
     /// Attempt number `attempt`, from 1, failed. The next one begins after `delay`.
     static constexpr void on_retry(std::uint32_t /*attempt*/, error_class,
                                    std::chrono::nanoseconds /*delay*/) noexcept {}
-    /// Attempt number `attempt` failed, and is the last.
+    /// Attempt number `attempt` failed, and is the last. Number 0, `refused`, means that there was no time for any.
     static constexpr void on_stop(std::uint32_t /*attempt*/, error_class, stop_reason) noexcept {}
     /// Attempt number `attempt` succeeded.
     static constexpr void on_success(std::uint32_t /*attempt*/) noexcept {}
@@ -116,6 +135,22 @@ namespace detail {
 inline constinit no_budget endless_budget;
 inline constinit no_observer nobody;
 
+/// Returns the backoff for a class of failure.
+///
+/// `throttled` is copied when the policy is made, so it misses a `backoff` that is assigned later. The default of a
+/// user's backoff may be a deliberate choice, so the rule holds only for types with find_bad().
+template <class Backoff>
+constexpr const Backoff& backoff_for(const retry_policy<Backoff>& policy, error_class e) {
+    if (e != error_class::throttled) return policy.backoff;
+    if constexpr (requires {
+                      policy.throttled.find_bad();
+                      policy.throttled == Backoff{};
+                  }) {
+        if (policy.throttled == Backoff{}) return policy.backoff;
+    }
+    return policy.throttled;
+}
+
 }  // namespace detail
 
 /// Decides for one call whether to try again, and when.
@@ -125,11 +160,12 @@ inline constinit no_observer nobody;
 template <backoff_policy Backoff, budget Budget = no_budget, observer Observer = no_observer>
 class retry_state {
 public:
-    /// Begins the first attempt.
+    /// Begins the call. Requires: a valid policy.
     explicit constexpr retry_state(const retry_policy<Backoff>& policy, steady_time now,
                                    deadline until = {}, Budget& budget = detail::endless_budget,
                                    Observer& observer = detail::nobody)
         : policy_(&policy), budget_(&budget), observer_(&observer), deadline_(until) {
+        COTERIE_DETAIL_REQUIRE_VALID(policy);
         budget_->on_call(now);
     }
 
@@ -139,11 +175,16 @@ public:
     /// Ends the call, if it has not ended before.
     constexpr ~retry_state() { end(); }
 
+    /// Asks whether the first attempt may start. Returns: `now`; or `deadline`, and then the call has ended.
+    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_start(steady_time now) {
+        return on_wake(now, true, error_class::refused);
+    }
+
     /// Reports that an attempt failed. Returns: when to try again, or why not.
     ///
     /// `retry_after` is the time that the server asked to wait; no retry comes earlier. A negative one means that the
     /// server forbids a retry. For a date that has passed give zero, as retry_after.hpp does. Draws at most one
-    /// delay.
+    /// delay and one spread. The spread never moves a retry beyond the deadline.
     template <random_bit_generator G>
     [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_failure(
         steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
@@ -178,7 +219,8 @@ private:
         error_class e, std::optional<std::chrono::nanoseconds> retry_after) const;
     template <class G>
     constexpr std::chrono::nanoseconds next_delay(
-        error_class e, std::optional<std::chrono::nanoseconds> retry_after, G& random);
+        steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
+        G& random);
     constexpr std::unexpected<stop_reason> stop(error_class e, stop_reason reason);
     constexpr std::optional<error_class> cause() const noexcept {
         return attempts_ > 1 ? std::optional(cause_) : std::nullopt;
@@ -217,7 +259,7 @@ retry_state<Backoff, Budget, Observer>::on_failure(
     if (e == error_class::refused) tell_unsent(now);
     if (const auto reason = reason_to_stop(e, retry_after)) return stop(e, *reason);
 
-    const auto delay = next_delay(e, retry_after, random);
+    const auto delay = next_delay(now, e, retry_after, random);
     const auto at = saturating_add(now, delay);
     if (!deadline_.allows(at, policy_->min_attempt_time)) return stop(e, stop_reason::deadline);
     if (!budget_->try_retry(now, e, attempts_)) return stop(e, stop_reason::budget);
@@ -242,15 +284,23 @@ constexpr std::optional<stop_reason> retry_state<Backoff, Budget, Observer>::rea
 template <backoff_policy Backoff, budget Budget, observer Observer>
 template <class G>
 constexpr std::chrono::nanoseconds retry_state<Backoff, Budget, Observer>::next_delay(
-    error_class e, std::optional<std::chrono::nanoseconds> retry_after, G& random) {
-    const auto& backoff = e == error_class::throttled ? policy_->throttled : policy_->backoff;
-    const auto drawn = backoff.next(backoff_, random);
-    if (retry_after && policy_->retry_after_resets) backoff_ = {};
-    if (!retry_after || *retry_after <= drawn) return drawn;
-    const auto excess = *retry_after - drawn;
-    const auto most = policy_->max_retry_after_excess;
-    COTERIE_ASSERT(most.count() >= 0);
-    return drawn + (excess < most ? excess : most);
+    steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
+    G& random) {
+    const auto drawn = detail::backoff_for(*policy_, e).next(backoff_, random);
+    if (!retry_after) return drawn;
+    if (policy_->retry_after_resets) backoff_ = {};
+    const auto limited = [&](std::chrono::nanoseconds wait) {
+        if (wait <= drawn) return drawn;
+        const auto most = policy_->max_retry_after_excess;
+        return wait - drawn < most ? wait : drawn + most;
+    };
+    // The range is limited before the draw. A limit on the result would make clients meet at that limit.
+    const auto earliest = limited(*retry_after);
+    const auto latest =
+        limited(*retry_after + detail::spread_of(*retry_after, policy_->retry_after_spread));
+    auto slack = deadline_.remaining(saturating_add(now, earliest));
+    if (policy_->min_attempt_time.count() > 0) slack -= policy_->min_attempt_time;
+    return earliest + detail::draw_spread(latest - earliest, slack, random);
 }
 
 template <backoff_policy Backoff, budget Budget, observer Observer>

@@ -15,6 +15,7 @@
 #include <cstdint>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
 #include <coterie/core/sharing.hpp>
 #include <coterie/retry/token_meter.hpp>
 
@@ -26,6 +27,19 @@ namespace coterie::inline v0::retry {
 struct token_rate {
     double per_second = 1;
     std::uint32_t burst = 1;
+
+    /// Returns a message that names an invalid option, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (!(0 < per_second && per_second <= 1e9)) {
+            return "per_second: expected more than 0, at most 10^9";
+        }
+        if (burst == 0) return "burst: expected at least 1";
+        if (1e9 / per_second > 0x1p61) return "per_second: expected a token within 73 years";
+        if (1e9 / per_second * burst > 0x1p61) {
+            return "burst: expected a bucket that per_second fills within 73 years";
+        }
+        return nullptr;
+    }
 };
 
 /// Limits a rate, for one thread. A new bucket is full.
@@ -34,7 +48,8 @@ struct token_rate {
 class token_bucket {
 public:
     constexpr token_bucket(token_rate rate, steady_time now) noexcept
-        : meter_(rate.per_second, rate.burst), full_at_(meter_.units(now)) {}
+        : meter_(coterie::detail::checked(rate).per_second, rate.burst),
+          full_at_(meter_.units(now)) {}
 
     /// Takes tokens. Returns: false if there are not enough; then it takes none.
     [[nodiscard]] constexpr bool try_take(steady_time now, std::uint32_t tokens = 1) noexcept {
@@ -68,7 +83,8 @@ template <class Sharing>
 class basic_token_bucket {
 public:
     basic_token_bucket(token_rate rate, steady_time now) noexcept
-        : meter_(rate.per_second, rate.burst), full_at_(meter_.units(now)) {}
+        : meter_(coterie::detail::checked(rate).per_second, rate.burst),
+          full_at_(meter_.units(now)) {}
 
     basic_token_bucket(const basic_token_bucket&) = delete;
     basic_token_bucket& operator=(const basic_token_bucket&) = delete;

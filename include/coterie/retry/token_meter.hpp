@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <optional>
 
-#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
 namespace coterie::inline v0::retry::detail {
@@ -48,9 +47,7 @@ private:
 
 constexpr token_meter::token_meter(double per_second, std::uint32_t burst) noexcept
     : burst_(burst) {
-    COTERIE_ASSERT(burst >= 1 && 0 < per_second && per_second <= 1e9);
     const double nanoseconds = 1e9 / per_second;
-    COTERIE_ASSERT(nanoseconds * burst <= 0x1p61);
     per_token_ = static_cast<std::int64_t>(nanoseconds);
     if (static_cast<double>(per_token_) < nanoseconds) ++per_token_;
     if (nanoseconds < 10'000) {
