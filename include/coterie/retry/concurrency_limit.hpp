@@ -22,17 +22,13 @@
 
 namespace coterie::inline v0::retry {
 
-namespace detail {
-inline constexpr std::uint32_t default_initial_limit = 20;
-}  // namespace detail
-
 /// Options of a concurrency_limit: the first, smallest and largest limit.
 ///
 /// `backoff_ratio` is the part of the limit that is left after overload. Requires: 1 <= min <= initial <= max <=
 /// 10^6, 0 < backoff_ratio < 1.
 struct concurrency_options {
     /// The limit at the beginning: calls in flight. The default is 20, or the nearest limit from `min` to `max`.
-    std::uint32_t initial = detail::default_initial_limit;
+    std::uint32_t initial = 20;
     /// The smallest limit.
     std::uint32_t min = 1;
     /// The largest limit. The default is 1000, or `initial` or `min` if that is larger.
@@ -44,7 +40,7 @@ struct concurrency_options {
         if (min < 1 || min > 1'000'000) return "min: expected 1 to 1000000";
         if (initial > 1'000'000) return "initial: expected at most 1000000";
         if (max < min || max > 1'000'000) return "max: expected min to 1000000";
-        if (initial != detail::default_initial_limit && (initial < min || initial > max)) {
+        if (initial != concurrency_options{}.initial && (initial < min || initial > max)) {
             return "initial: expected min to max";
         }
         if (!(0 < backoff_ratio && backoff_ratio < 1)) {
