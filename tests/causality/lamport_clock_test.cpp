@@ -103,6 +103,14 @@ TEMPLATE_TEST_CASE(
     CHECK(clock.tick() == 1'008U);
 }
 
+TEMPLATE_TEST_CASE("a negative time does not exhaust a Lamport clock", "", lamport_clock,
+                   atomic_lamport_clock) {
+    TestType clock(5);
+    CHECK(clock.receive(-2) == 6U);
+    CHECK(clock.receive(std::numeric_limits<std::int64_t>::min(), 10) == 7U);
+    CHECK(clock.receive(20) == 21U);
+}
+
 TEST_CASE("a Lamport clock is a value") {
     lamport_clock a(5);
     lamport_clock b = a;

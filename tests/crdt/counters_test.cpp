@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -54,6 +55,76 @@ TEST_CASE("a replica that forgot what it counted must count under another name (
     (void)renamed.increment({a.id, a.incarnation + 1}, 3);
     at_b.merge(renamed);
     CHECK(at_b.value() == 13);
+}
+
+TEMPLATE_TEST_CASE("a negative amount counts the other way, or is refused", "", signed char, short,
+                   int, long long, float, double) {
+    const TestType minus_three = -3;
+    crdt::pn_counter<> x, peer;
+    peer.merge(x.increment(a, minus_three).value());
+    CHECK(x.value() == -3);
+    peer.merge(x.decrement(a, minus_three).value());
+    CHECK(x.value() == 0);
+    CHECK(peer == x);
+    CHECK(peer.increment(b, TestType{5}).value().value() == 5);
+
+    const auto invalid = std::unexpected(crdt_errc::invalid_amount);
+    crdt::g_counter<> visits;
+    CHECK(visits.increment(a, minus_three) == invalid);
+    CHECK(visits == crdt::g_counter<>());
+
+    crdt::bounded_counter<> seats;
+    CHECK(seats.increment(a, minus_three) == invalid);
+    REQUIRE(seats.increment(a, all).has_value());
+    const auto before = seats;
+    CHECK(seats.decrement(a, minus_three) == invalid);
+    CHECK(seats.transfer(a, b, minus_three) == invalid);
+    CHECK(seats == before);
+}
+
+TEST_CASE("an amount that would be truncated is refused") {
+    using limits = std::numeric_limits<double>;
+    const auto invalid = std::unexpected(crdt_errc::invalid_amount);
+    crdt::g_counter<> g;
+    crdt::pn_counter<> pn;
+    crdt::bounded_counter<> seats;
+    for (const double n : {2.5, -0.5, 0x1p64, -0x1p64, limits::infinity(), limits::quiet_NaN()}) {
+        CAPTURE(n);
+        CHECK(g.increment(a, n) == invalid);
+        CHECK(pn.increment(a, n) == invalid);
+        CHECK(pn.decrement(a, n) == invalid);
+        CHECK(seats.increment(a, n) == invalid);
+    }
+    CHECK(pn == crdt::pn_counter<>());
+    CHECK(g.increment(a, -0.0).has_value());
+    CHECK(g.increment(a, 1e19).value().value() == 10'000'000'000'000'000'000U);
+#ifdef __SIZEOF_INT128__
+    __extension__ using wide = __int128;
+    CHECK(pn.increment(a, wide{1} << 64) == invalid);
+    CHECK(pn.increment(a, -(wide{1} << 64)) == invalid);
+    CHECK(pn.increment(a, wide{-4}).value().value() == -4);
+#endif
+}
+
+TEST_CASE("an amount is anything that converts to a number") {
+    enum : signed char {
+        refund = -2
+    };
+    const std::atomic<int> shared{-10};
+    const struct {
+        int n : 4;
+    } packed{-5};
+    crdt::pn_counter<> x;
+    const auto increment = &crdt::pn_counter<>::increment;
+    CHECK((x.*increment)(a, refund).has_value());
+    CHECK(x.increment(a, shared).has_value());
+    CHECK(x.increment(a, packed.n).has_value());
+    CHECK(x.increment(a, true).has_value());
+    CHECK(x.increment(a, {}).has_value());
+    CHECK(x.value() == -16);
+
+    constexpr auto least = std::numeric_limits<std::int64_t>::min();
+    CHECK(crdt::pn_counter<>().increment(a, least).value().value() == least);
 }
 
 TEST_CASE("counters do not wrap") {

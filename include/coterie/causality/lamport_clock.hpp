@@ -19,6 +19,7 @@
 // Source: Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM 21(7), 1978.
 
 #include <atomic>
+#include <concepts>
 #include <cstdint>
 #include <expected>
 #include <limits>
@@ -48,13 +49,19 @@ public:
 
     /// Counts a local event, or a message that you send. Returns: its time, which goes with the message.
     [[nodiscard]] constexpr std::expected<std::uint64_t, clock_errc> tick() noexcept {
-        return receive(0);
+        return receive(std::uint64_t{0});
     }
 
     /// Counts the receipt of a message that was sent at `remote`. Returns: the time of the receipt.
     /// Errors: remote_too_far_ahead, if `remote` is more than `max_ahead` after the last event here.
     [[nodiscard]] constexpr std::expected<std::uint64_t, clock_errc> receive(
         std::uint64_t remote, std::uint64_t max_ahead = detail::any_lamport_time) noexcept;
+    /// Takes a signed time. A negative one is before all events.
+    template <std::signed_integral Time>
+    [[nodiscard]] constexpr std::expected<std::uint64_t, clock_errc> receive(
+        Time remote, std::uint64_t max_ahead = detail::any_lamport_time) noexcept {
+        return receive(static_cast<std::uint64_t>(remote < 0 ? 0 : remote), max_ahead);
+    }
 
     /// Returns the time of the last event, or zero if there was none.
     [[nodiscard]] constexpr std::uint64_t time() const noexcept { return time_; }
@@ -83,11 +90,18 @@ public:
     basic_atomic_lamport_clock& operator=(const basic_atomic_lamport_clock&) = delete;
 
     /// \copydoc lamport_clock::tick
-    [[nodiscard]] std::expected<std::uint64_t, clock_errc> tick() noexcept { return receive(0); }
+    [[nodiscard]] std::expected<std::uint64_t, clock_errc> tick() noexcept {
+        return receive(std::uint64_t{0});
+    }
 
     /// \copydoc lamport_clock::receive
     [[nodiscard]] std::expected<std::uint64_t, clock_errc> receive(
         std::uint64_t remote, std::uint64_t max_ahead = any_lamport_time) noexcept;
+    template <std::signed_integral Time>
+    [[nodiscard]] std::expected<std::uint64_t, clock_errc> receive(
+        Time remote, std::uint64_t max_ahead = any_lamport_time) noexcept {
+        return receive(static_cast<std::uint64_t>(remote < 0 ? 0 : remote), max_ahead);
+    }
 
     /// \copydoc lamport_clock::time
     [[nodiscard]] std::uint64_t time() const noexcept {

@@ -25,6 +25,7 @@
 #include <coterie/causality/counter_table.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/amount.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/exact_sum.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -52,20 +53,27 @@ public:
     /// Says that an or_map cannot remove it. After a remove the same quota could be spent again.
     static constexpr bool is_removable = false;
 
-    /// Adds `n` to the quota of `r`. Returns: the delta.
+    /// Adds an amount to the quota of `r`. Returns: the delta.
     ///
-    /// Errors: counter_overflow if all that was ever put in does not fit 64 bits.
-    std::expected<bounded_counter, crdt_errc> increment(const Replica& r, std::uint64_t n = 1) {
+    /// Errors: invalid_amount if it is negative or not whole; counter_overflow if all that was ever put in does not fit
+    /// 64 bits.
+    std::expected<bounded_counter, crdt_errc> increment(const Replica& r,
+                                                        detail::amount amount = 1) {
+        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+        const std::uint64_t n = amount.magnitude();
         if (n > ~std::uint64_t{0} - put_in().saturated()) {
             return std::unexpected(crdt_errc::counter_overflow);
         }
         return move(r, r, n);
     }
 
-    /// Takes `n` from the quota of `r`. Returns: the delta.
+    /// Takes an amount from the quota of `r`. Returns: the delta.
     ///
-    /// Errors: not_enough_quota; counter_overflow if all that `r` ever took does not fit 64 bits.
-    std::expected<bounded_counter, crdt_errc> decrement(const Replica& r, std::uint64_t n = 1) {
+    /// Errors: invalid_amount; not_enough_quota; counter_overflow if all that `r` ever took does not fit 64 bits.
+    std::expected<bounded_counter, crdt_errc> decrement(const Replica& r,
+                                                        detail::amount amount = 1) {
+        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+        const std::uint64_t n = amount.magnitude();
         if (n > quota(r)) return std::unexpected(crdt_errc::not_enough_quota);
         const std::uint64_t before = taken_.at(r);
         if (n > ~std::uint64_t{0} - before) return std::unexpected(crdt_errc::counter_overflow);
@@ -75,11 +83,14 @@ public:
         return delta;
     }
 
-    /// Moves `n` from the quota of one replica to that of another. Call it at `from`. Returns: the delta.
+    /// Moves an amount from the quota of one replica to that of another. Call it at `from`. Returns: the delta.
     ///
-    /// Errors: not_enough_quota; counter_overflow if all that was ever moved between the two does not fit 64 bits.
+    /// Errors: invalid_amount; not_enough_quota; counter_overflow if all that was ever moved between the two does not
+    /// fit 64 bits.
     std::expected<bounded_counter, crdt_errc> transfer(const Replica& from, const Replica& to,
-                                                       std::uint64_t n) {
+                                                       detail::amount amount) {
+        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+        const std::uint64_t n = amount.magnitude();
         if (n > quota(from)) return std::unexpected(crdt_errc::not_enough_quota);
         if (from == to) return bounded_counter();
         return move(from, to, n);

@@ -20,6 +20,15 @@ enum class crdt_errc : std::uint8_t {
     not_enough_quota,
     /// Two replicas use one replica id. To do: give a new id to the replica that lost its state.
     reused_dot,
+    /// The amount is no whole number of 64 bits, or is negative where only a pn_counter takes that. To do: check
+    /// the amount.
+    invalid_amount,
+    /// The function of an or_map's update merged or returned a value that is not from its key of this map. To do:
+    /// add the elements one by one, or merge whole maps.
+    foreign_value,
+    /// The function of an update changed the map or the replica that had called it. To do: make that change after
+    /// the update.
+    update_in_progress,
 };
 
 [[nodiscard]] constexpr const char* describe(crdt_errc code) noexcept {
@@ -28,6 +37,9 @@ enum class crdt_errc : std::uint8_t {
         case crdt_errc::counter_overflow: return "counter would overflow";
         case crdt_errc::not_enough_quota: return "replica has not enough quota";
         case crdt_errc::reused_dot: return "one dot names two different things";
+        case crdt_errc::invalid_amount: return "amount is negative, fractional or too large";
+        case crdt_errc::foreign_value: return "value is not from this key of this map";
+        case crdt_errc::update_in_progress: return "changed from inside its own update";
     }
     return "unknown crdt error";
 }

@@ -21,6 +21,7 @@
 #include <coterie/causality/counter_table.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/amount.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/exact_sum.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -50,10 +51,13 @@ public:
     /// Says that a copy is cheap: one is kept while a change may have to be undone.
     static constexpr bool is_cheap_to_copy = true;
 
-    /// Adds `n` to the count of `r`. Returns: the delta.
+    /// Adds a number of any arithmetic type to the count of `r`. Returns: the delta.
     ///
-    /// Errors: counter_overflow if the replica's count, or the value, does not fit 64 bits.
-    std::expected<g_counter, crdt_errc> increment(const Replica& r, std::uint64_t n = 1) {
+    /// Errors: invalid_amount if it is negative or not whole; counter_overflow if the replica's count, or the value,
+    /// does not fit 64 bits.
+    std::expected<g_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+        const std::uint64_t n = amount.magnitude();
         if (n > ~std::uint64_t{0} - value()) return std::unexpected(crdt_errc::counter_overflow);
         g_counter delta;
         delta.counts_.raise(r, counts_.at(r) + n);

@@ -17,6 +17,7 @@
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/amount.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -36,26 +37,19 @@ public:
     /// Says that a copy is cheap: one is kept while a change may have to be undone.
     static constexpr bool is_cheap_to_copy = true;
 
-    /// Adds `n`. Returns: the delta.
+    /// Adds a number of any arithmetic type. A negative one counts as a decrement. Returns: the delta.
     ///
-    /// Errors: counter_overflow if all increments together do not fit 64 bits.
-    std::expected<pn_counter, crdt_errc> increment(const Replica& r, std::uint64_t n = 1) {
-        auto change = up_.increment(r, n);
-        if (!change.has_value()) return std::unexpected(change.error());
-        pn_counter delta;
-        delta.up_ = std::move(*change);
-        return delta;
+    /// Errors: invalid_amount if it is not whole; counter_overflow if all increments together, or all decrements, do
+    /// not fit 64 bits.
+    std::expected<pn_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+        return count(amount.is_negative() ? &pn_counter::down_ : &pn_counter::up_, r, amount);
     }
 
-    /// Subtracts `n`. Returns: the delta.
+    /// Subtracts a number of any arithmetic type. A negative one counts as an increment. Returns: the delta.
     ///
-    /// Errors: counter_overflow if all decrements together do not fit 64 bits.
-    std::expected<pn_counter, crdt_errc> decrement(const Replica& r, std::uint64_t n = 1) {
-        auto change = down_.increment(r, n);
-        if (!change.has_value()) return std::unexpected(change.error());
-        pn_counter delta;
-        delta.down_ = std::move(*change);
-        return delta;
+    /// Errors: as increment.
+    std::expected<pn_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
+        return count(amount.is_negative() ? &pn_counter::up_ : &pn_counter::down_, r, amount);
     }
 
     /// Returns all increments less all decrements. If the result does not fit the type, returns the nearest number
@@ -85,6 +79,16 @@ public:
 private:
     friend struct codec<pn_counter>;
     friend struct detail::counter_access;
+
+    std::expected<pn_counter, crdt_errc> count(g_counter<Replica> pn_counter::* side,
+                                               const Replica& r, detail::amount amount) {
+        if (!amount.is_exact()) return std::unexpected(crdt_errc::invalid_amount);
+        auto change = (this->*side).increment(r, amount.magnitude());
+        if (!change.has_value()) return std::unexpected(change.error());
+        pn_counter delta;
+        delta.*side = std::move(*change);
+        return delta;
+    }
 
     g_counter<Replica> up_;
     g_counter<Replica> down_;
