@@ -49,6 +49,9 @@ struct dot_range {
 template <replica_name Replica = replica_id>
 class causal_context {
 public:
+    /// Says that two of these may be unordered, so that no CRDT sorts by them.
+    static constexpr bool is_totally_ordered = false;
+
     using range = dot_range<Replica>;
 
     /// Returns true if an event is in the set.

@@ -42,6 +42,9 @@ namespace coterie::inline v0::causality {
 template <std::regular Value, replica_name Replica = replica_id>
 class dotted_version_vector_set {
 public:
+    /// Says that two of these may be unordered, so that no CRDT sorts by them.
+    static constexpr bool is_totally_ordered = false;
+
     /// The type of the context, which a client returns to say what it has read.
     using context_type = version_vector<Replica>;
 

@@ -36,6 +36,9 @@ namespace coterie::inline v0::causality {
 template <replica_name Replica = replica_id>
 class vector_clock {
 public:
+    /// Says that two of these may be unordered, so that no CRDT sorts by them.
+    static constexpr bool is_totally_ordered = false;
+
     vector_clock() = default;
     explicit vector_clock(version_vector<Replica> events) : events_(std::move(events)) {}
 

@@ -37,6 +37,9 @@ namespace coterie::inline v0::causality {
 template <replica_name Replica = replica_id>
 class version_vector {
 public:
+    /// Says that two of these may be unordered, so that no CRDT sorts by them.
+    static constexpr bool is_totally_ordered = false;
+
     /// Returns the number of seen events of a replica: 0 if the replica is unknown.
     [[nodiscard]] std::uint64_t at(const Replica& r) const { return seen_.at(r); }
 

@@ -8,7 +8,7 @@
 //   auto delta = best.assign(17);
 //   if (const int* v = best.value()) ...
 //
-// Guarantees: the largest (smallest) assignment is never lost. Loses: all others.
+// Guarantees: the largest (smallest) assignment is never lost. Loses: all others. NaN loses against every number.
 
 #include <concepts>
 #include <expected>
@@ -17,6 +17,7 @@
 #include <utility>
 
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline v0::crdt {
@@ -26,6 +27,8 @@ namespace detail {
 /// What both registers are: the largest value where `IsMax`, the smallest otherwise. No value is worse than any.
 template <class Derived, class T, bool IsMax>
 class extreme_register {
+    static_assert(check_order<T>());
+
 public:
     /// Assigns a value, if it is better. Returns: the delta.
     Derived assign(T v) {
@@ -54,12 +57,19 @@ public:
     /// Whether the value of `b` is at least as good.
     friend bool operator<=(const Derived& a, const Derived& b) {
         if (!a.best_ || !b.best_) return !a.best_;
-        return IsMax ? !(*b.best_ < *a.best_) : !(*a.best_ < *b.best_);
+        if (detail::has_nan(*b.best_) && !detail::has_nan(*a.best_))
+            return is_worse(*a.best_, *b.best_);
+        return !is_worse(*b.best_, *a.best_);
     }
-    friend bool operator==(const Derived& a, const Derived& b) { return a.best_ == b.best_; }
+    friend bool operator==(const Derived& a, const Derived& b) {
+        return a.best_ == b.best_ ||
+               (detail::has_nan(a.best_) && detail::has_nan(b.best_) && a <= b && b <= a);
+    }
 
 private:
     friend struct codec<Derived>;
+
+    static bool is_worse(const T& a, const T& b) { return IsMax ? a < b : b < a; }
 
     std::optional<T> best_;
 };

@@ -11,7 +11,8 @@
 // Loses, without a notice: all concurrent assignments but one. If clocks disagree, a later assignment may also lose
 // against an earlier one of a replica whose clock is ahead. If that matters, take mv_register, which keeps them. The
 // timestamps of a hybrid clock are never behind a value that was read. Any other totally ordered type will do, such
-// as a Lamport timestamp or a sequence number of your own.
+// as a Lamport timestamp or a sequence number of your own. A partially ordered timestamp, such as a vector_clock, does
+// not compile. NaN loses against every number, as a timestamp and in a tie of values.
 // Source: Shapiro et al., INRIA RR-7506, 2011, section 3.2.1.
 
 #include <concepts>
@@ -23,6 +24,7 @@
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline v0::crdt {
@@ -34,6 +36,8 @@ namespace coterie::inline v0::crdt {
 template <std::totally_ordered T, std::totally_ordered Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>
 class lww_register {
+    static_assert(detail::check_time_order<Timestamp>() && detail::check_order<Replica>());
+
 public:
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::lww_register;
@@ -60,7 +64,7 @@ public:
 
     /// Takes the later assignment of both states.
     void merge(const lww_register& other) {
-        if (!(last_ < other.last_)) return;
+        if (!is_before(other)) return;
         auto copy = other.last_;
         last_ = std::move(copy);
     }
@@ -72,12 +76,36 @@ public:
 
     /// Returns whether the assignment of `b` is that of `a`, or a later one.
     friend bool operator<=(const lww_register& a, const lww_register& b) {
-        return a.last_ <= b.last_;
+        if constexpr (may_be_unordered) {
+            return !b.is_before(a);
+        } else {
+            return a.last_ <= b.last_;
+        }
     }
-    friend bool operator==(const lww_register&, const lww_register&) = default;
+    friend constexpr bool operator==(const lww_register& a, const lww_register& b) {
+        if constexpr (may_be_unordered) {
+            if (detail::has_nan(a.last_) && detail::has_nan(b.last_)) return a <= b && b <= a;
+        }
+        return a.last_ == b.last_;
+    }
 
 private:
     friend struct codec<lww_register>;
+
+    static constexpr bool may_be_unordered =
+        detail::has_partial_ordering<Timestamp> || detail::has_partial_ordering<T>;
+
+    [[nodiscard]] bool is_before(const lww_register& other) const {
+        if constexpr (may_be_unordered) {
+            if (!last_ || !other.last_) return other.last_.has_value();
+            if (detail::loses_to(*timestamp(), *other.timestamp())) return true;
+            if (detail::loses_to(*other.timestamp(), *timestamp())) return false;
+            if (!(*writer() == *other.writer())) return *writer() < *other.writer();
+            return detail::loses_tie(*value(), *other.value());
+        } else {
+            return last_ < other.last_;
+        }
+    }
 
     std::optional<std::tuple<Timestamp, Replica, T>> last_;
 };
