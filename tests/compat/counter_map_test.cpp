@@ -236,4 +236,8 @@ TEST_CASE("a damaged map is refused at the place of the damage") {
         CHECK(crdt::open<tiny_counter_map>(bytes).error() ==
               decode_error{decode_errc::invalid_value, 6});
     }
+    auto bytes = test::from_hex("43524454 03 0f64016464 000000");
+    writer(bytes).fixed(crc32c(bytes));
+    CHECK(crdt::open<tiny_counter_map>(bytes).error() ==
+          decode_error{decode_errc::invalid_value, 10});
 }

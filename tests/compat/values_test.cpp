@@ -43,6 +43,7 @@ namespace {
 struct reopened {
     std::string text;
     std::vector<std::byte> bytes;  ///< what today's build writes for the value
+    std::vector<std::byte> without_signature{};
 };
 
 template <class T>
@@ -51,7 +52,8 @@ std::expected<reopened, decode_error> reopen_as(const value_row& row, const deco
         if (row.is_sealed()) {
             const auto x = crdt::open<T>(row.bytes, limits);
             if (!x) return std::unexpected(x.error());
-            return reopened{value_text::whole(*x), crdt::seal(*x)};
+            return reopened{value_text::whole(*x), crdt::seal(*x),
+                            crdt::seal_without_signature(*x)};
         }
     }
     const auto x = decode<T>(row.bytes, limits);
@@ -134,6 +136,21 @@ TEST_CASE("today's build writes the bytes of the release, or the last ones of wi
             }
         }
     }
+}
+
+TEST_CASE("an envelope without a signature has the bytes of the last version before 3") {
+    int sealed = 0;
+    for (const value_row& row : value_rows("ec43dc4")) {
+        if (!row.is_sealed()) continue;
+        CAPTURE(row.line, row.type);
+        std::string expected = test::to_hex(row.bytes);
+        for (const std::string& hex : later_bytes("ec43dc4", row)) {
+            if (test::from_hex(hex).at(4) < std::byte{3}) expected = hex;
+        }
+        CHECK(test::to_hex(reopen(row).value().without_signature) == expected);
+        ++sealed;
+    }
+    CHECK(sealed > 0);
 }
 
 TEST_CASE("a value of a newer version is refused as such, at the byte of the version") {

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/crdt/envelope.hpp>
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <random>
 #include <span>
 #include <string>
@@ -13,6 +16,7 @@
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/flag.hpp>
+#include <coterie/crdt/lww_register.hpp>
 #include <coterie/crdt/or_set.hpp>
 
 #include "support/catch.hpp"
@@ -129,7 +133,7 @@ TEST_CASE("what is no envelope, of another version, or of another type is told, 
         CHECK(crdt::open<words>(resealed(changed)).error() ==
               decode_error{decode_errc::invalid_value, at});
     }
-    for (const std::byte version : {std::byte{0}, std::byte{2}, std::byte{255}}) {
+    for (const std::byte version : {std::byte{0}, std::byte{2}, std::byte{4}, std::byte{255}}) {
         auto changed = bytes;
         changed[4] = version;
         CHECK(crdt::open<words>(resealed(changed)).error() ==
@@ -152,11 +156,41 @@ TEST_CASE("an envelope with a right checksum may still be hostile") {
             changed[6 + random() % (changed.size() - 10)] = static_cast<std::byte>(random());
         changed = resealed(changed);
         const auto opened = crdt::open<words>(changed);
-        if (opened.has_value()) CHECK(crdt::seal(*opened) == changed);
+        // A changed signature may still match, because an opaque type matches any other.
+        if (opened.has_value() &&
+            std::ranges::equal(std::span(changed).first(9), std::span(bytes).first(9))) {
+            CHECK(crdt::seal(*opened) == changed);
+        }
     }
 }
 
 TEST_CASE("an envelope keeps to the limits") {
     CHECK(crdt::open<words>(crdt::seal(some_words()), {.max_bytes = 10}).error().code ==
           decode_errc::limit_exceeded);
+}
+
+TEST_CASE("without limits, a value above the default limits opens") {
+    const decode_limits defaults;
+    crdt::lww_register<std::string, int> x;
+    (void)x.assign({1, 0}, 1, std::string(defaults.max_elements + 1, 'x'));
+    const auto bytes = crdt::seal(x);
+    const bool is_equal = crdt::open<decltype(x)>(bytes) == x;
+    CHECK(is_equal);
+    CHECK(crdt::open<decltype(x)>(bytes, defaults).error().code == decode_errc::limit_exceeded);
+}
+
+TEST_CASE("without limits, memory is bounded by the size of the input") {
+    constexpr std::size_t mebibyte = 1 << 20;
+    using crdt::detail::limits_for_input;
+    CHECK(limits_for_input(2 * mebibyte).max_memory == decode_limits().max_memory);
+    CHECK(limits_for_input(10 * mebibyte).max_memory == 1280 * mebibyte);
+    CHECK(limits_for_input(160 * mebibyte).max_bytes == 160 * mebibyte);
+    CHECK(limits_for_input(~std::size_t{0} / 2).max_memory == ~std::size_t{0});
+
+    // Each element takes one byte of the input and 64 KiB of memory.
+    using wide = std::vector<std::optional<std::array<std::uint64_t, 1 << 13>>>;
+    crdt::lww_register<std::vector<std::optional<std::uint8_t>>, int> x;
+    (void)x.assign({1, 0}, 1, std::vector<std::optional<std::uint8_t>>(1 << 13));
+    CHECK(crdt::open<crdt::lww_register<wide, int>>(crdt::seal_without_signature(x)).error().code ==
+          decode_errc::memory_exceeded);
 }

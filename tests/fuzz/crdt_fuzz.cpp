@@ -9,12 +9,15 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include <coterie/causality/causal_context.hpp>
 #include <coterie/causality/dotted_version_vector_set.hpp>
 #include <coterie/causality/retired_replicas.hpp>
 #include <coterie/causality/vector_clock.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/crc32c.hpp>
+#include <coterie/core/wire.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/envelope.hpp>
 #include <coterie/crdt/extreme_register.hpp>
@@ -100,5 +103,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     // The same bytes as they come from outside: whatever they are, an error says where.
     const auto opened = crdt::open<crdt::mv_register<std::string, name>>(bytes);
     if (!opened.has_value()) demand(opened.error().offset <= size);
+    // And as the signature and the value of an envelope whose checksum is right.
+    std::vector<std::byte> sealed;
+    writer w(sealed);
+    w.raw(crdt::detail::envelope_magic);
+    w.version(crdt::detail::version_with_signature);
+    w.raw(bytes);
+    w.fixed(crc32c(sealed));
+    const auto checked = crdt::open<crdt::mv_register<std::string, name>>(sealed);
+    if (!checked.has_value()) demand(checked.error().offset <= sealed.size());
     return 0;
 }

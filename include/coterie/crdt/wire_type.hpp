@@ -3,7 +3,8 @@
 
 // The number that says which replicated value an envelope holds; see envelope.hpp.
 //
-//   1 to 127    coterie's types; each number keeps its meaning for ever
+//   1 to 95     coterie's types; each number keeps its meaning for ever
+//   96 to 127   the types of elements, keys and timestamps, in the signature of an envelope
 //   128 to 255  your own types; coterie never uses these
 //
 //   struct checklist {
@@ -38,7 +39,7 @@ enum class wire_type : std::uint8_t {
 /// The wire type of a CRDT of your own: a number from 128 to 255.
 ///
 /// Another number does not compile. Give each of your types a number of its own, and never give that number to
-/// another type: `open` tells types apart by nothing else.
+/// another type: `open` tells them apart by it, and by a `name_on_wire` if their codecs have one.
 template <int Number>
     requires(Number >= 128 && Number <= 255)
 inline constexpr wire_type user_wire_type{Number};

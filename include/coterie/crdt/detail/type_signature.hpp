@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The signature in an envelope, which says how the parts of a value are encoded. Without it the varint 7 would open as
+// the zigzag varint -4. It describes the encoding and not the C++ type, so it is the same on every platform, and a
+// std::uint32_t still opens as a std::uint64_t.
+//
+// A signature is a tree in prefix order. A node is a tag, and for some tags a number. The tag of a CRDT is its
+// wire_type, and its children are its template arguments. See docs/wire-format.md.
+
+#include <array>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <coterie/causality/replica_id.hpp>
+#include <coterie/core/crc32c.hpp>
+#include <coterie/core/nothing.hpp>
+#include <coterie/core/wire.hpp>
+#include <coterie/crdt/wire_type.hpp>
+
+// Declarations are enough here, and the headers of the clocks would make envelope.hpp much larger.
+namespace coterie::inline v0::causality {
+
+/// See causality/hybrid_timestamp.hpp and its neighbours.
+class hybrid_timestamp;
+template <class Replica>
+struct lamport_timestamp;
+template <replica_name Replica>
+class version_vector;
+template <replica_name Replica>
+class vector_clock;
+template <replica_name Replica>
+class retired_replicas;
+template <replica_name Replica>
+class causal_context;
+template <std::regular Value, replica_name Replica>
+class dotted_version_vector_set;
+
+}  // namespace coterie::inline v0::causality
+
+namespace coterie::inline v0::crdt::detail {
+
+/// The tags that are no CRDT. They are stored, so their numbers never change.
+enum class type_tag : std::uint8_t {
+    opaque = 96,
+    named = 97,
+    nothing = 98,
+    boolean = 99,
+    byte = 100,
+    signed_byte = 101,
+    varint = 102,
+    svarint = 103,
+    fixed_unsigned = 104,
+    binary32 = 105,
+    binary64 = 106,
+    fixed_bytes = 107,
+    replica_id = 108,
+    hybrid_timestamp = 109,
+    list = 110,
+    optional = 111,
+    array = 112,
+    pair = 113,
+    counter_table = 114,
+    causal_context = 115,
+    dotted_version_vector_set = 116,
+};
+
+static_assert(!is_assigned(wire_type{std::to_underlying(type_tag::opaque)}));
+
+/// Returns the number of template arguments of a CRDT. One of a user has the signature of its codec as its child.
+constexpr std::size_t child_count(wire_type type) noexcept {
+    using enum wire_type;
+    switch (type) {
+        case g_counter:
+        case pn_counter:
+        case bounded_counter:
+        case g_set:
+        case two_phase_set:
+        case max_register:
+        case min_register:
+        case ew_flag:
+        case dw_flag: return 1;
+        case or_set:
+        case rw_set:
+        case mv_register: return 2;
+        case lww_register:
+        case or_map: return 3;
+        case lww_map: return 4;
+    }
+    return 1;
+}
+
+/// A node of a signature.
+struct type_node {
+    type_tag tag;
+    std::uint64_t number = 0;
+
+    [[nodiscard]] constexpr bool has_number() const noexcept {
+        using enum type_tag;
+        return tag == named || tag == fixed_unsigned || tag == fixed_bytes || tag == array;
+    }
+    [[nodiscard]] constexpr bool is_crdt() const noexcept {
+        return is_assigned(wire_type{std::to_underlying(tag)});
+    }
+    [[nodiscard]] constexpr std::size_t children() const noexcept {
+        if (is_crdt()) return child_count(wire_type{std::to_underlying(tag)});
+        if (tag == type_tag::pair || tag == type_tag::dotted_version_vector_set) return 2;
+        return tag >= type_tag::list ? 1 : 0;
+    }
+
+    void write(writer& w) const {
+        w.fixed(std::to_underlying(tag));
+        if (has_number()) w.varint(number);
+    }
+    static type_node read(reader& r) noexcept {
+        type_node node{type_tag{r.fixed<std::uint8_t>()}};
+        const bool is_known =
+            node.tag >= type_tag::opaque && node.tag <= type_tag::dotted_version_vector_set;
+        if (!is_known && !node.is_crdt()) (void)r.fail(decode_errc::invalid_value);
+        if (node.has_number()) node.number = r.varint();
+        return node;
+    }
+
+    friend constexpr bool operator==(const type_node&, const type_node&) = default;
+};
+
+/// Writes the signature of a type that is encoded by its codec.
+template <class T>
+struct signature;
+
+/// A signature of one node and its children.
+template <type_node Node, class... Children>
+struct signature_of {
+    static void write(writer& w) {
+        Node.write(w);
+        (signature<Children>::write(w), ...);
+    }
+};
+
+template <type_tag Tag, class... Children>
+using tagged = signature_of<type_node{Tag}, Children...>;
+
+/// Returns the node of a type without parts.
+template <class T>
+type_node leaf_of() {
+    using enum type_tag;
+    if constexpr (coterie::detail::wire_integer<T>) {
+        if (sizeof(T) == 1) return {std::signed_integral<T> ? signed_byte : byte};
+        return {std::signed_integral<T> ? svarint : varint};
+    } else if constexpr (std::same_as<T, float> || std::same_as<T, double>) {
+        return {std::same_as<T, float> ? binary32 : binary64};
+    } else if constexpr (coterie::detail::byte_array_value<T> && requires { codec<T>::size; }) {
+        return {fixed_bytes, codec<T>::size};
+    } else if constexpr (requires { codec<T>::name_on_wire; }) {
+        const std::string_view name = codec<T>::name_on_wire;
+        return {named, crc32c(std::as_bytes(std::span(name)))};
+    } else {
+        return {opaque};
+    }
+}
+
+/// Writes the signatures of the template arguments of one of the library's CRDTs.
+template <wire_type Type, class L>
+struct crdt_arguments {};
+template <wire_type Type, template <class...> class Crdt, class First, class... Rest>
+    requires(Type < user_wire_type<128> && child_count(Type) == 1 + sizeof...(Rest))
+struct crdt_arguments<Type, Crdt<First, Rest...>> {
+    static void write(writer& w) {
+        // An or_set stores unsigned integers in their full width.
+        if constexpr (Type == wire_type::or_set && coterie::detail::wire_integer<First> &&
+                      std::unsigned_integral<First> && sizeof(First) > 1) {
+            type_node{type_tag::fixed_unsigned, sizeof(First)}.write(w);
+        } else {
+            signature<First>::write(w);
+        }
+        (signature<Rest>::write(w), ...);
+    }
+};
+
+/// Writes the signature of a CRDT.
+template <class L>
+void write_crdt_signature(writer& w) {
+    constexpr wire_type type = L::type_on_wire;
+    w.fixed(std::to_underlying(type));
+    if constexpr (requires { crdt_arguments<type, L>::write(w); }) {
+        crdt_arguments<type, L>::write(w);
+    } else {
+        for (std::size_t i = 0; i < child_count(type); ++i) leaf_of<L>().write(w);
+    }
+}
+
+template <class T>
+struct signature {
+    static void write(writer& w) {
+        if constexpr (requires { requires is_assigned(T::type_on_wire); }) {
+            write_crdt_signature<T>(w);
+        } else {
+            leaf_of<T>().write(w);
+        }
+    }
+};
+
+template <>
+struct signature<nothing> : tagged<type_tag::nothing> {};
+template <>
+struct signature<bool> : tagged<type_tag::boolean> {};
+template <>
+struct signature<std::string> : tagged<type_tag::list, std::uint8_t> {};
+template <class T>
+struct signature<std::vector<T>> : tagged<type_tag::list, T> {};
+template <class T>
+struct signature<std::optional<T>> : tagged<type_tag::optional, T> {};
+template <class A, class B>
+struct signature<std::pair<A, B>> : tagged<type_tag::pair, A, B> {};
+template <class T, std::size_t N>
+struct signature<std::array<T, N>> : signature_of<type_node{type_tag::array, N}, T> {};
+template <class T>
+struct signature<std::array<T, 2>> : tagged<type_tag::pair, T, T> {};
+
+template <>
+struct signature<causality::replica_id> : tagged<type_tag::replica_id> {};
+template <>
+struct signature<causality::hybrid_timestamp> : tagged<type_tag::hybrid_timestamp> {};
+template <class R>
+struct signature<causality::lamport_timestamp<R>> : tagged<type_tag::pair, std::uint64_t, R> {};
+template <class R>
+struct signature<causality::version_vector<R>> : tagged<type_tag::counter_table, R> {};
+template <class R>
+struct signature<causality::vector_clock<R>> : tagged<type_tag::counter_table, R> {};
+template <class R>
+struct signature<causality::retired_replicas<R>> : tagged<type_tag::counter_table, R> {};
+template <class R>
+struct signature<causality::causal_context<R>> : tagged<type_tag::causal_context, R> {};
+template <class T, class R>
+struct signature<causality::dotted_version_vector_set<T, R>>
+    : tagged<type_tag::dotted_version_vector_set, T, R> {};
+
+/// Skips `trees` signatures. It does not recurse, because hostile bytes may nest without a limit.
+inline void skip_signatures(reader& r, std::size_t trees) noexcept {
+    for (; trees > 0 && r.ok(); --trees) trees += type_node::read(r).children();
+}
+
+/// Reads a signature, and fails at its first node that differs from `expected`. An opaque node matches any tree, but
+/// not at the root.
+inline void check_signature(reader& r, std::span<const std::byte> expected) noexcept {
+    reader own(expected);
+    if (r.fixed<std::uint8_t>() != own.fixed<std::uint8_t>())
+        (void)r.fail(decode_errc::invalid_value);
+    while (own.remaining() > 0 && r.ok()) {
+        const type_node wanted = type_node::read(own), found = type_node::read(r);
+        if (wanted.tag == type_tag::opaque || found.tag == type_tag::opaque) {
+            skip_signatures(own, wanted.children());
+            skip_signatures(r, found.children());
+        } else if (wanted != found) {
+            (void)r.fail(decode_errc::invalid_value);
+        }
+    }
+}
+
+}  // namespace coterie::inline v0::crdt::detail
