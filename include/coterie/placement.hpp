@@ -12,3 +12,4 @@
 #include <coterie/placement/node.hpp>
 #include <coterie/placement/rendezvous.hpp>
 #include <coterie/placement/spread.hpp>
+#include <coterie/placement/token.hpp>

@@ -4,7 +4,7 @@
 // Consistent hashing with bounded loads: no node gets much more than its share.
 //
 //   placement::bounded_loads loads(ring, 1.25);
-//   const auto n = loads.add(hash64("session 17"));      // the next node that is not full
+//   const auto n = loads.add_key("session 17");          // the next node that is not full
 //   loads.remove(n);
 //
 // Use it for work that any node can do, such as requests and connections. Place copies of data with hash_ring. After a
@@ -20,6 +20,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 
 namespace coterie::inline v0::placement {
 
@@ -37,12 +38,17 @@ public:
     }
     explicit bounded_loads(const hash_ring&& ring, double factor = 1.25) = delete;
 
-    /// Gives one unit to the first node on the ring that is not full. Returns: that node.
+    /// Gives one unit to the first node on the ring, from a key on, that is not full. Returns: that node.
+    template <placement_key Key>
+    node_index add_key(const Key& key) {
+        return add(key_token(key));
+    }
+    /// Does the same for a key with this hash, which must not be a std::hash: see token.hpp.
     ///
     /// Complexity: passes 2/(factor - 1)^2 points on average, for a factor below 2.
-    node_index add(std::uint64_t hash) {
+    node_index add(hash_token hash) {
         ++total_;
-        std::size_t at = ring_->arc_of(hash);
+        std::size_t at = ring_->arc_of(hash.value());
         while (is_full(ring_->points_[at].owner)) at = at + 1 == ring_->points() ? 0 : at + 1;
         const node_index n = ring_->points_[at].owner;
         ++loads_[n];

@@ -4,12 +4,12 @@
 // Which nodes hold the copies of a key: consistent hashing on a ring.
 //
 //   const auto ring = placement::hash_ring::make({{.name = "a"}, {.name = "b"}, {.name = "c"}, {.name = "d"}}).value();
-//   for (const auto n : ring.replicas(hash64("cart 17")))
+//   for (const auto n : ring.replicas_of_key("cart 17"))
 //       std::puts(ring.nodes()[n].name.c_str());
 //
 // Each node has points on a ring of all 64-bit numbers. A key belongs to the node of the first point at or after its
-// hash, and its copies belong to the next nodes. When a node comes or goes, only its own copies move. Every machine
-// must hash keys in the same way, for example by core/hash.hpp.
+// token, and its copies belong to the next nodes. When a node comes or goes, only its own copies move. The calls that
+// end in `_key` hash the key in the same way on every machine. The others take your hash as the token: see token.hpp.
 //
 // Sources: Karger et al., "Consistent Hashing and Random Trees", STOC 1997; DeCandia et al., "Dynamo: Amazon's Highly Available
 // Key-value Store", SOSP 2007, section 4.2.
@@ -29,6 +29,7 @@
 #include <coterie/placement/next_nodes.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/placement/spread.hpp>
+#include <coterie/placement/token.hpp>
 
 namespace coterie::inline v0::placement {
 
@@ -41,6 +42,13 @@ struct ring_options {
     std::uint32_t points = 128;
     /// A number that changes the place of all keys.
     std::uint64_t seed = 0;
+
+    /// Returns a message that names an invalid option, or null if all are valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (copies < 1 || copies > 16) return "copies: expected 1 to 16";
+        if (points < 1 || points > 65'536) return "points: expected 1 to 65,536";
+        return nullptr;
+    }
 };
 
 struct moved_range;
@@ -60,30 +68,46 @@ public:
     /// Returns the number of points.
     [[nodiscard]] std::size_t points() const noexcept { return points_.size(); }
 
+    /// Returns the nodes that hold the copies of a key, the preferred one first. A key is a string, bytes or an integer.
+    template <placement_key Key>
+    [[nodiscard]] std::span<const node_index> replicas_of_key(const Key& key) const noexcept {
+        return replicas(key_token(key));
+    }
+    /// Returns the first node of `replicas_of_key(key)`.
+    template <placement_key Key>
+    [[nodiscard]] node_index owner_of_key(const Key& key) const noexcept {
+        return owner(key_token(key));
+    }
+    /// Returns the first `count` nodes for a key: those that hold its copies, and then those that stand in for them.
+    template <placement_key Key>
+    [[nodiscard]] std::vector<node_index> preference_list_of_key(const Key& key,
+                                                                 std::size_t count) const {
+        return preference_list(key_token(key), count);
+    }
+
     /// Returns the nodes that hold the copies of a key with this hash, the preferred one first. These are `copies`
-    /// nodes, or all.
+    /// nodes, or all. The hash must not be a std::hash: see token.hpp.
     ///
     /// Complexity: constant on average; it does not allocate.
-    [[nodiscard]] std::span<const node_index> replicas(std::uint64_t hash) const noexcept {
-        return list_at(arc_of(hash));
+    [[nodiscard]] std::span<const node_index> replicas(hash_token hash) const noexcept {
+        return list_at(arc_of(hash.value()));
     }
     /// Returns the first node of `replicas(hash)`.
-    [[nodiscard]] node_index owner(std::uint64_t hash) const noexcept {
-        return lists_[arc_of(hash) * copies_];
+    [[nodiscard]] node_index owner(hash_token hash) const noexcept {
+        return lists_[arc_of(hash.value()) * copies_];
     }
     /// Returns the last hash of the range that begins with `hash` and has the same nodes.
     ///
     /// Complexity: as `replicas`.
-    [[nodiscard]] std::uint64_t same_until(std::uint64_t hash) const noexcept {
-        const std::uint64_t end = points_[arc_of(hash)].at;
-        return hash <= end ? end : std::numeric_limits<std::uint64_t>::max();
+    [[nodiscard]] std::uint64_t same_until(hash_token hash) const noexcept {
+        const std::uint64_t end = points_[arc_of(hash.value())].at;
+        return hash.value() <= end ? end : std::numeric_limits<std::uint64_t>::max();
     }
     /// Returns the first `count` nodes for a key: `replicas`, and then the nodes that stand in, in this order, when
     /// these fail.
     ///
     /// Complexity: it passes points until it has met `count` nodes, and enough of each zone or rack.
-    [[nodiscard]] std::vector<node_index> preference_list(std::uint64_t hash,
-                                                          std::size_t count) const;
+    [[nodiscard]] std::vector<node_index> preference_list(hash_token hash, std::size_t count) const;
 
     friend bool operator==(const hash_ring&, const hash_ring&) = default;
 
@@ -125,8 +149,7 @@ private:
 
 inline std::expected<hash_ring, placement_errc> hash_ring::make(std::vector<node> nodes,
                                                                 ring_options options) {
-    if (options.copies < 1 || options.copies > 16 || options.points < 1 || options.points > 65'536)
-        return std::unexpected(placement_errc::invalid_option);
+    if (options.find_bad() != nullptr) return std::unexpected(placement_errc::invalid_option);
     auto sorted = detail::sorted(std::move(nodes));
     if (!sorted.has_value()) return std::unexpected(sorted.error());
     double count = 0;
@@ -177,13 +200,14 @@ inline void hash_ring::add_lists() {
     }
 }
 
-inline std::vector<node_index> hash_ring::preference_list(std::uint64_t hash,
+inline std::vector<node_index> hash_ring::preference_list(hash_token hash,
                                                           std::size_t count) const {
     std::vector<node_index> order;
     if (count == 0) return order;
     std::vector<bool> is_passed(nodes_.size());
     detail::list_watch list(where_, count);
-    for (std::size_t i = arc_of(hash); !list.is_known(); i = i + 1 == points_.size() ? 0 : i + 1) {
+    for (std::size_t i = arc_of(hash.value()); !list.is_known();
+         i = i + 1 == points_.size() ? 0 : i + 1) {
         const node_index n = points_[i].owner;
         if (is_passed[n]) continue;
         is_passed[n] = true;

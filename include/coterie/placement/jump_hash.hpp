@@ -3,7 +3,7 @@
 
 // Gives each key a number below `buckets`, without a table. For numbered shards of which only the last can go.
 //
-//   const auto shard = placement::jump_hash(hash64("cart 17"), 12);
+//   const auto shard = placement::jump_hash_of_key("cart 17", 12);
 //
 // Source: Lamping and Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm", 2014.
 
@@ -11,10 +11,11 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/unfused.hpp>
+#include <coterie/placement/token.hpp>
 
 namespace coterie::inline v0::placement {
 
-/// Returns the bucket of a key, below `buckets`. With one more bucket, a key stays or goes to the new one.
+/// Returns the bucket of a hash, below `buckets`. With one more bucket, a key stays or goes to the new one.
 ///
 /// Requires: 0 < buckets < 2^31. Complexity: ln(buckets) steps on average.
 [[nodiscard]] constexpr std::uint32_t jump_hash(std::uint64_t hash,
@@ -30,6 +31,13 @@ namespace coterie::inline v0::placement {
         next = static_cast<std::uint64_t>(static_cast<double>(bucket + 1) * jump);
     }
     return static_cast<std::uint32_t>(bucket);
+}
+
+/// Returns the bucket of a key, below `buckets`. It is `jump_hash` of the key's token.
+template <placement_key Key>
+[[nodiscard]] constexpr std::uint32_t jump_hash_of_key(const Key& key,
+                                                       std::uint32_t buckets) noexcept {
+    return jump_hash(key_token(key), buckets);
 }
 
 }  // namespace coterie::inline v0::placement

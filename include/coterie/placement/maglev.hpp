@@ -6,7 +6,7 @@
 // connections and requests, not for data.
 //
 //   const auto table = placement::maglev::make({{.name = "a"}, {.name = "b"}, {.name = "c"}}).value();
-//   table.owner(hash64("session 17"));
+//   table.owner_of_key("session 17");
 //
 // Source: Eisenbud et al., "Maglev: A Fast and Reliable Software Network Load Balancer", NSDI 2016, section 3.4.
 
@@ -21,6 +21,7 @@
 
 #include <coterie/core/bits.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/placement/token.hpp>
 
 namespace coterie::inline v0::placement {
 
@@ -41,10 +42,15 @@ public:
     /// Returns the node of each entry.
     [[nodiscard]] const std::vector<node_index>& entries() const noexcept { return entries_; }
 
-    /// Returns the node of a key with this hash.
-    [[nodiscard]] node_index owner(std::uint64_t hash) const noexcept {
+    /// Returns the node of a key: a string, bytes or an integer.
+    template <placement_key Key>
+    [[nodiscard]] node_index owner_of_key(const Key& key) const noexcept {
+        return owner(key_token(key));
+    }
+    /// Returns the node of a key with this hash, which must not be a std::hash: see token.hpp.
+    [[nodiscard]] node_index owner(hash_token hash) const noexcept {
         return entries_[static_cast<std::size_t>(
-            coterie::detail::multiply(hash, entries_.size()).high)];
+            coterie::detail::multiply(hash.value(), entries_.size()).high)];
     }
 
 private:

@@ -4,17 +4,15 @@
 // The nodes that hold keys, and errors, for the other headers of placement/.
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <limits>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
+#include <coterie/placement/token.hpp>
 
 namespace coterie::inline v0::placement {
 
@@ -45,7 +43,7 @@ enum class placement_errc : std::uint8_t {
     duplicate_name,
     /// A weight is outside 1e-100 to 1e100, or more than a million times another one. To do: keep weights near 1.
     invalid_weight,
-    /// An option is outside its range. To do: see the ranges in ring_options.
+    /// An option is outside its range. To do: call `find_bad()` of the options, which names it.
     invalid_option,
     /// There are more points or entries than can be counted. To do: use fewer points, or lower weights.
     too_large,
@@ -70,14 +68,7 @@ namespace detail {
 
 /// The same on every machine, whatever hash the keys have.
 constexpr std::uint64_t hash_of_name(std::string_view name, std::uint64_t seed) noexcept {
-    std::uint64_t hash = coterie::detail::mix64(seed ^ name.size());
-    std::uint64_t word = 0;
-    for (std::size_t i = 0; i < name.size(); ++i) {
-        word = word << 8 | static_cast<unsigned char>(name[i]);
-        if (i % 8 == 7 || i + 1 == name.size())
-            hash = coterie::detail::mix64(hash ^ std::exchange(word, 0)) + 0x9E37'79B9'7F4A'7C15;
-    }
-    return hash;
+    return stable_hash(name.data(), name.size(), seed);
 }
 
 /// The nodes by name.

@@ -5,7 +5,7 @@
 // needs no memory, but a lookup visits every node. So use it for a few dozen nodes, and hash_ring for more.
 //
 //   const auto nodes = placement::rendezvous::make({{.name = "a"}, {.name = "b", .weight = 2}, {.name = "c"}}).value();
-//   nodes.owner(hash64("cart 17"));
+//   nodes.owner_of_key("cart 17");
 //
 // Source: Thaler and Ravishankar, "Using Name-Based Mappings to Increase Hit Rates", 1998; Schindelhauer and Schomaker, "Weighted
 // Distributed Hash Tables", SPAA 2005.
@@ -22,6 +22,7 @@
 #include <coterie/core/unfused.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/placement/spread.hpp>
+#include <coterie/placement/token.hpp>
 
 namespace coterie::inline v0::placement {
 
@@ -49,6 +50,18 @@ public:
     /// Returns the nodes, sorted by name.
     [[nodiscard]] const std::vector<node>& nodes() const noexcept { return nodes_; }
 
+    /// Returns the node of a key: a string, bytes or an integer.
+    template <placement_key Key>
+    [[nodiscard]] node_index owner_of_key(const Key& key) const noexcept {
+        return owner(key_token(key));
+    }
+    /// Returns the first `count` nodes for a key: those that hold its copies, and then those that stand in for them.
+    template <placement_key Key>
+    [[nodiscard]] std::vector<node_index> preference_list_of_key(const Key& key,
+                                                                 std::size_t count) const {
+        return preference_list(key_token(key), count);
+    }
+
     /// Returns the node that holds a key with this hash.
     ///
     /// Complexity: linear in the nodes; it does not allocate.
@@ -62,7 +75,7 @@ public:
             }
         return best;
     }
-    /// Returns the first `count` nodes for a key: those that hold its copies, and then those that stand in for them.
+    /// Returns the first `count` nodes for a key with this hash.
     ///
     /// Complexity: n ln(n) for n nodes.
     [[nodiscard]] std::vector<node_index> preference_list(std::uint64_t hash,
