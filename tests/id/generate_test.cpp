@@ -14,6 +14,7 @@
 
 #include "core/child.hpp"
 #include "support/catch.hpp"
+#include "support/clocks.hpp"
 
 using namespace coterie;
 using coterie::id::ulid;
@@ -90,6 +91,39 @@ TEST_CASE("a child of fork has nothing of its parent's") {
     check_fork<ulid>(id::generate_ulid);
     check_fork<uuid>(id::generate_uuid_v7);
     check_fork<uuid>(id::generate_uuid_v4);
+}
+
+TEMPLATE_TEST_CASE("ids in one line go on after a clock that was ahead is corrected", "",
+                   id::ulid_generator<manual_clock&>, id::uuid_v7_generator<manual_clock&>) {
+    const sys_milliseconds right = test::some_day, wrong = right + std::chrono::hours(2);
+    manual_clock clock(right);
+    TestType ids({}, clock);
+    const auto next = [&ids] { return id::detail::next_or_restart(ids).value(); };
+    std::set<decltype(next())> seen;
+    const auto check_growing_at = [&](sys_milliseconds now, sys_milliseconds in_ids) {
+        clock.set(now);
+        auto last = next();
+        for (int i = 0; i < 100; ++i) {
+            CHECK(last.timestamp() == in_ids);
+            CHECK(seen.insert(last).second);
+            const auto made = next();
+            CHECK(last < made);
+            last = made;
+        }
+    };
+    check_growing_at(right, right);
+    check_growing_at(wrong, wrong);
+
+    // A step of up to 10 s keeps the order.
+    clock.set(wrong - std::chrono::seconds(10));
+    CHECK(*seen.rbegin() < next());
+    check_growing_at(wrong - std::chrono::seconds(10), wrong);
+
+    // A generator of the user's keeps its policy. The milliseconds that come a second time repeat no id.
+    clock.set(right);
+    CHECK(ids.next().error().code == id::id_errc::clock_regressed);
+    check_growing_at(right, right);
+    check_growing_at(wrong, wrong);
 }
 
 TEST_CASE("reseeding forgets the last id") {

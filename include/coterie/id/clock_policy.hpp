@@ -30,7 +30,7 @@ enum class on_exhaustion : std::uint8_t {
     borrow,  ///< takes ids of the next unit, at most `max_borrow` ahead of the clock; then waits
 };
 
-/// What a generator does if its clock steps back or a unit is full.
+/// What a generator does if its clock steps back or a unit is full. A negative duration counts as zero.
 struct clock_policy {
     on_regression regression = on_regression::hold;
     /// The longest step back that `hold` accepts. The default is enough for NTP and a leap second.
@@ -40,6 +40,13 @@ struct clock_policy {
     std::chrono::nanoseconds max_borrow = std::chrono::nanoseconds(0);
     /// The longest time that one call waits in all.
     std::chrono::nanoseconds max_wait = std::chrono::seconds(1);
+
+    /// Returns a message that names an invalid option, or null if all are valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (regression > on_regression::fail) return "regression: expected hold, wait or fail";
+        if (exhaustion > on_exhaustion::borrow) return "exhaustion: expected wait, fail or borrow";
+        return nullptr;
+    }
 };
 
 /// The reason why a generator gives no id, and when to try again.

@@ -5,9 +5,12 @@
 //
 //   std::expected<id::ulid, id::id_error> order = id::generate_ulid();
 //
-// Each thread has its own generators behind these functions. They use the default policy, the machine's clock and the
-// entropy of the operating system. The ids of one thread grow. A child of fork() starts with new random bits. For
-// another policy, clock or source, make a generator.
+// Each thread has its own generators behind these functions. They use the machine's clock and the entropy of the
+// operating system. A child of fork() starts with new random bits. For another policy, clock or source, make a
+// generator.
+//
+// The ids of one thread grow, also if the clock steps back by up to 10 s. After a longer step they start again at the
+// clock's time, with new random bits. They stay unique, but sort before those that were made while the clock was ahead.
 
 #include <array>
 #include <cstddef>
@@ -25,11 +28,11 @@
 namespace coterie::inline v0::id {
 
 /// Makes a ULID with the present time.
-/// Errors and complexity: as ulid_generator. Thread safety: any number of threads.
+/// Errors: no_entropy, no_memory, before_epoch. Complexity: as ulid_generator. Thread safety: any number of threads.
 [[nodiscard]] inline std::expected<ulid, id_error> generate_ulid();
 
 /// Makes a version 7 UUID with the present time, by method 2 of RFC 9562.
-/// Errors and complexity: as uuid_v7_generator. Thread safety: any number of threads.
+/// Errors: no_entropy, no_memory, before_epoch. Complexity: as uuid_v7_generator. Thread safety: any number of threads.
 [[nodiscard]] inline std::expected<uuid, id_error> generate_uuid_v7();
 
 /// Makes a version 4 UUID: 122 secure random bits.
@@ -74,6 +77,17 @@ auto with_this_threads(Call&& call) {
     return call(another);
 }
 
+/// Returns the next id. If the clock is further behind the last id than the policy allows, the generator forgets that
+/// id. The caller of a one-line function has no generator to replace, and would get errors until the clock caught up.
+inline constexpr auto next_or_restart = [](auto& ids) {
+    auto made = ids.next();
+    if (!made.has_value() && made.error().code == id_errc::clock_regressed) [[unlikely]] {
+        ids.reseed();
+        made = ids.next();
+    }
+    return made;
+};
+
 inline std::expected<uuid, id_error> make_uuid_v4(os_entropy& entropy) noexcept {
     std::array<std::byte, 16> bytes{};
     if (!entropy.fill(bytes).has_value()) return std::unexpected(id_error{id_errc::no_entropy});
@@ -83,11 +97,11 @@ inline std::expected<uuid, id_error> make_uuid_v4(os_entropy& entropy) noexcept 
 }  // namespace detail
 
 inline std::expected<ulid, id_error> generate_ulid() {
-    return detail::with_this_threads<ulid_generator<>>([](auto& ids) { return ids.next(); });
+    return detail::with_this_threads<ulid_generator<>>(detail::next_or_restart);
 }
 
 inline std::expected<uuid, id_error> generate_uuid_v7() {
-    return detail::with_this_threads<uuid_v7_generator<>>([](auto& ids) { return ids.next(); });
+    return detail::with_this_threads<uuid_v7_generator<>>(detail::next_or_restart);
 }
 
 inline std::expected<uuid, id_error> generate_uuid_v4() {

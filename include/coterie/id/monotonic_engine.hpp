@@ -16,6 +16,7 @@
 #include <span>
 #include <utility>
 
+#include <coterie/core/assert.hpp>
 #include <coterie/core/fork.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/error.hpp>
@@ -54,7 +55,9 @@ public:
           allowed_(options.clock),
           clock_(std::forward<Clock>(clock)),
           entropy_(std::forward<Entropy>(entropy)),
-          sleeper_(std::forward<Sleeper>(sleeper)) {}
+          sleeper_(std::forward<Sleeper>(sleeper)) {
+        COTERIE_DETAIL_REQUIRE_VALID(options);
+    }
 
     /// The next number, without waiting.
     template <class Shape>

@@ -28,6 +28,12 @@ struct monotonic_options {
     /// True: a new tail begins with a zero bit, so at least half of its range is left. False: a tail may begin
     /// anywhere, and a unit of time may be full after a few ids.
     bool headroom = true;
+
+    /// Returns a message that names an invalid option, or null if all are valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (increment > tail_increment::one) return "increment: expected random or one";
+        return clock.find_bad();
+    }
 };
 
 }  // namespace coterie::inline v0::id

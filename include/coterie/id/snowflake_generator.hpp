@@ -11,7 +11,8 @@
 //   auto block = ids.reserve(64);      // up to 64 ids for one thread
 //
 // One 64-bit word holds the next (time, sequence). Each id is one compare-exchange of max(now, next) on it. A thread
-// that waits holds nothing that another one needs.
+// that waits holds nothing that another one needs. On the machine's clock the word belongs to the process: all
+// generators of one layout and worker id use the same one, so a second generator repeats no id of the first.
 //
 // Source: Twitter, "Announcing Snowflake", 2010; the shared word of (time, sequence) is common practice.
 
@@ -35,6 +36,7 @@
 #include <coterie/core/sleeper.hpp>
 #include <coterie/id/bits128.hpp>
 #include <coterie/id/clock_policy.hpp>
+#include <coterie/id/detail/process_words.hpp>
 #include <coterie/id/error.hpp>
 #include <coterie/id/layout.hpp>
 #include <coterie/id/lease.hpp>
@@ -50,7 +52,7 @@ enum class sequence_start : std::uint8_t {
     random,  ///< starts anywhere in the lower half, by a keyed hash of the time
 };
 
-/// The options of a generator of Snowflakes.
+/// The options of a generator of Snowflakes. A negative duration counts as zero.
 struct snowflake_options {
     clock_policy clock{};
     sequence_start start = sequence_start::zero;
@@ -61,6 +63,12 @@ struct snowflake_options {
     /// The time by which the mark is written ahead. A shorter one needs more writes. With a longer one a restart may
     /// wait longer.
     std::chrono::milliseconds mark_ahead = std::chrono::seconds(1);
+
+    /// Returns a message that names an invalid option, or null if all are valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (start > sequence_start::random) return "start: expected zero, carry_over or random";
+        return clock.find_bad();
+    }
 };
 
 /// Some ids in a row for one thread, made by snowflake_generator::reserve.
@@ -129,6 +137,8 @@ private:
 /// clock. With a manual clock `next`, `next_n` and `reserve` can wait only by a manual_sleeper.
 /// The worker id is all node fields of the layout, side by side. All ids differ. The ids of one thread grow while the
 /// worker id is the same, if id_type::is_monotonic.
+/// On system_clock, coarse_clock and std::chrono::system_clock, the generators of one layout and worker id in a process
+/// share one sequence, whether they live together or one after another. On any other clock each has its own.
 ///
 /// Errors: clock_regressed, sequence_exhausted (the policy in the options decides about both); before_epoch,
 /// time_exhausted; lease_expired; forked; node_too_large if the worker id does not fit the layout; mark_failed,
@@ -243,6 +253,19 @@ private:
     static constexpr std::uint64_t last_number =
         detail::ones(id_type::timestamp_bits + sequence_bits);
 
+    /// No unit has this number: a time field has fewer than 64 bits.
+    static constexpr std::uint64_t no_unit = std::numeric_limits<std::uint64_t>::max();
+
+    using cell = typename Sharing::template cell<std::uint64_t>;
+
+    /// The word that holds one more than the last number. It only grows. Requires: `adopt` has succeeded once.
+    [[nodiscard]] auto& word() noexcept {
+        if constexpr (detail::machine_clock<Clock>)
+            return *next_;
+        else
+            return next_;
+    }
+
     /// Some such numbers in a row.
     struct claimed_run {
         std::uint64_t first;
@@ -250,9 +273,10 @@ private:
     };
 
     [[nodiscard]] id_type assemble(std::uint64_t number) const noexcept {
-        return detail::unchecked::make<Layout>(
-            detail::place_role<Layout>(field_role::timestamp, number >> sequence_bits) |
-            detail::place_role<Layout>(field_role::sequence, number & sequence_mask) | node_);
+        // At -O2, g++ would walk the layout's fields for each id, unless their places are constants.
+        constexpr std::uint64_t one_unit = detail::place_role<Layout>(field_role::timestamp, 1);
+        return detail::unchecked::make<Layout>((number >> sequence_bits) * one_unit |
+                                               (number & sequence_mask) * block_type::step | node_);
     }
 
     /// Whether it is one lease, however long it was extended.
@@ -310,16 +334,18 @@ private:
     }
 
     /// The way of almost all calls: claims the next number if it is of a unit that the clock is in and
-    /// that ids were made in already.
+    /// that this generator has made ids in already.
     [[nodiscard]] bool claim_soon(std::uint64_t& number) noexcept {
         if (!is_usable()) [[unlikely]]
             return false;
-        number = next_.load(std::memory_order_acquire);
         const auto now = clock_.now();
-        while ((number & sequence_mask) != 0 && number != last_number &&
-               is_now(number >> sequence_bits, now)) [[likely]] {
-            if (next_.compare_exchange_weak(number, number + 1, std::memory_order_acq_rel,
-                                            std::memory_order_acquire)) [[likely]] {
+        const std::uint64_t unit = opened_.load(std::memory_order_acquire);
+        if (!is_now(unit, now)) [[unlikely]]
+            return false;
+        number = word().load(std::memory_order_acquire);
+        while (number >> sequence_bits == unit && number != last_number) [[likely]] {
+            if (word().compare_exchange_weak(number, number + 1, std::memory_order_acq_rel,
+                                             std::memory_order_acquire)) [[likely]] {
                 return true;
             }
         }
@@ -342,8 +368,10 @@ private:
     std::expected<void, id_error> open(std::uint64_t unit);
     std::expected<void, id_error> cover(std::uint64_t unit);
 
-    typename Sharing::template cell<std::uint64_t> next_{0};  // one more than the last number
-    std::uint64_t node_ = 0;                                  // in its place in the id
+    std::conditional_t<detail::machine_clock<Clock>, std::atomic<std::uint64_t>*, cell> next_{};
+    // The unit that this generator has checked its lease and mark for. Another one may have begun a later unit.
+    cell opened_{no_unit};
+    std::uint64_t node_ = 0;              // in its place in the id
     std::uint64_t adoption_ = 1;          // one more than how often adopt was called
     fork_wiped<std::uint64_t> home_;      // that number, if it succeeded, else 1; zero in a child
     id_errc unusable_ = id_errc::forked;  // why there are no ids where the two differ
@@ -358,8 +386,7 @@ private:
     long process_ = coterie::detail::process_id();  // that called adopt last
     std::uint64_t floor_ = 0;    // the next number at the last adopt: none below it is made
     std::uint64_t resumed_ = 0;  // the unit that the mark made it begin with
-    typename Sharing::template cell<std::uint64_t> marked_{
-        0};  // units below this one are covered by the mark
+    cell marked_{0};             // units below this one are covered by the mark
     Sharing::lock marking_;
 };
 
@@ -376,6 +403,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::snowflake_gen
       lease_(std::forward<Lease>(lease)),
       mark_(std::forward<Mark>(mark)),
       sleeper_(std::forward<Sleeper>(sleeper)) {
+    COTERIE_DETAIL_REQUIRE_VALID(options);
     static_cast<void>(adopt());
 }
 
@@ -410,14 +438,15 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     }
     if (unit > max_unit) return refuse(id_errc::time_exhausted);
 
-    // The word goes back to the beginning of its unit, where `claim` opens the unit anew; what it was is
-    // kept, so that no number is claimed twice. The word is never again below that once ids are made.
-    floor_ = std::max(floor_, next_.load(std::memory_order_relaxed));
+    // The time in the ids does not go back with another worker id. The mark moves only this generator's floor,
+    // and not the word: a mark that is too far ahead for any id must not stop the other generators.
+    if (adopted_.has_value()) floor_ = std::max(floor_, word().load(std::memory_order_relaxed));
     if (unit << sequence_bits > floor_) {
         floor_ = unit << sequence_bits;
         resumed_ = unit;
     }
-    next_.store(floor_ & ~sequence_mask, std::memory_order_relaxed);
+    if constexpr (detail::machine_clock<Clock>) next_ = &detail::process_word<Layout>(lease.worker);
+    opened_.store(no_unit, std::memory_order_relaxed);
     marked_.store(unit, std::memory_order_relaxed);
     marking_.release();
     node_ = detail::place_role<Layout>(field_role::node, lease.worker);
@@ -442,7 +471,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
 
     // The word is loaded before the clock is read: what other threads put into it meanwhile must not
     // look like a clock that stepped back.
-    std::uint64_t next = next_.load(std::memory_order_acquire);
+    std::uint64_t next = word().load(std::memory_order_acquire);
     auto now = clock_.now();
     bool settled = clock_.lag_ms() == 0;  // whether `now` is precise, and later than `next`
     for (;;) {
@@ -451,8 +480,8 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
         const std::uint64_t unit_now =
             is_before_epoch ? 0 : static_cast<std::uint64_t>(ms - epoch_ms) / unit_ms;
 
-        // max(now, last + 1), and never a question whether the two are equal. After `adopt` the word is at the
-        // beginning of the last unit, and `from` in it.
+        // max(now, last + 1), and never a question whether the two are equal. After `adopt` the word may be
+        // below the floor.
         const std::uint64_t from = next < floor_ ? floor_ : next;
         const std::uint64_t next_unit = from >> sequence_bits;
         const std::uint64_t unit = unit_now > next_unit ? unit_now : next_unit;
@@ -485,7 +514,8 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
             }
         }
         // Once in each unit. A unit that the clock is not in may go on for long, so it is judged each time.
-        if (!is_begun || next < floor_ || is_ahead) {
+        const bool is_new = unit != opened_.load(std::memory_order_acquire);
+        if (is_new || is_ahead) {
             const auto opened = open(unit);
             if (!opened.has_value()) [[unlikely]]
                 return std::unexpected(opened.error());
@@ -494,8 +524,9 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
         const std::uint64_t rest_of_unit = sequence_mask - (first & sequence_mask) + 1;
         const std::uint64_t most = std::min(rest_of_unit, last_number - first);
         const std::uint64_t size = n < most ? n : most;
-        if (next_.compare_exchange_weak(next, first + size, std::memory_order_acq_rel,
-                                        std::memory_order_acquire)) [[likely]] {
+        if (word().compare_exchange_weak(next, first + size, std::memory_order_acq_rel,
+                                         std::memory_order_acquire)) [[likely]] {
+            if (is_new) opened_.store(unit, std::memory_order_release);
             return claimed_run{first, static_cast<std::size_t>(size)};
         }
         settled = false;

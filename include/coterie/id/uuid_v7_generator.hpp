@@ -19,6 +19,7 @@
 #include <span>
 #include <utility>
 
+#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/os_entropy.hpp>
@@ -43,6 +44,13 @@ struct uuid_v7_options {
     clock_policy clock{};
     tail_increment increment = tail_increment::random;  ///< of methods 2 and 3
     bool headroom = true;                               ///< as in monotonic_options
+
+    /// Returns a message that names an invalid option, or null if all are valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (method > uuid_v7_method::increased_clock_precision)
+            return "method: expected one of the three values of uuid_v7_method";
+        return monotonic_options{clock, increment, headroom}.find_bad();
+    }
 };
 
 /// Makes version 7 UUIDs, each larger than the last.
@@ -60,7 +68,9 @@ public:
                                Entropy entropy = Entropy(), Sleeper sleeper = Sleeper()) noexcept
         : engine_({options.clock, options.increment, options.headroom}, std::forward<Clock>(clock),
                   std::forward<Entropy>(entropy), std::forward<Sleeper>(sleeper)),
-          method_(options.method) {}
+          method_(options.method) {
+        COTERIE_DETAIL_REQUIRE_VALID(options);
+    }
 
     /// Returns the next id. It may wait, at most options.clock.max_wait, if the policy says so.
     [[nodiscard]] std::expected<uuid, id_error> next() {
