@@ -11,6 +11,7 @@ set(slow_files
     adapt/etcd.*
     adapt/store_link
     adapt/zookeeper
+    adapt/zookeeper_options
     adapt/zookeeper_questions
     causality/hybrid_clocks
     causality/sessions
@@ -18,6 +19,7 @@ set(slow_files
     check/all_orders
     compat/.*
     consensus/large_commands
+    consensus/options
     consensus/raft_hostile
     coordinate/.*
     coordination/holders
@@ -26,6 +28,7 @@ set(slow_files
     core/sharing
     crdt/all_or_nothing
     crdt/anti_entropy_traffic
+    crdt/any_update
     crdt/dot_store
     crdt/replicated_.*
     id/shared_types
@@ -48,6 +51,7 @@ set(slow_files
     replication/holes
     replication/leader_follower_mistakes
     replication/lost_updates
+    replication/options
     replication/replicated_map_mistakes
     replication/replicated_map_world
     replication/traffic

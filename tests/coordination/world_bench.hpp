@@ -32,8 +32,9 @@ namespace coterie::test {
 /// One server in memory, or three nodes with Raft.
 class world_bench final : public coordination_bench {
 public:
-    explicit world_bench(std::size_t servers, std::uint64_t seed = test::seed())
-        : world_(seed), net_(world_) {
+    explicit world_bench(std::size_t servers, std::uint64_t seed = test::seed(),
+                         const coordination::server_options& options = {})
+        : world_(seed), net_(world_), options_(options) {
         for (std::size_t i = 0; i < servers; ++i) servers_.push_back("s" + std::to_string(i));
         for (const std::string& name : servers_)
             net_.add(name, [this](host& node) { run_server(node); });
@@ -92,11 +93,12 @@ public:
 private:
     void run_server(host& node) const {
         if (servers_.size() == 1)
-            REQUIRE(node.add("coordination", coordination::server()).has_value());
+            REQUIRE(node.add("coordination", coordination::server(options_)).has_value());
         else
             REQUIRE(coordination::add_replicated_server(
                         node, "coordination",
-                        {.name = node.name(), .boot = node.boot(), .first_voters = servers_})
+                        {.name = node.name(), .boot = node.boot(), .first_voters = servers_},
+                        options_)
                         .has_value());
     }
     [[nodiscard]] hosted<client>* hosted_client(const std::string& name) {
@@ -105,6 +107,7 @@ private:
 
     sim::world world_;
     sim::host_network net_;
+    coordination::server_options options_;
     std::vector<std::string> servers_;
     std::map<std::string, std::vector<event>> events_;
 };

@@ -73,7 +73,8 @@ child_result in_child(F&& f) {
     return result;
 }
 
-namespace detail {
+// A namespace `detail` here would hide that of the library from other test headers.
+namespace child_detail {
 
 inline int report_to = -1;
 
@@ -81,7 +82,7 @@ inline void report(const char* condition, const char*, unsigned) {
     write_all(report_to, condition, std::string_view(condition).size());
 }
 
-}  // namespace detail
+}  // namespace child_detail
 
 /// The text of the precondition that `f()` breaks, if it then aborts; else what happened instead.
 template <class F>
@@ -91,8 +92,8 @@ std::string broken_precondition(F&& f) {
         std::signal(SIGABRT, SIG_DFL);
         const rlimit none{0, 0};
         ::setrlimit(RLIMIT_CORE, &none);
-        detail::report_to = descriptor;
-        set_assert_handler(detail::report);
+        child_detail::report_to = descriptor;
+        set_assert_handler(child_detail::report);
         f();
     });
     if (!result.started) return "(no child process)";

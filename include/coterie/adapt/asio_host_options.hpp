@@ -201,13 +201,9 @@ inline bad_host_option find_bad_option(const asio_host_options& o) {
     if (!is_time(o.connect_timeout)) return {"connect_timeout: expected 1 ms to 365 days"};
     if (!is_time(o.message_timeout)) return {"message_timeout: expected 1 ms to 365 days"};
     if (!is_time(o.silence)) return {"silence: expected 1 ms to 365 days"};
-    if (!(o.accepts.per_second > 0 && o.accepts.per_second <= 1e9) || o.accepts.burst == 0 ||
-        1e9 / o.accepts.per_second * o.accepts.burst > 0x1p61)
-        return {
-            "accepts: expected at most 1e9 a second, and a burst above 0 that fills within 73 "
-            "years"};
-    if (o.reconnect.base <= nanoseconds::zero() || o.reconnect.cap < o.reconnect.base ||
-        !(o.reconnect.multiplier >= 1))
+    if (o.accepts.find_bad() != nullptr)
+        return {"accepts: expected a rate and a burst above 0, within the limits of token_rate"};
+    if (o.reconnect.find_bad() != nullptr)
         return {"reconnect: expected 0 < base <= cap and a multiplier of at least 1"};
     if (const char* const bad = o.log.find_bad()) return {.text = bad, .within = "log."};
     // Else a peer could end this node by a message that its protocol writes down.

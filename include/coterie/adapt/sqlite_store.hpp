@@ -143,7 +143,8 @@ private:
     [[nodiscard]] static reader read(view row, const sqlite_options& options) noexcept {
         // Some values take a hundred times their encoding.
         const std::size_t most = options.max_row_bytes;
-        return reader(row, {.max_bytes = most, .max_elements = most, .max_memory = 128 * most});
+        const std::size_t memory = most > ~std::size_t{0} / 128 ? ~std::size_t{0} : 128 * most;
+        return reader(row, {.max_bytes = most, .max_elements = most, .max_memory = memory});
     }
     bool decode(view row, stored<Value>& into) const {
         reader r = read(row, options_);
