@@ -59,7 +59,6 @@ TEST_CASE("what is no duration is refused, and where it is wrong", "[sim]") {
     CHECK(code_of("-") == parse_errc::invalid_character);
     CHECK(code_of("5 s") == parse_errc::invalid_character);
     CHECK(code_of("5S") == parse_errc::invalid_character);
-    CHECK(code_of("1.5s") == parse_errc::invalid_character);
     CHECK(code_of("--5s") == parse_errc::invalid_character);
     CHECK(code_of("05s") == parse_errc::not_canonical);
     CHECK(place_of("-05s") == 1);
@@ -67,6 +66,19 @@ TEST_CASE("what is no duration is refused, and where it is wrong", "[sim]") {
     CHECK(code_of("360001s") == parse_errc::out_of_range);
     CHECK(code_of("99999999999999999999999999999s") == parse_errc::out_of_range);
     CHECK(code_of("18446744073709551617ns") == parse_errc::out_of_range);
+}
+
+TEST_CASE("a duration may have a decimal point", "[sim]") {
+    CHECK(sim::parse_duration("1.5s") == 1500ms);
+    CHECK(sim::parse_duration("-0.25min") == -15s);
+    CHECK(sim::parse_duration("0.000000001s") == 1ns);
+    CHECK(sim::parse_duration("2.000000000000000000000000ns") == 2ns);
+    STATIC_REQUIRE(sim::parse_duration("99.99h") == nanoseconds(100h - 36s));
+    for (const char* text : {"1.s", ".5s", "1,5s", "1.5.5s", "1.5", "1e3s", "1.-5s"})
+        CHECK(code_of(text) == parse_errc::invalid_character);
+    for (const char* text : {"1.5ns", "0.0000000001s", "100.001h"})
+        CHECK(code_of(text) == parse_errc::out_of_range);
+    CHECK(place_of("1.5x") == 3);
 }
 
 TEST_CASE("what is printed is read back", "[sim]") {

@@ -119,6 +119,25 @@ TEST_CASE("a script may be written with comments, tabs and empty lines", "[sim]"
           "at 1s     clock a drift 2ppm\n");
 }
 
+TEST_CASE("every number of a script may have a decimal point", "[sim]") {
+    CHECK(parse_fault_script("at 1.5s pause a for 0.25s\n"
+                             "at 0.5min links delay 0.5ms..1.5s bandwidth 1.5MB/s\n"
+                             "at 2s clock a drift -0.5ppm\n")
+              .value() == parse_fault_script("at 1500ms pause a for 250ms\n"
+                                             "at 30s links delay 500us..1500ms bandwidth 1500kB/s\n"
+                                             "at 2s clock a drift -500ppb\n")
+                              .value());
+    CHECK(error_of("at 1,5s heal").code == script_errc::expected_time);
+    CHECK(error_of("at 1s links bandwidth 0.5B/s").code == script_errc::expected_rate);
+}
+
+TEST_CASE("a script may have byte order marks, no-break spaces and any line ends", "[sim]") {
+    const std::string bom = "\xEF\xBB\xBF", nbsp = "\xC2\xA0";
+    CHECK(parse_fault_script(bom + "# one\rat 1s" + nbsp + "crash n1\r\n" + bom + "at 2s heal")
+              .value() == parse_fault_script("at 1s crash n1\nat 2s heal").value());
+    CHECK(error_of("\r\n\r\nat 1s explode").line == 3);
+}
+
 TEST_CASE("what is no script says why and where", "[sim]") {
     using E = sim::script_error;
     CHECK(error_of("in 2s heal") == E{script_errc::expected_at, 1, 1});

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Reads and writes durations as a whole number and a unit, exact to the nanosecond.
+// Reads and writes durations as a number and a unit, exact to the nanosecond.
 //
 //   parse_duration("200ms");                         // 200 ms; units are ns, us, ms, s, min, h
 //   std::string text;
@@ -20,10 +20,10 @@ namespace coterie::inline v0::sim {
 /// The longest duration that can be read or written. Sums of ten thousand do not overflow.
 inline constexpr std::chrono::nanoseconds max_text_duration = std::chrono::hours(100);
 
-/// Reads a duration such as "3s", "-250us" or "0s".
+/// Reads a duration such as "3s", "1.5s" or "-250us".
 ///
 /// Errors: wrong_length for an empty text; invalid_character for a text that is not a number with a unit; out_of_range
-/// beyond max_text_duration; not_canonical for a leading zero.
+/// beyond max_text_duration or finer than a nanosecond; not_canonical for a leading zero.
 [[nodiscard]] constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
     std::string_view text) noexcept;
 
@@ -72,21 +72,51 @@ inline constexpr duration_unit duration_units[] = {
     return number;
 }
 
+/// Returns the size of the number that a text begins with: digits, and maybe a point with more digits.
+[[nodiscard]] constexpr std::size_t count_decimal(std::string_view text) noexcept {
+    const std::size_t digits = count_digits(text);
+    if (digits == 0 || !text.substr(digits).starts_with('.')) return digits;
+    const std::size_t decimals = count_digits(text.substr(digits + 1));
+    return decimals == 0 ? digits : digits + 1 + decimals;
+}
+
+/// Returns a number such as "1.5" times a factor. A product that is above `most` or not whole is out_of_range.
+[[nodiscard]] constexpr std::expected<std::uint64_t, parse_error> read_decimal(
+    std::string_view text, std::uint64_t factor, std::uint64_t most) noexcept {
+    const std::size_t digits = count_digits(text);
+    const auto whole = read_number(text, digits, most / factor);
+    if (!whole.has_value()) return whole;
+    if (const std::size_t size = count_decimal(text); size != text.size())
+        return std::unexpected(parse_error{parse_errc::invalid_character, size});
+    // From the last decimal to the first, each division by ten is exact if the product is whole.
+    std::uint64_t fraction = 0;
+    for (std::size_t i = text.size() - 1; i > digits; --i) {
+        fraction += static_cast<std::uint64_t>(text[i] - '0') * factor;
+        if (fraction % 10 != 0) return std::unexpected(parse_error{parse_errc::out_of_range, i});
+        fraction /= 10;
+    }
+    if (*whole * factor + fraction > most)
+        return std::unexpected(parse_error{parse_errc::out_of_range, digits});
+    return *whole * factor + fraction;
+}
+
 }  // namespace detail
 
 constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
     std::string_view text) noexcept {
     const std::size_t sign = text.starts_with('-') ? 1 : 0;
     const std::string_view magnitude = text.substr(sign);
-    const std::size_t digits = detail::count_digits(magnitude);
+    const std::size_t digits = detail::count_decimal(magnitude);
     for (const detail::duration_unit& unit : detail::duration_units) {
         if (magnitude.substr(digits) != unit.name) continue;
-        const auto most = static_cast<std::uint64_t>(max_text_duration.count() / unit.nanoseconds);
-        const auto number = detail::read_number(magnitude, digits, most);
+        const auto number = detail::read_decimal(
+            magnitude.substr(0, digits), static_cast<std::uint64_t>(unit.nanoseconds),
+            static_cast<std::uint64_t>(max_text_duration.count()));
         if (!number.has_value())
             return std::unexpected(
-                parse_error{number.error().code, number.error().position + sign});
-        const std::int64_t count = static_cast<std::int64_t>(*number) * unit.nanoseconds;
+                parse_error{digits == 0 ? parse_errc::invalid_character : number.error().code,
+                            number.error().position + sign});
+        const auto count = static_cast<std::int64_t>(*number);
         return std::chrono::nanoseconds(sign != 0 ? -count : count);
     }
     return std::unexpected(

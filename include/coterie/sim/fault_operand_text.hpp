@@ -43,17 +43,14 @@ inline constexpr scaled_unit drift_units[] = {{"ppm", 1'000}, {"ppb", 1}};
 inline constexpr std::uint64_t max_rate = 1'000'000'000'000;
 inline constexpr std::uint64_t max_drift = 400'000'000;
 
-/// A whole number and one of the units.
+/// A number and one of the units.
 [[nodiscard]] constexpr std::optional<std::uint64_t> read_scaled(std::string_view text,
                                                                  std::span<const scaled_unit> units,
                                                                  std::uint64_t most) noexcept {
     for (const scaled_unit& unit : units) {
         if (!strip_end(text, unit.name)) continue;
-        const std::size_t digits = count_digits(text);
-        if (digits != text.size()) return {};
-        const auto number = read_number(text, digits, most / unit.factor);
-        if (!number.has_value()) return {};
-        return *number * unit.factor;
+        const auto number = read_decimal(text, unit.factor, most);
+        return number.has_value() ? std::optional(*number) : std::nullopt;
     }
     return {};
 }
@@ -70,23 +67,9 @@ constexpr void append_scaled(Out& out, std::uint64_t number, std::span<const sca
 [[nodiscard]] constexpr std::optional<probability> read_probability(
     std::string_view text) noexcept {
     if (!strip_end(text, "%")) return {};
-    const std::size_t digits = count_digits(text);
-    const auto whole = read_number(text, digits, 100);
-    if (!whole.has_value()) return {};
-    auto millionths = static_cast<std::uint32_t>(*whole * 10'000);
-    std::string_view decimals = text.substr(digits);
-    if (!decimals.empty()) {
-        if (decimals.front() != '.' || decimals.size() == 1 || decimals.size() > 5) return {};
-        decimals.remove_prefix(1);
-        if (count_digits(decimals) != decimals.size()) return {};
-        std::uint32_t unit = 1'000;
-        for (const char c : decimals) {
-            millionths += static_cast<std::uint32_t>(c - '0') * unit;
-            unit /= 10;
-        }
-    }
-    if (millionths > 1'000'000) return {};
-    return probability{millionths};
+    const auto millionths = read_decimal(text, 10'000, 1'000'000);
+    if (!millionths.has_value()) return {};
+    return probability{static_cast<std::uint32_t>(*millionths)};
 }
 
 template <class Out>

@@ -38,6 +38,8 @@ inline constexpr std::size_t max_script_faults = 10'000;
 
 /// Reads a fault script from its text. A `#` begins a comment.
 ///
+/// Lines end in LF, CRLF or CR. A byte order mark is ignored. Times, rates and drifts may have a decimal point.
+///
 /// Complexity: linear in the text, and that of a sort for the nodes of a partition.
 [[nodiscard]] constexpr std::expected<fault_script, script_error> parse_fault_script(
     std::string_view text);
@@ -57,16 +59,21 @@ struct script_word {
     std::size_t column;
 };
 
+/// Returns the bytes of the blank that a text begins with, or 0. Editors add no-break spaces and byte order marks unseen.
+[[nodiscard]] constexpr std::size_t blank_size(std::string_view text) noexcept {
+    if (text.starts_with(' ') || text.starts_with('\t')) return 1;
+    return text.starts_with("\xC2\xA0") ? 2 : text.starts_with("\xEF\xBB\xBF") ? 3 : 0;
+}
+
 /// The words of a line, up to a comment.
 [[nodiscard]] constexpr std::vector<script_word> words_of(std::string_view line) {
-    constexpr std::string_view blank = " \t\r";
     line = line.substr(0, line.find('#'));
     std::vector<script_word> words;
-    for (std::size_t at = line.find_first_not_of(blank); at != std::string_view::npos;
-         at = line.find_first_not_of(blank, at)) {
-        const std::size_t end = std::min(line.find_first_of(blank, at), line.size());
-        words.push_back({line.substr(at, end - at), at + 1});
-        at = end;
+    for (std::size_t at = 0; at < line.size();) {
+        std::size_t end = at;
+        while (end < line.size() && blank_size(line.substr(end)) == 0) ++end;
+        if (end != at) words.push_back({line.substr(at, end - at), at + 1});
+        at = end + blank_size(line.substr(end));
     }
     return words;
 }
@@ -287,12 +294,12 @@ template <class Use>
 constexpr std::optional<script_error> for_each_line(std::string_view text, Use use) {
     if (text.size() > max_script_text) return script_error{script_errc::too_long, 1, 1};
     for (std::size_t line = 1;; ++line) {
-        const std::size_t end = text.find('\n');
+        const std::size_t end = text.find_first_of("\r\n");
         const std::vector<script_word> words = words_of(text.substr(0, end));
         if (!words.empty())
             if (const std::optional<script_error> error = use(words, line)) return error;
         if (end == std::string_view::npos) return {};
-        text.remove_prefix(end + 1);
+        text.remove_prefix(end + (text.substr(end).starts_with("\r\n") ? 2 : 1));
     }
 }
 
