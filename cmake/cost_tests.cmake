@@ -42,6 +42,14 @@ foreach(module IN LISTS modules)
     endforeach()
 endforeach()
 
+# The example cart is counted from its own sources.
+set(cart cart cart_play text_input)
+list(TRANSFORM cart REPLACE ".+" "${PROJECT_SOURCE_DIR}/examples/common/\\0.cpp")
+target_sources(examples_cost_tests PRIVATE ${cart})
+set_source_files_properties(${cart} PROPERTIES COMPILE_OPTIONS "${count_steps}")
+target_include_directories(examples_cost_tests PRIVATE ${PROJECT_SOURCE_DIR}/examples)
+target_link_libraries(examples_cost_tests PRIVATE coterie::fmt)
+
 # What makes the fuzzers' inputs is not counted, and is optimised. It comes last: of a template that others instantiate as
 # well, the linker takes their copy, which counts.
 target_sources(fuzz_cost_tests PRIVATE fuzz/growth_cost_test.cpp)

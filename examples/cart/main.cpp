@@ -6,8 +6,6 @@
 //   cart < party.cart
 //   cart --example > my.cart    a script to begin with
 
-#include <iostream>
-#include <iterator>
 #include <string>
 
 #include <fmt/core.h>
@@ -15,20 +13,17 @@
 
 #include "common/arguments.hpp"
 #include "common/cart.hpp"
-#include "common/file.hpp"
 #include "common/program.hpp"
+#include "common/text_input.hpp"
 
 namespace {
 
-using examples::bad_input;
-
 int play(const std::string& name, const std::string& text) {
     const auto script = examples::read_cart_script(text);
-    if (!script.has_value()) {
-        fmt::print(stderr, "cart: {}, line {}: {}\n", name, script.error().line,
-                   script.error().reason);
-        return bad_input;
-    }
+    if (!script.has_value())
+        return examples::report_error(
+            "cart",
+            fmt::format("{}, line {}: {}", name, script.error().line, script.error().reason));
     fmt::print("{}\n{}", examples::draw_cart_script(*script),
                examples::describe_cart_outcome(examples::play(*script)));
     return 0;
@@ -37,25 +32,18 @@ int play(const std::string& name, const std::string& text) {
 int run(int argc, char** argv) {
     CLI::App app{"Plays an edit script on a shopping cart that is replicated in three ways.",
                  "cart"};
-    std::string path;
+    std::string path = "-";
     bool wants_example = false;
-    app.add_option("script", path, "the script; default standard input")
-        ->check(examples::not_empty("the name of a script, or none for standard input"));
-    app.add_flag("--example", wants_example, "print a script to begin with");
+    auto* const script =
+        app.add_option("script", path, "the script; default standard input")
+            ->check(examples::not_empty("the name of a script, or none for standard input"));
+    app.add_flag("--example", wants_example, "print a script to begin with")->excludes(script);
     if (const auto status = examples::parse(app, argc, argv)) return *status;
     if (wants_example) {
         fmt::print("{}", examples::example_cart_script);
         return 0;
     }
-    if (path.empty()) {
-        return play("standard input", {std::istreambuf_iterator<char>(std::cin), {}});
-    }
-    const auto text = examples::read_file(path);
-    if (!text.has_value()) {
-        fmt::print(stderr, "cart: cannot read {}\n", path);
-        return bad_input;
-    }
-    return play(path, *text);
+    return play(path == "-" ? "standard input" : path, examples::read_text(path));
 }
 
 }  // namespace

@@ -43,6 +43,9 @@ template <class T>
 /// Accepts numbers above 0, up to 10^9.
 [[nodiscard]] CLI::Validator above_zero();
 
+/// Refuses an IPv4 address with a leading zero, as in 10.0.0.010:7101, since the resolver reads that as octal.
+[[nodiscard]] CLI::Validator no_octal_address();
+
 /// Accepts these words.
 [[nodiscard]] CLI::Validator one_of(std::vector<std::string> words);
 
@@ -53,13 +56,19 @@ template <class T>
 /// not work in vain.
 [[nodiscard]] CLI::Validator writable_file();
 
+/// If the option takes numbers, drops their leading zeros, since CLI11 reads 010 as 8. parse() calls it for every option.
+void read_as_decimal(CLI::Option& option);
+
 // --- details ---------------------------------------------------------------------------------------
+
+/// The name of the checks that accept only numbers.
+inline constexpr const char* number_check = "number";
 
 template <class T>
     requires std::integral<T> || std::floating_point<T>
 CLI::Validator between(T low, T high) {
     const std::string range = fmt::format("{} to {}", low, high);
-    return {[low, high, range](std::string& text) -> std::string {
+    return {[low, high, range](const std::string& text) -> std::string {
                 const auto number = number_of(text);
                 if (!number.has_value()) return not_a_number(text, range);
                 if (*number < static_cast<double>(low) || *number > static_cast<double>(high))
@@ -68,11 +77,10 @@ CLI::Validator between(T low, T high) {
                     const auto whole = static_cast<T>(*number);
                     if (static_cast<double>(whole) != *number)
                         return fmt::format("{}: expected a whole number, {}", text, range);
-                    text = std::to_string(whole);  // CLI11 takes 010 for 8
                 }
                 return {};
             },
-            in_help(range)};
+            in_help(range), number_check};
 }
 
 }  // namespace examples

@@ -4,22 +4,16 @@
 
 #include <algorithm>
 #include <charconv>
-#include <compare>
 #include <cstddef>
 #include <set>
 #include <utility>
 
 #include <fmt/core.h>
 
-#include <coterie/causality/vector_clock.hpp>
-#include <coterie/crdt/lww_register.hpp>
-#include <coterie/crdt/or_map.hpp>
-#include <coterie/crdt/pn_counter.hpp>
+#include "common/text_input.hpp"
 
 namespace examples {
 namespace {
-
-using namespace coterie;
 
 std::vector<std::string_view> words_of(std::string_view line) {
     line = line.substr(0, line.find('#'));
@@ -94,6 +88,8 @@ private:
             }
             const auto who = replica(words[i]);
             if (!who.has_value()) return std::unexpected(who.error());
+            if (groups[*who] != -1 && groups[*who] != group)
+                return std::unexpected(fmt::format("{} is in two groups", words[i]));
             groups[*who] = group;
         }
         if (std::ranges::find(groups, -1) != groups.end()) {
@@ -159,129 +155,6 @@ private:
     std::size_t line_ = 0;
 };
 
-/// What an edit makes of a cart that is kept as a whole.
-void apply(const cart_step& step, amounts& cart) {
-    switch (step.what) {
-        case cart_step::kind::put: cart[step.item] += step.count; break;
-        case cart_step::kind::take:
-            cart[step.item] = std::max<std::int64_t>(0, cart[step.item] - step.count);
-            break;
-        case cart_step::kind::remove: cart.erase(step.item); break;
-        case cart_step::kind::sync: break;
-    }
-    std::erase_if(cart, [](const auto& x) { return x.second == 0; });
-}
-
-/// The last writer wins, by the number of the step: clocks without error, which is kind to it.
-struct whole_cart {
-    crdt::lww_register<amounts, std::uint64_t, std::size_t> value;
-
-    void edit(const cart_step& step, std::uint64_t now) {
-        amounts cart = value.value() ? *value.value() : amounts();
-        apply(step, cart);
-        (void)value.assign(step.replica, now, std::move(cart));
-    }
-    void merge(const whole_cart& other) { value.merge(other.value); }
-};
-
-/// Versions that do not know of each other.
-struct sibling_carts {
-    struct version {
-        causality::vector_clock<std::size_t> at;
-        amounts cart;
-    };
-    std::vector<version> versions;
-
-    /// Of each item the largest amount in any version: no put is lost, and what was removed may come back.
-    [[nodiscard]] amounts merged() const {
-        amounts all;
-        for (const auto& v : versions) {
-            for (const auto& [item, count] : v.cart) all[item] = std::max(all[item], count);
-        }
-        return all;
-    }
-    void edit(const cart_step& step) {
-        version next{{}, merged()};
-        for (const auto& v : versions) next.at.merge(v.at);
-        apply(step, next.cart);
-        (void)next.at.increment(step.replica);
-        versions = {std::move(next)};
-    }
-    void merge(const sibling_carts& other) {
-        const auto all = [&] {
-            auto both = versions;
-            both.insert(both.end(), other.versions.begin(), other.versions.end());
-            return both;
-        }();
-        versions.clear();
-        for (const auto& v : all) {
-            const bool is_replaced =
-                std::ranges::any_of(all, [&](const version& w) { return v.at < w.at; });
-            const bool is_there =
-                std::ranges::any_of(versions, [&](const version& w) { return v.at == w.at; });
-            if (!is_replaced && !is_there) versions.push_back(v);
-        }
-    }
-};
-
-struct counted_cart {
-    crdt::or_map<std::string, crdt::pn_counter<std::size_t>, std::size_t> items;
-
-    void edit(const cart_step& step) {
-        const std::size_t me = step.replica;
-        const auto by = static_cast<std::uint64_t>(step.count);
-        switch (step.what) {
-            case cart_step::kind::put:
-                (void)items.update(me, step.item,
-                                   [&](auto& amount) { return amount.increment(me, by); });
-                break;
-            case cart_step::kind::take:
-                (void)items.update(me, step.item,
-                                   [&](auto& amount) { return amount.decrement(me, by); });
-                break;
-            case cart_step::kind::remove: (void)items.remove(me, step.item); break;
-            case cart_step::kind::sync: break;
-        }
-    }
-    [[nodiscard]] amounts read() const {
-        amounts all;
-        for (const auto& item : items.keys()) {
-            const std::int64_t count = items.find(item)->value();
-            if (count > 0) all[item] = count;
-        }
-        return all;
-    }
-};
-
-/// Of all edits those that no remove knows, summed up: what people meant.
-amounts meant_by(const cart_script& script) {
-    const std::size_t steps = script.steps.size();
-    std::vector<std::vector<bool>> known(script.replicas.size(), std::vector<bool>(steps));
-    std::vector<bool> is_removed(steps);
-    for (std::size_t i = 0; i < steps; ++i) {
-        const cart_step& step = script.steps[i];
-        auto& mine = known[step.replica];
-        if (step.what == cart_step::kind::sync) {
-            for (std::size_t e = 0; e < steps; ++e)
-                known[step.to][e] = known[step.to][e] || mine[e];
-            continue;
-        }
-        for (std::size_t e = 0; e < steps && step.what == cart_step::kind::remove; ++e) {
-            if (mine[e] && script.steps[e].item == step.item) is_removed[e] = true;
-        }
-        mine[i] = true;
-    }
-    amounts all;
-    for (std::size_t i = 0; i < steps; ++i) {
-        const cart_step& step = script.steps[i];
-        if (is_removed[i]) continue;
-        if (step.what == cart_step::kind::put) all[step.item] += step.count;
-        if (step.what == cart_step::kind::take) all[step.item] -= step.count;
-    }
-    std::erase_if(all, [](const auto& x) { return x.second <= 0; });
-    return all;
-}
-
 std::int64_t amount_of(const amounts& cart, const std::string& item) {
     const auto at = cart.find(item);
     return at == cart.end() ? 0 : at->second;
@@ -290,7 +163,8 @@ std::int64_t amount_of(const amounts& cart, const std::string& item) {
 std::string differences(const amounts& meant, const amounts& found) {
     std::string text;
     const auto note = [&text](std::int64_t count, std::string_view item, std::string_view what) {
-        text += fmt::format("{}{} {} {}", text.empty() ? "" : ", ", count, item, what);
+        text +=
+            fmt::format("{}{} {} {}", text.empty() ? "" : ", ", count, for_terminal(item), what);
     };
     std::set<std::string> items;
     for (const auto* cart : {&meant, &found}) {
@@ -310,10 +184,14 @@ std::expected<cart_script, cart_error> read_cart_script(std::string_view text) {
     script_reader reader;
     for (std::size_t line = 1; !text.empty(); ++line) {
         const std::size_t end = text.find('\n');
-        const auto read = reader.read(text.substr(0, end), line);
-        if (!read.has_value()) return std::unexpected(cart_error{line, read.error()});
-        if (reader.script.steps.size() > 10'000)
-            return std::unexpected(cart_error{line, "too many steps"});
+        const std::string_view written = text.substr(0, end);
+        const std::string plain = with_plain_spaces(written);
+        const auto read = reader.read(plain, line);
+        // A no-break space separates words, unless the line only makes sense with it inside an item.
+        if (!read.has_value() && (plain == written || !reader.read(written, line).has_value()))
+            return std::unexpected(cart_error{line, read.error()});
+        if (reader.script.steps.size() > 100'000)
+            return std::unexpected(cart_error{line, "too many steps; want 100000 at most"});
         text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
     }
     if (reader.script.steps.empty())
@@ -321,41 +199,12 @@ std::expected<cart_script, cart_error> read_cart_script(std::string_view text) {
     return std::move(reader.script);
 }
 
-cart_outcome play(const cart_script& script) {
-    const std::size_t replicas = script.replicas.size();
-    std::vector<whole_cart> whole(replicas);
-    std::vector<sibling_carts> siblings(replicas);
-    std::vector<counted_cart> counted(replicas);
-    const auto sync = [&](std::size_t from, std::size_t to) {
-        whole[to].merge(whole[from]);
-        siblings[to].merge(siblings[from]);
-        counted[to].items.merge(counted[from].items);
-    };
-    std::uint64_t now = 0;
-    for (const cart_step& step : script.steps) {
-        ++now;
-        if (step.what == cart_step::kind::sync) {
-            sync(step.replica, step.to);
-            continue;
-        }
-        whole[step.replica].edit(step, now);
-        siblings[step.replica].edit(step);
-        counted[step.replica].edit(step);
-    }
-    for (std::size_t i = 1; i < replicas; ++i) sync(i, 0);
-    return {.meant = meant_by(script),
-            .last_writer_wins = whole[0].value.value() ? *whole[0].value.value() : amounts(),
-            .siblings = siblings[0].merged(),
-            .counters = counted[0].read(),
-            .versions = siblings[0].versions.size()};
-}
-
 std::string draw_cart_script(const cart_script& script) {
     constexpr std::size_t width = 20;
     const auto line_of = [&](auto cell) {
         std::string line;
         for (std::size_t i = 0; i < script.replicas.size(); ++i)
-            line += fmt::format("{:<{}}", cell(i), width);
+            line += fmt::format("{:<{}}", for_terminal(cell(i)), width);
         line.erase(line.find_last_not_of(' ') + 1);
         return "   " + line + "\n";
     };
@@ -396,7 +245,7 @@ std::string describe_cart_outcome(const cart_outcome& o) {
     std::string text = fmt::format("   {:<20} {:>7} {:>18} {:>10} {:>10}\n", "item", "meant",
                                    "last writer wins", "siblings", "counters");
     for (const auto& item : items) {
-        text += fmt::format("   {:<20} {:>7} {:>18} {:>10} {:>10}\n", item,
+        text += fmt::format("   {:<20} {:>7} {:>18} {:>10} {:>10}\n", for_terminal(item),
                             amount_of(o.meant, item), amount_of(o.last_writer_wins, item),
                             amount_of(o.siblings, item), amount_of(o.counters, item));
     }

@@ -84,7 +84,7 @@ struct cart_outcome {
     std::size_t versions = 0;  ///< how many siblings there were to be merged at the end
 };
 
-/// Plays a script.
+/// Plays a script. Complexity: n log n in its steps.
 cart_outcome play(const cart_script& script);
 
 /// The edits and messages of a script, a column for each replica, time going down.

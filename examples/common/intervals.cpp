@@ -11,31 +11,32 @@
 
 #include <fmt/core.h>
 
+#include <coterie/core/printable.hpp>
+
 namespace examples {
 namespace {
 
 constexpr std::size_t longest_text = 72;
 
-/// What a terminal may be shown: no control characters, and not too long.
-std::string printable(std::string text, std::size_t longest = longest_text) {
-    for (char& c : text)
-        if (static_cast<unsigned char>(c) < ' ' || c == '\x7F') c = '?';
-    if (text.size() <= longest) return text;
-    const std::size_t half = (longest - 3) / 2;
-    return text.substr(0, half) + "..." + text.substr(text.size() - half);
+/// One line without control characters, of `longest` columns at most. A longer text loses whole characters in its middle.
+std::string printable(std::string_view text, std::size_t longest = longest_text) {
+    const std::size_t width = coterie::columns(text), half = (longest - 3) / 2;
+    std::string line;
+    std::size_t column = 0;
+    coterie::for_each_printable(text, [&](char32_t code, std::string_view bytes) {
+        const std::size_t begin = column;
+        column += coterie::columns(code, bytes);
+        if (width <= longest || column <= half || begin >= width - half)
+            line += bytes;
+        else if (begin <= half)
+            line += "...";
+    });
+    return line;
 }
 
 std::string in_xml(std::string_view text) {
     std::string escaped;
-    for (const char c : text) {
-        switch (c) {
-            case '&': escaped += "&amp;"; break;
-            case '<': escaped += "&lt;"; break;
-            case '>': escaped += "&gt;"; break;
-            case '"': escaped += "&quot;"; break;
-            default: escaped += static_cast<unsigned char>(c) < ' ' ? '?' : c;
-        }
-    }
+    coterie::append_xml(escaped, text);
     return escaped;
 }
 
@@ -77,7 +78,7 @@ private:
         return printable(i.text, longest_label_);
     }
     [[nodiscard]] int label_width(const interval& i) const {
-        return static_cast<int>(label(i).size()) * letter;
+        return static_cast<int>(coterie::columns(label(i))) * letter;
     }
 
     /// Finds what fits the width: with shorter labels if need be, and then without the earliest intervals.

@@ -145,18 +145,26 @@ private:
     std::vector<const CLI::Option*> options_;
 };
 
+/// Sets the rules that hold for every option and command, so that no program can forget one.
+void set_common_rules(CLI::App& app) {
+    for (CLI::Option* option : app.get_options()) read_as_decimal(*option);
+    app.require_subcommand(app.get_require_subcommand_min(), 1);
+    for (CLI::App* command : app.get_subcommands([](const CLI::App*) { return true; }))
+        set_common_rules(*command);
+}
+
 }  // namespace
 
 std::optional<int> parse(CLI::App& app, int argc, char** argv) {
     set_help(app);
+    set_common_rules(app);
     try {
         app.parse(argc, argv);
     } catch (const CLI::Success& help) {
         return app.exit(help);
     } catch (const CLI::ParseError& error) {
-        fmt::print(stderr, "{}: {}\n", app.get_name(),
-                   complaint(app, {argv, argv + argc}).about(error));
-        return bad_input;
+        return report_error(app.get_name().c_str(),
+                            complaint(app, {argv, argv + argc}).about(error));
     }
     return std::nullopt;
 }

@@ -6,8 +6,11 @@
 #include <cstdio>
 #include <exception>
 #include <optional>
+#include <string_view>
 
 #include <CLI/CLI.hpp>
+
+#include "common/text_input.hpp"
 
 namespace examples {
 
@@ -16,15 +19,26 @@ inline constexpr int bad_input = 2;
 
 /// Reads the command line. Returns: the status to end with at once, where help was asked for or something is
 /// wrong, which is said in one line.
+///
+/// A leading zero does not make a number octal. An option counts as a number by its C++ type or, if it has a type name
+/// of its own, by a check of arguments.hpp. A command line has one command of each level.
 [[nodiscard]] std::optional<int> parse(CLI::App& app, int argc, char** argv);
 
-/// What main() does: runs the program; what is thrown is one line, and status 1.
+/// Prints "program: problem" to standard error, through for_terminal(). Returns: the status.
+inline int report_error(const char* program, std::string_view problem, int status = bad_input) {
+    std::fflush(stdout);
+    std::fprintf(stderr, "%s: %s\n", program, for_terminal(problem).c_str());
+    return status;
+}
+
+/// What main() does: runs the program; what is thrown is one line, and status 1, or bad_input for a text_error.
 inline int run_program(const char* name, int (*run)(int, char**), int argc, char** argv) {
     try {
         return run(argc, argv);
+    } catch (const text_error& error) {
+        return report_error(name, error.what());
     } catch (const std::exception& error) {
-        std::fprintf(stderr, "%s: %s\n", name, error.what());
-        return 1;
+        return report_error(name, error.what(), 1);
     }
 }
 

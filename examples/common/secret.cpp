@@ -2,21 +2,58 @@
 #include "common/secret.hpp"
 
 #include <algorithm>
+#include <cstddef>
 #include <expected>
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <system_error>
+#include <utility>
 
 #include "common/file.hpp"
+#include "common/text_input.hpp"
 
 namespace examples {
+
+namespace {
+
+/// Undoes what an editor did to a secret. Unlike decode_text() it leaves 8-bit and binary secrets as they are, since
+/// the other side compares bytes.
+std::string decode_secret(std::string bytes) {
+    if (bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF")) return decode_text(bytes);
+    if (static_cast<std::size_t>(std::ranges::count(bytes, '\0')) * 3 > bytes.size()) {
+        try {
+            return decode_text(bytes);
+        } catch (const text_error&) {
+            return bytes;  // It is not UTF-16 without a BOM, so it is binary.
+        }
+    }
+    constexpr std::string_view bom = "\xEF\xBB\xBF";
+    std::string text;
+    for (std::string_view rest = bytes; !rest.empty();) {
+        if (rest.starts_with(bom) && (text.empty() || text.back() == '\n')) {
+            rest.remove_prefix(bom.size());
+            continue;
+        }
+        text += rest.front() == '\r' ? '\n' : rest.front();
+        rest.remove_prefix(rest.starts_with("\r\n") ? 2 : 1);
+    }
+    return text;
+}
+
+}  // namespace
 
 std::expected<std::string, std::string> read_secret(const std::string& option,
                                                     const std::string& path) {
     const std::string name = option + ' ' + path;
     std::optional<std::string> text = read_file(path);
     if (!text.has_value()) return std::unexpected(name + ": expected a file that can be read");
+    try {
+        text = decode_secret(*std::move(text));
+    } catch (const text_error& error) {
+        return std::unexpected(name + ": " + error.what());
+    }
     if (text->find_first_not_of(" \t\r\n") == std::string::npos)
         return std::unexpected(name + ": expected a secret in it; it is empty");
     std::error_code error;

@@ -5,7 +5,10 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdio>
-#include <stdexcept>
+#include <functional>
+#include <istream>
+#include <iterator>
+#include <sstream>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -21,7 +24,7 @@ constexpr std::string_view utf8_bom = "\xEF\xBB\xBF", utf16le_bom = "\xFF\xFE",
                            utf16be_bom = "\xFE\xFF";
 
 [[noreturn]] void refuse_encoding(const std::string& what) {
-    throw std::runtime_error(what + "; expected text in UTF-8 or UTF-16");
+    throw text_error(what + "; expected text in UTF-8 or UTF-16");
 }
 
 void append_utf8(std::string& out, char32_t code) {
@@ -136,13 +139,36 @@ std::string read_text(const std::string& path) {
         if (!is_stdin) std::fclose(file);
     }
     if (error != 0)
-        throw std::runtime_error(name +
-                                 ": cannot be read: " + std::generic_category().message(error));
+        throw text_error(name + ": cannot be read: " + std::generic_category().message(error));
     try {
         return decode_text(std::move(bytes));
-    } catch (const std::runtime_error& why) {
-        throw std::runtime_error(name + ": " + why.what());
+    } catch (const text_error& why) {
+        throw text_error(name + ": " + why.what());
     }
+}
+
+void for_each_text_line(std::istream& in, const std::function<void(std::string_view)>& use) {
+    for (std::string bytes; std::getline(in, bytes);) {
+        if (!in.eof()) bytes += '\n';
+        if (bytes.contains('\0') || bytes.starts_with(utf16le_bom) ||
+            bytes.starts_with(utf16be_bom))
+            bytes.append(std::istreambuf_iterator<char>(in), {});
+        std::istringstream lines(decode_text(bytes));
+        for (std::string line; std::getline(lines, line);) use(line);
+    }
+}
+
+std::string with_plain_spaces(std::string_view text) {
+    std::string out;
+    while (!text.empty()) {
+        const auto [code, size, is_valid] = coterie::detail::first_character(text);
+        const bool is_space = code == 0xA0 || (code >= 0x2000 && code <= 0x200A) ||
+                              code == 0x202F || code == 0x205F || code == 0x3000;
+        const bool has_no_width = code == 0x200B || code == 0x2060 || code == 0xFEFF;
+        if (!has_no_width) out.append(is_space ? " " : text.substr(0, size));
+        text.remove_prefix(size);
+    }
+    return out;
 }
 
 std::string for_terminal(std::string_view text) {

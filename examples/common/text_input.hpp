@@ -3,22 +3,38 @@
 
 // Reads text as editors, shells and spreadsheets save it, and makes a user's text safe to print.
 
+#include <functional>
+#include <istream>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 
 namespace examples {
+
+/// Input that cannot be read as text. run_program() reports it as bad input.
+struct text_error : std::runtime_error {
+    using std::runtime_error::runtime_error;
+};
 
 /// Converts the bytes of a text file to UTF-8 with "\n" at the end of each line.
 ///
 /// It reads UTF-8, and UTF-16 in both byte orders with or without a byte order mark (BOM). Text that has no UTF-8
 /// character beyond ASCII is read as Windows-1252; in other text an invalid byte stays as it is. Every BOM is dropped,
 /// also in the middle of joined files. CRLF and CR become LF.
-/// Throws: std::runtime_error for binary data, UTF-32, broken UTF-16, and UTF-16 joined with another encoding.
+/// Throws: text_error for binary data, UTF-32, broken UTF-16, and UTF-16 joined with another encoding.
 [[nodiscard]] std::string decode_text(std::string bytes);
 
 /// Reads a file, or standard input for "-", through decode_text().
-/// Throws: std::runtime_error with the path and the reason: "a.txt: cannot be read: Is a directory".
+/// Throws: text_error with the path and the reason: "a.txt: cannot be read: Is a directory".
 [[nodiscard]] std::string read_text(const std::string& path);
+
+/// Calls `use` for each line of a stream, decoded as by decode_text(). It passes a line on as soon as that has arrived;
+/// only UTF-16 is read to its end first. Throws: text_error.
+void for_each_text_line(std::istream& in, const std::function<void(std::string_view)>& use);
+
+/// Replaces no-break spaces and the other spaces of Unicode by " ", and drops those without width. Text that was copied
+/// from a web page or a spreadsheet has them.
+[[nodiscard]] std::string with_plain_spaces(std::string_view text);
 
 /// Replaces control characters and invalid UTF-8 by visible escapes such as \x1B. Newlines, tabs and all other text
 /// stay, so a second call changes nothing.

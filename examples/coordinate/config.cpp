@@ -13,6 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include <unistd.h>
+
 #include <fmt/core.h>
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -23,6 +25,7 @@
 
 #include "common/arguments.hpp"
 #include "common/program.hpp"
+#include "common/text_input.hpp"
 #include "coordinate/connection.hpp"
 #include "coordinate/runner.hpp"
 #include "coordinate/store.hpp"
@@ -60,7 +63,8 @@ std::string line_of(const key_value& k, std::size_t width) {
 void print(const std::vector<key_value>& keys, bool json) {
     std::size_t width = 0;
     for (const key_value& k : keys) width = std::max(width, k.key.size());
-    for (const key_value& k : keys) fmt::print("{}\n", json ? json_of(k) : line_of(k, width));
+    for (const key_value& k : keys)
+        fmt::print("{}\n", json ? json_of(k) : examples::for_terminal(line_of(k, width)));
     std::fflush(stdout);
 }
 
@@ -73,10 +77,11 @@ int get(const config_request& asked, const store_address& store) {
     if (found->empty())
         return fail(asked.key + (range.is_prefix ? ": no key is below it" : ": no such key"),
                     no_key);
+    const std::string& value = found->front().value;
     if (range.is_prefix || asked.json)
         print(*found, asked.json);
-    else
-        fmt::print("{}\n", found->front().value);
+    else  // A script gets the bytes of the value.
+        fmt::print("{}\n", ::isatty(STDOUT_FILENO) == 1 ? examples::for_terminal(value) : value);
     return 0;
 }
 

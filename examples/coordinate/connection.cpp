@@ -19,6 +19,7 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
+#include "common/text_input.hpp"
 #include "coordinate/store.hpp"
 
 namespace coordinate {
@@ -37,7 +38,9 @@ int fail(const std::string& why, int status) {
     return status;
 }
 
-void note(const std::string& line) { fmt::print(stderr, "coordinate: {}\n", line); }
+void note(const std::string& line) {
+    fmt::print(stderr, "coordinate: {}\n", examples::for_terminal(line));
+}
 
 std::expected<connection, std::string> connection::open(const store_address& at,
                                                         const lease_options& lease) {

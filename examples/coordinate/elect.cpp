@@ -22,6 +22,7 @@
 #include <coterie/coordination/transaction.hpp>
 
 #include "common/program.hpp"
+#include "common/text_input.hpp"
 #include "coordinate/connection.hpp"
 #include "coordinate/guard.hpp"
 #include "coordinate/runner.hpp"
@@ -46,7 +47,7 @@ struct election_request {
 
 /// Scripts read this line by line.
 void say(const std::string& line) {
-    fmt::print("{}\n", line);
+    fmt::print("{}\n", examples::for_terminal(line));
     std::fflush(stdout);
 }
 
@@ -134,6 +135,8 @@ int elect(const election_request& asked, const common_arguments& common) {
                     bad_input);
     if (asked.watches && common.has_command)
         return fail("--watch: expected no program beside it; it only looks", bad_input);
+    if (asked.watches && !asked.value.empty())
+        return fail("--watch: expected no --value beside it; it only looks", bad_input);
     const auto times = read_lease_arguments(asked.lease);
     if (!times.has_value()) return fail(times.error(), bad_input);
     const auto store = read_store_arguments(common.store);

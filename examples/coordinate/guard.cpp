@@ -30,6 +30,8 @@
 
 #include <fmt/core.h>
 
+#include "common/text_input.hpp"
+
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/core/clock.hpp>
 
@@ -192,7 +194,8 @@ private:
         ::sigprocmask(SIG_SETMASK, &none, nullptr);
         ::execvp(words.front(), words.data());
         const int why = errno;
-        fmt::print(stderr, "coordinate: {}: {}\n", command_.words.front(), std::strerror(why));
+        fmt::print(stderr, "coordinate: {}: {}\n", examples::for_terminal(command_.words.front()),
+                   std::strerror(why));
         ::_exit(why == ENOENT ? 127 : 126);
     }
 

@@ -38,12 +38,15 @@ void add_store_arguments(CLI::App& app, coordinate::store_arguments& into) {
             ->check(examples::not_empty());
     };
     add("--etcd", into.etcd, "HOST:PORT", "servers of etcd")
+        ->check(examples::no_octal_address())
         ->delimiter(',')
         ->allow_extra_args(false);
     add("--zookeeper", into.zookeeper, "HOST:PORT", "servers of ZooKeeper")
+        ->check(examples::no_octal_address())
         ->delimiter(',')
         ->allow_extra_args(false);
     add("--raft", into.raft, "HOST:PORT", "nodes of kv --engine raft --coordination")
+        ->check(examples::no_octal_address())
         ->delimiter(',')
         ->allow_extra_args(false);
     add("--user", into.user, "NAME", "who asks, where the store has users");

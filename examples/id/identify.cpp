@@ -137,6 +137,8 @@ verdict guess(std::string_view text) {
     std::optional<refusal> no_other;
     for (const scheme& other : schemes()) {
         if (other.name == "tsid") continue;
+        // A TypeID without a type has the time and the bits of the ULID that it looks like.
+        if (other.name == "typeid" && !text.contains('_')) continue;
         auto reason = consider(v, other.kind, other.read(text));
         if (!reason || reason->reason == describe(parse_errc::wrong_length)) continue;
         const bool is_all_read = reason->reason == describe(parse_errc::out_of_range);

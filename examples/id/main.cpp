@@ -10,6 +10,7 @@
 //   id mint ulid -n 5
 //   id mint snowflake --layout discord --worker 3 --mark worker-3.mark
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdio>
@@ -17,16 +18,21 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <fmt/core.h>
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
+#include <coterie/core/printable.hpp>
+
 #include "common/arguments.hpp"
 #include "common/explain.hpp"
 #include "common/program.hpp"
+#include "common/text_input.hpp"
 #include "common/time_text.hpp"
+#include "id/id_lines.hpp"
 #include "id/identify.hpp"
 #include "id/mint.hpp"
 
@@ -60,24 +66,23 @@ ordered_json to_json(const explanation& e) {
     return json;
 }
 
-/// A byte as it can be shown on a terminal, and in valid UTF-8.
-std::string visible(char c) {
-    const auto byte = static_cast<unsigned char>(c);
-    return byte >= 0x20 && byte < 0x7F ? std::string(1, c) : fmt::format("\\x{:02x}", byte);
-}
-
+/// One line of valid UTF-8, without control characters.
 std::string visible(std::string_view text) {
     std::string shown;
-    for (const char c : text) shown += visible(c);
+    coterie::append_printable(shown, examples::for_terminal(text));
     return shown;
 }
 
 void print_refusal(std::string_view text, const id_tool::refusal& r) {
     constexpr std::size_t longest = 64;
     if (text.empty()) return fmt::print(stderr, "id: \"\": empty; expected an id\n");
-    std::string shown = visible(text.substr(0, longest));
-    if (text.size() > longest) shown += "...";
-    const std::size_t caret = visible(text.substr(0, r.position)).size();
+    // Returns the characters that end before a byte.
+    const auto before = [text](std::size_t end) {
+        while (end > 0 && end < text.size() && (text[end] & 0xC0) == 0x80) --end;
+        return visible(text.substr(0, end));
+    };
+    const std::string shown = before(longest) + (text.size() > longest ? "..." : "");
+    const std::size_t caret = coterie::columns(before(std::min(r.position, longest)));
     fmt::print(stderr, "id: {}   not {} {}: {} at position {}\n{:>{}}\n", shown,
                r.kind.starts_with('O') ? "an" : "a", r.kind, r.reason, r.position, "^", caret + 5);
 }
@@ -93,7 +98,9 @@ std::optional<examples::id::sys_milliseconds> read_day(const std::string& text) 
     int year = 0;
     unsigned month = 0, day = 0;
     char rest = 0;
-    if (std::sscanf(text.c_str(), "%d-%u-%u%c", &year, &month, &day, &rest) != 3) return {};
+    // A shorter year is ambiguous: 25-12-26 may begin with the day.
+    if (text.find('-') != 4 || text.find_first_not_of("0123456789-") != text.npos) return {};
+    if (std::sscanf(text.c_str(), "%4d-%2u-%2u%c", &year, &month, &day, &rest) != 3) return {};
     const std::chrono::year_month_day date{std::chrono::year(year), std::chrono::month(month),
                                            std::chrono::day(day)};
     if (!date.ok()) return {};
@@ -137,30 +144,24 @@ bool answer(std::string_view text, const question& q, style how) {
     return true;
 }
 
-std::string_view trimmed(std::string_view line) {
-    constexpr std::string_view blank = " \t\r";
-    const std::size_t begin = line.find_first_not_of(blank);
-    if (begin == std::string_view::npos) return {};
-    return line.substr(begin, line.find_last_not_of(blank) - begin + 1);
-}
-
-int explain(const std::vector<std::string>& texts, const question& q, bool json, bool draw) {
-    bool all_good = true;
-    if (!texts.empty()) {
-        const style how = json                        ? style::json
-                          : draw || texts.size() == 1 ? style::drawings
-                                                      : style::lines;
-        for (const auto& text : texts) all_good = answer(text, q, how) && all_good;
-        return all_good ? 0 : bad_input;
+int explain(const std::vector<std::string>& arguments, const question& q, bool json, bool draw) {
+    std::vector<std::string> texts;
+    for (const std::string& argument : arguments) {
+        if (argument.empty()) texts.emplace_back();
+        for (std::string& text : id_tool::ids_in(argument)) texts.push_back(std::move(text));
     }
-    const style how = json ? style::json : draw ? style::drawings : style::lines;
-    bool any = false;
-    for (std::string line; std::getline(std::cin, line);) {
-        const std::string_view text = trimmed(line);
-        if (text.empty()) continue;
-        any = true;
-        all_good = answer(text, q, how) && all_good;
-    }
+    const style how = json                        ? style::json
+                      : draw || texts.size() == 1 ? style::drawings
+                                                  : style::lines;
+    bool all_good = true, any = false;
+    const auto answer_all = [&](const std::vector<std::string>& some) {
+        for (const std::string& text : some) all_good = answer(text, q, how) && all_good;
+        any = any || !some.empty();
+    };
+    answer_all(texts);
+    if (id_tool::id_lines lines; arguments.empty())
+        examples::for_each_text_line(std::cin,
+                                     [&](std::string_view line) { answer_all(lines.read(line)); });
     if (!any) {
         fmt::print(
             stderr,
@@ -247,7 +248,8 @@ int run(int argc, char** argv) {
     question q;
     std::string now;
     bool json = false, draw = false;
-    explain_command->add_option("ids", texts, "the ids; default standard input, one a line");
+    explain_command->add_option("ids", texts,
+                                "the ids; default standard input: one a line, CSV or a JSON array");
     explain_command
         ->add_option("-k,--kind,--layout", q.kind, "read them as this kind only; default any")
         ->check(examples::one_of(id_tool::kinds()));
@@ -261,7 +263,8 @@ int run(int argc, char** argv) {
                          : examples::shown(text) + ": expected a day, as 2026-01-31";
         });
     explain_command->add_flag("--json", json, "one JSON object a line");
-    explain_command->add_flag("--draw", draw, "draw the bits of each, however many there are");
+    explain_command->add_flag("--draw", draw, "draw the bits of each, however many there are")
+        ->excludes("--json");
     auto* const layouts_command = app.add_subcommand("layouts", "lists the Snowflake layouts");
     id_tool::mint_request request;
     const auto* const mint_command = add_mint(app, request);

@@ -71,9 +71,7 @@ std::vector<std::string> names_of(named_values<Value> values) {
 }
 
 int complain(std::string_view problem, int status) {
-    std::fflush(stdout);
-    fmt::print(stderr, "id: {}\n", problem);
-    return status;
+    return examples::report_error("id", problem, status);
 }
 
 /// Tells how far it is, once a second, if somebody looks.
@@ -142,7 +140,7 @@ std::expected<void, id::id_error> fill_v4(std::span<id::uuid> out) {
 template <class Layout>
 struct node_fields {
     std::vector<id::layout_field> fields;
-    std::vector<std::uint64_t> values;
+    std::vector<std::optional<std::uint64_t>> values;
 
     node_fields() {
         for (const auto& f : Layout::fields) {
@@ -166,7 +164,10 @@ struct node_fields {
         if (value > most) {
             return fmt::format("{}: expected 0 to {} with {}", argument, most, Layout::name);
         }
-        values[static_cast<std::size_t>(field - fields.begin())] = value;
+        auto& given = values[static_cast<std::size_t>(field - fields.begin())];
+        if (given.value_or(value) != value)
+            return fmt::format("{}: expected one value; {} is {} already", argument, name, *given);
+        given = value;
         return std::nullopt;
     }
 
@@ -195,7 +196,8 @@ struct node_fields {
     /// All side by side.
     [[nodiscard]] std::uint64_t node() const {
         std::uint64_t node = 0;
-        for (std::size_t i = 0; i < fields.size(); ++i) node = node << fields[i].bits | values[i];
+        for (std::size_t i = 0; i < fields.size(); ++i)
+            node = node << fields[i].bits | values[i].value_or(0);
         return node;
     }
 };
@@ -203,7 +205,7 @@ struct node_fields {
 template <class Layout>
 int mint_snowflakes(const mint_request& r) {
     node_fields<Layout> node;
-    auto problem = node.set_worker(r.worker);
+    auto problem = r.worker.has_value() ? node.set_worker(*r.worker) : std::nullopt;
     for (const auto& assignment : r.fields) {
         if (!problem) problem = node.set(assignment);
     }
@@ -251,6 +253,11 @@ int mint(const mint_request& r) {
         return print_from<id::ulid>(r.count, ids);
     }
     if (r.kind == "uuid-v7") {
+        if (r.method == "counter" && r.increment == "random")
+            return complain(
+                "--increment random: expected --method random or precision; a counter counts by "
+                "one",
+                bad_input);
         id::uuid_v7_generator ids(
             {.method = value_of<id::uuid_v7_method>(methods, r.method), .increment = increment});
         return print_from<id::uuid>(r.count, ids);

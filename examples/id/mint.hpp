@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,7 +18,7 @@ struct mint_request {
     std::string increment;  // of ULIDs and UUIDv7s: "random" or "one"
     std::string method;     // of UUIDv7s: one of v7_methods()
     std::string layout;     // of Snowflakes
-    std::uint64_t worker = 0;
+    std::optional<std::uint64_t> worker;
     std::vector<std::string> fields;  // other node fields: "process=1"
     std::string start;                // where a sequence starts: one of sequence_starts()
     std::string mark;                 // the file of a high-water mark, or nothing

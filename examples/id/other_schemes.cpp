@@ -154,29 +154,32 @@ read_result read_nanoid(std::string_view text) {
     return without_time("NanoID", text);
 }
 
-// Source: jetify-com/typeid, specification 0.3: the type, "_", and a UUID in the alphabet of ULIDs.
+// Source: jetify-com/typeid, specification 0.3: the type, "_", and a UUID in the alphabet of ULIDs. Without a
+// type there is no "_".
 read_result read_typeid(std::string_view text) {
     constexpr std::size_t suffix_size = 26, longest_type = 63;
     const std::size_t separator = text.rfind('_');
-    if (separator == std::string_view::npos) return refuse(parse_errc::wrong_length, text.size());
-    const std::string_view type = text.substr(0, separator), suffix = text.substr(separator + 1);
+    const bool has_type = separator != std::string_view::npos;
+    const std::size_t start = has_type ? separator + 1 : 0;
+    const std::string_view type = text.substr(0, has_type ? separator : 0),
+                           suffix = text.substr(start);
     constexpr std::string_view letters = "abcdefghijklmnopqrstuvwxyz";
     if (const std::size_t bad = type.find_first_not_of("abcdefghijklmnopqrstuvwxyz_");
         bad < type.size())
         return refuse(parse_errc::invalid_character, bad);
-    if (type.empty() || type.front() == '_') return refuse(parse_errc::invalid_character, 0);
-    if (type.back() == '_') return refuse(parse_errc::invalid_character, separator - 1);
+    if (text.starts_with('_')) return refuse(parse_errc::invalid_character, 0);
+    if (type.ends_with('_')) return refuse(parse_errc::invalid_character, separator - 1);
     if (type.size() > longest_type) return refuse(parse_errc::wrong_length, longest_type);
     if (suffix.size() != suffix_size) return refuse(parse_errc::wrong_length, text.size());
     if (const std::size_t bad = suffix.find_first_not_of(std::string(letters) + "0123456789");
         bad < suffix.size())
-        return refuse(parse_errc::invalid_character, separator + 1 + bad);
+        return refuse(parse_errc::invalid_character, start + bad);
     const auto bits = ulid::parse(suffix);
-    if (!bits) return refuse(bits.error().code, separator + 1 + bits.error().position);
+    if (!bits) return refuse(bits.error().code, start + bits.error().position);
     const uuid inner = uuid::from_ulid(*bits);
     explanation e = examples::explain(inner);
     e.notes = {fmt::format("the same bits as a {}: {}", e.kind, e.text)};
-    e.kind = fmt::format("TypeID, {}", type);
+    e.kind = has_type ? fmt::format("TypeID, {}", type) : "TypeID";
     e.text = text;
     return e;
 }

@@ -146,10 +146,12 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
     add(node, "--nodes", into.nodes, "NAMES",
         "the nodes that the cluster begins with, the same on each:\n"
         "a,b,c on this machine, or a=HOST:PORT,b=HOST:PORT,...")
+        ->check(examples::no_octal_address())
         ->delimiter(',')
         ->allow_extra_args(false);
     add(node, "--join", into.join, "HOST:PORT",
         "instead: a node of a running cluster; then call\n`kv members add` there")
+        ->check(examples::no_octal_address())
         ->delimiter(',')
         ->allow_extra_args(false);
     add(node, "--engine", into.engine, "ENGINE",
@@ -167,7 +169,8 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
     add(network, "--listen", into.listen, "IP:PORT",
         "where it listens for nodes; default as --nodes says");
     add(network, "--advertise", into.advertise, "HOST:PORT",
-        "where nodes find it; default as --nodes says");
+        "where nodes find it; default as --nodes says")
+        ->check(examples::no_octal_address());
     add(network, "--key", into.key_file, "FILE",
         "the key of the cluster; needed beyond this machine");
 

@@ -36,6 +36,7 @@
 
 #include "common/arguments.hpp"
 #include "common/program.hpp"
+#include "common/text_input.hpp"
 #include "kv/cluster_view.hpp"
 #include "kv/load_call.hpp"
 #include "kv/load_history.hpp"
@@ -184,6 +185,7 @@ private:
             });
         const steady_time ended = coterie::steady_clock::now();
         load_answer a = result.has_value() ? *std::move(result) : std::move(result.error().error);
+        if (!result.has_value() && result.error().attempts == 0) a.outcome = load_outcome::not_done;
         if (a.outcome == load_outcome::done) {
             ++all_->done;
             const std::chrono::duration<float, std::milli> took = ended - planned;
@@ -249,7 +251,8 @@ void show_table(memory& sum, const tally& all, double seconds) {
                all.unknown.load());
     if (sum.errors.empty()) return;
     fmt::print("attempts that failed:\n");
-    for (const auto& [kind, count] : sum.errors) fmt::print("{:10}  {}\n", count, kind);
+    for (const auto& [kind, count] : sum.errors)
+        fmt::print("{:10}  {}\n", count, examples::for_terminal(kind));
 }
 
 /// Asks the cluster what is left, and says what was lost.
@@ -257,11 +260,12 @@ int show_verdict(const load_options& options, const std::vector<load_record>& re
     const auto remains =
         read_remains(records, options.target, options.copies, nanoseconds_of(options.patience));
     if (!remains.has_value()) {
-        fmt::print("not as it should be after {} s: {}\n", options.patience, remains.error());
+        fmt::print("not as it should be after {} s: {}\n", options.patience,
+                   examples::for_terminal(remains.error()));
         return is_wrong;
     }
     const std::vector<std::string> faults = judge_remains(records, *remains);
-    for (const std::string& fault : faults) fmt::print("{}\n", fault);
+    for (const std::string& fault : faults) fmt::print("{}\n", examples::for_terminal(fault));
     if (!faults.empty()) return is_wrong;
     fmt::print("nothing is lost: {} keys, the copies of each are equal\n", remains->size());
     return 0;
@@ -363,6 +367,7 @@ void add_load(CLI::App& app, tool& chosen) {
     add_cluster_arguments(*command, o.cluster);
 #ifdef KV_HAS_HTTP
     add("--etcd", o.etcd, "URL", "instead: a node of etcd, as http://127.0.0.1:2379")
+        ->check(examples::no_octal_address())
         ->delimiter(',')
         ->allow_extra_args(false);
 #endif
@@ -400,8 +405,12 @@ void add_load(CLI::App& app, tool& chosen) {
                       "must name all nodes");
     add("--copies", o.copies, "COPIES", "of each key, for --judge; default 3")
         ->check(examples::above_zero());
-    command->callback([&chosen, options] {
-        chosen = [options] {
+    command->callback([&chosen, options, command] {
+        chosen = [options, command] {
+            if (command->count("--requests") > 0 && command->count("--seconds") > 0)
+                return fail("--requests: expected no --seconds beside it", bad_input);
+            if (!options->etcd.empty() && command->count("--at") > 0)
+                return fail("--etcd: expected no --at beside it", bad_input);
             std::vector<load_type> types;
             for (const std::string& name : options->types)
                 types.push_back(static_cast<load_type>(std::ranges::find(load_type_names, name) -

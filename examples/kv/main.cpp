@@ -35,11 +35,20 @@ int run(int argc, char** argv) {
     kv::node_arguments arguments;
     kv::add_node_arguments(app, arguments);
     if (const auto status = examples::parse(app, argc, argv)) return *status;
-    if (chosen) return chosen();
+    if (chosen) {
+        // A command would ignore the options of a node, and so ask another cluster than the user means.
+        for (const CLI::Option* option : app.get_options())
+            if (option->count() > 0)
+                return kv::fail(
+                    fmt::format(
+                        "{}: expected no command with this option of a node; see kv {} --help",
+                        option->get_name(), app.get_subcommands().front()->get_name()),
+                    examples::bad_input);
+        return chosen();
+    }
     const auto options = kv::read_node_arguments(arguments);
     if (options.has_value()) return kv::run_node(*options);
-    fmt::print(stderr, "kv: {}\n", options.error());
-    return examples::bad_input;
+    return kv::fail(options.error(), examples::bad_input);
 }
 
 }  // namespace

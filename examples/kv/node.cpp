@@ -34,6 +34,7 @@
 #include "common/program.hpp"
 #include "common/secret.hpp"
 #include "common/sockets/socket_node.hpp"
+#include "common/text_input.hpp"
 #include "kv/address_book.hpp"
 #include "kv/client_server.hpp"
 #include "kv/clock_guard.hpp"
@@ -58,7 +59,7 @@ constexpr std::uint64_t packets_of_stranger = 2;
 
 /// Tells whoever runs the node. A log that is full, or that nobody reads any more, ends no node.
 void tell(const std::string& what) {
-    const std::string line = "kv: " + what + '\n';
+    const std::string line = "kv: " + examples::for_terminal(what) + '\n';
     (void)std::fwrite(line.data(), 1, line.size(), stderr);
 }
 
@@ -135,8 +136,7 @@ started_engine start_guarded_engine(examples::socket_node& process, const node_o
     for (const auto& [name, address] : options.join)
         if (name != options.name) others.push_back(name);
     auto made = guard_clock(process.host(), *std::move(commands),
-                            {.others = others, .refuses_writes = options.engine == "dynamo"},
-                            [](const std::string& text) { fmt::print(stderr, "kv: {}\n", text); });
+                            {.others = others, .refuses_writes = options.engine == "dynamo"}, tell);
     if (!made.has_value()) return std::unexpected(coterie::to_string(made.error()));
     return *std::move(made);
 }

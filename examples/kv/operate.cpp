@@ -27,6 +27,7 @@
 #include "common/arguments.hpp"
 #include "common/program.hpp"
 #include "common/secret.hpp"
+#include "common/text_input.hpp"
 #include "kv/cluster_view.hpp"
 #include "kv/tools.hpp"
 
@@ -40,7 +41,7 @@ using std::chrono::steady_clock;
 constexpr auto limit = 60s;  // for a change of the members
 
 void say(const std::string& line) {
-    fmt::print("{}\n", line);
+    fmt::print("{}\n", examples::for_terminal(line));
     std::fflush(stdout);
 }
 
@@ -66,7 +67,7 @@ int show_status(const cluster_address& cluster, bool watches) {
         if (!nodes.has_value() && !watches) return fail("--at: " + nodes.error());
         const std::string text = nodes.has_value() ? draw(*nodes) : nodes.error() + '\n';
         if (watches && ::isatty(STDOUT_FILENO) != 0) fmt::print("\x1b[H\x1b[2J");
-        fmt::print("{}", text);
+        fmt::print("{}", examples::for_terminal(text));
         std::fflush(stdout);
         if (!watches) return 0;
         std::this_thread::sleep_for(1s);
@@ -254,6 +255,7 @@ void add_cluster_arguments(CLI::App& command, cluster_arguments& into) {
         ->delimiter(',')
         ->allow_extra_args(false)
         ->type_name("HOST:PORT")
+        ->check(examples::no_octal_address())
         ->check(examples::not_empty());
     command.add_option("--password", into.password_file, "a file with the password for clients")
         ->type_name("FILE")

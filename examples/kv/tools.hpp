@@ -3,15 +3,14 @@
 
 // The commands for operators: `kv status`, `kv members`, `kv repair` and `kv load`.
 
-#include <cstdio>
 #include <expected>
 #include <functional>
 #include <string>
 #include <vector>
 
-#include <fmt/core.h>
 #include <CLI/CLI.hpp>
 
+#include "common/program.hpp"
 #include "kv/cluster_view.hpp"
 
 namespace kv {
@@ -21,8 +20,7 @@ using tool = std::function<int()>;
 
 /// Prints why a command failed. Returns: the status.
 inline int fail(const std::string& why, int status = 1) {
-    fmt::print(stderr, "kv: {}\n", why);
-    return status;
+    return examples::report_error("kv", why, status);
 }
 
 /// Where the cluster is, as the command line says it.

@@ -51,8 +51,10 @@ int run(int argc, char** argv) {
     add("--listen", options.listen, "where it listens, host:port");
     add("--advertise", options.advertise,
         "where others reach it, host:port; default where it listens")
-        ->check(bytes_up_to(coterie::membership::max_member_address));
-    add("--join", options.seeds, "where another node is, host:port; repeat for more");
+        ->check(bytes_up_to(coterie::membership::max_member_address))
+        ->check(examples::no_octal_address());
+    add("--join", options.seeds, "where another node is, host:port; repeat for more")
+        ->check(examples::no_octal_address());
     add("--key", options.key_file, "a file with the key of the cluster; needed beyond loopback");
     add("--metadata", options.member.metadata, "a text that all others are told")
         ->check(bytes_up_to(coterie::membership::swim_options().max_metadata));

@@ -7,7 +7,6 @@
 #include <string>
 #include <utility>
 
-#include <fmt/core.h>
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
 
@@ -53,10 +52,7 @@ int run_on_sockets(const process_options& options) {
                                            .advertise = options.advertise,
                                            .seeds = options.seeds},
                                           options.key_file);
-    if (!opened.has_value()) {
-        fmt::print(stderr, "members: {}\n", opened.error());
-        return bad_input;
-    }
+    if (!opened.has_value()) return report_error("members", opened.error());
     socket_node& process = **opened;
     coterie::host& node = process.host();
     const std::unique_ptr<screen> shown = screen::open(options.wants_json);

@@ -6,7 +6,9 @@
 //   partition --print-script > my.faults  a script to begin with
 //   partition --script my.faults --seed 2
 
+#include <cstddef>
 #include <string>
+#include <string_view>
 
 #include <fmt/core.h>
 #include <CLI/CLI.hpp>
@@ -20,15 +22,24 @@
 #include "common/file.hpp"
 #include "common/partition.hpp"
 #include "common/program.hpp"
+#include "common/text_input.hpp"
 
 namespace {
 
 using namespace coterie;
-using examples::bad_input;
 
-int fail(const std::string& why) {
-    fmt::print(stderr, "partition: {}\n", why);
-    return bad_input;
+int fail(const std::string& why) { return examples::report_error("partition", why); }
+
+/// The built-in script names five nodes. For fewer, it parts those that there are.
+std::string built_in_script(trace::node_id nodes) {
+    std::string text = examples::example_fault_script;
+    if (nodes >= 5) return text;
+    constexpr std::string_view five = "n1 n2 | n3 n4 n5";
+    const char* const groups = nodes == 4 ? "n1 n2 | n3 n4" : nodes == 3 ? "n1 | n2 n3" : "n1 | n2";
+    text.replace(text.find(five), five.size(), fmt::format("{:{}}", groups, five.size()));
+    for (std::size_t at = 0; nodes == 2 && (at = text.find("n3")) != text.npos;)
+        text.replace(at, 2, "n2");
+    return text;
 }
 
 int play(const examples::partition_options& options, const std::string& svg) {
@@ -39,7 +50,7 @@ int play(const examples::partition_options& options, const std::string& svg) {
     trace::trace recorder;
     fmt::print("{}", examples::play_partition(options, &recorder));
     examples::write_file(svg, examples::draw_faults(options, recorder));
-    fmt::print("\nWhat happens around each fault is drawn in {}\n", svg);
+    fmt::print("\nWhat happens around each fault is drawn in {}\n", examples::for_terminal(svg));
     return 0;
 }
 
@@ -61,22 +72,25 @@ int run(int argc, char** argv) {
     app.add_option("--svg", svg, "draw the second around each fault into this file")
         ->type_name("FILE")
         ->check(examples::writable_file());
-    app.add_flag("--print-script", wants_script, "print the built-in script");
+    app.add_flag("--print-script", wants_script, "print the built-in script")
+        ->excludes("--script")
+        ->excludes("--svg");
     if (const auto status = examples::parse(app, argc, argv)) return *status;
     if (wants_script) {
-        fmt::print("{}", examples::example_fault_script);
+        fmt::print("{}", built_in_script(options.nodes));
         return 0;
     }
-    const auto text = script.empty() ? examples::example_fault_script : examples::read_file(script);
-    if (!text.has_value()) return fail(fmt::format("cannot read {}", script));
-    auto faults = sim::parse_fault_script(*text, sim::node_names(options.nodes));
+    const std::string text = script.empty()
+                                 ? built_in_script(options.nodes)
+                                 : examples::with_plain_spaces(examples::read_text(script));
+    auto faults = sim::parse_fault_script(text, sim::node_names(options.nodes));
     if (!faults.has_value())
         return fail(fmt::format("{}, {}", script.empty() ? "the built-in script" : script,
                                 to_string(faults.error())));
     options.faults = *std::move(faults);
     if (options.faults.faults.empty())
         fmt::print(stderr, "partition: {}: playing without faults; write one as: at 3s crash n1\n",
-                   script);
+                   examples::for_terminal(script));
     if (examples::length_of(options) > std::chrono::minutes(10))
         return fail("the script goes on for longer than ten minutes");
     return play(options, svg);

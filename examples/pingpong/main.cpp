@@ -26,8 +26,6 @@
 
 namespace {
 
-using examples::bad_input;
-
 void run_in_world(std::uint64_t seed) {
     using namespace std::chrono_literals;
     const std::vector<std::string> names{"a", "b", "c"};
@@ -60,7 +58,9 @@ int run(int argc, char** argv) {
     app.add_option("--listen", options.listen, "where it listens, host:port")
         ->capture_default_str()
         ->needs(name);
-    app.add_option("--peer", peers, "another node, name=host:port; repeat for more")->needs(name);
+    app.add_option("--peer", peers, "another node, name=host:port; repeat for more")
+        ->check(examples::no_octal_address())
+        ->needs(name);
     app.add_option("--store", options.store, "the folder of its records; default NAME.records")
         ->check(examples::not_empty())
         ->needs(name);
@@ -75,12 +75,15 @@ int run(int argc, char** argv) {
     }
     for (const std::string& peer : peers) {
         const std::size_t equals = peer.find('=');
-        if (equals == 0 || equals == std::string::npos) {
-            fmt::print(stderr,
-                       "pingpong: --peer {}: expected name=host:port, as b=127.0.0.1:7102\n", peer);
-            return bad_input;
-        }
-        options.peers[peer.substr(0, equals)] = peer.substr(equals + 1);
+        const auto refuse = [&](const char* expected) {
+            return examples::report_error("pingpong",
+                                          fmt::format("--peer {}: expected {}", peer, expected));
+        };
+        if (equals == 0 || equals == std::string::npos)
+            return refuse("name=host:port, as b=127.0.0.1:7102");
+        const std::string address = peer.substr(equals + 1);
+        if (options.peers.try_emplace(peer.substr(0, equals), address).first->second != address)
+            return refuse("one address for each peer");
     }
     if (options.store.empty()) options.store = options.name + ".records";
     return examples::run_on_sockets(options);

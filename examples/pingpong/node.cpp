@@ -13,6 +13,7 @@
 #include <coterie/core/host.hpp>
 #include <coterie/core/text.hpp>
 
+#include "common/text_input.hpp"
 #include "pingpong/counter.hpp"
 
 namespace examples {
@@ -43,8 +44,8 @@ bool run_node(coterie::host& node, const std::vector<std::string>& peers) {
     const steady_time start = node.now();
     (*counts)->on_event([&node, start](const counter::event& e) {
         const std::chrono::duration<double> time = node.now() - start;
-        fmt::print("{:6.1f}s  {} hears: {} has counted {}\n", time.count(), node.name(), e.node,
-                   e.count);
+        fmt::print("{:6.1f}s  {} hears: {} has counted {}\n", time.count(),
+                   for_terminal(node.name()), for_terminal(e.node), e.count);
         std::fflush(stdout);
     });
     ask_every_second(node, **counts, peers);

@@ -12,6 +12,7 @@
 
 #include "common/program.hpp"
 #include "common/sockets/socket_node.hpp"
+#include "common/text_input.hpp"
 #include "pingpong/node.hpp"
 
 namespace examples {
@@ -22,19 +23,17 @@ int run_on_sockets(const node_options& options) {
                                              .listen = options.listen,
                                              .peers = options.peers,
                                              .directory = options.store});
-    if (!node.has_value()) {
-        fmt::print(stderr, "pingpong: {}\n", node.error());
-        return bad_input;
-    }
+    if (!node.has_value()) return report_error("pingpong", node.error());
     std::vector<std::string> names;
     for (const auto& [name, address] : options.peers) names.push_back(name);
     if (!run_node((*node)->host(), names)) return 1;
-    fmt::print("{} listens at {}; Ctrl-C ends it\n", options.name, (*node)->host().address());
+    fmt::print("{} listens at {}; Ctrl-C ends it\n", for_terminal(options.name),
+               (*node)->host().address());
 
     asio::signal_set signals(io, SIGINT, SIGTERM);
     signals.async_wait([&](auto, int) { (*node)->stop(std::chrono::seconds(5)); });
     (*node)->on_failure([&](const std::string& why) {
-        fmt::print(stderr, "pingpong: {}\n", why);
+        report_error("pingpong", why);
         signals.cancel();
     });
     io.run();

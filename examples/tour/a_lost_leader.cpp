@@ -24,6 +24,7 @@
 #include <coterie/trace/trace.hpp>
 #include <coterie/trace/trace_window.hpp>
 
+#include "common/text_input.hpp"
 #include "tour/chapters.hpp"
 
 namespace tour {
@@ -185,9 +186,10 @@ void a_lost_leader(const telling& how) {
     std::ofstream file(path, std::ios::binary);
     if (file << to_svg(recorder, {.title = "A leader is lost, and the next term begins",
                                   .part = {.from = crash, .until = elected + 20ms}}))
-        fmt::print("The election, with its terms, is drawn in {}.\n", path);
+        fmt::print("The election, with its terms, is drawn in {}.\n", examples::for_terminal(path));
     else
-        fmt::print("{} cannot be written, or the election would be drawn in it.\n", path);
+        fmt::print("{} cannot be written, or the election would be drawn in it.\n",
+                   examples::for_terminal(path));
 }
 
 }  // namespace tour

@@ -14,6 +14,7 @@
 #include <coterie/trace/trace_window.hpp>
 
 #include "common/partition.hpp"
+#include "common/text_input.hpp"
 #include "tour/chapters.hpp"
 
 namespace tour {
@@ -48,11 +49,12 @@ void a_partition(const telling& how) {
     std::ofstream file(path, std::ios::binary);
     if (file << to_svg(recorder,
                        {.title = "A partition down the middle, seed 1", .part = end_of_partition}))
-        fmt::print("The last second of the partition, and what follows, is drawn in {}.\n", path);
+        fmt::print("The last second of the partition, and what follows, is drawn in {}.\n",
+                   examples::for_terminal(path));
     else
         fmt::print(
             "{} cannot be written, or the last second of the partition would be drawn in it.\n",
-            path);
+            examples::for_terminal(path));
     fmt::print(
         "The same seed gives the same run, every time. `partition`, which is built beside the "
         "tour, "

@@ -17,6 +17,7 @@
 
 #include "common/arguments.hpp"
 #include "common/program.hpp"
+#include "common/text_input.hpp"
 #include "tour/chapters.hpp"
 
 namespace {
@@ -59,7 +60,8 @@ int run(int argc, char** argv) {
     tour::telling how;
     app.add_flag("--list", list, "print the titles of the chapters");
     app.add_option("--chapter", number, "tell this chapter only; default all")
-        ->check(examples::between(std::size_t{1}, std::size(chapters)));
+        ->check(examples::between(std::size_t{1}, std::size(chapters)))
+        ->excludes("--list");
     app.add_flag("--live", how.live, "use the machine's clock and entropy instead of the story's");
     app.add_option("--diagram", how.diagram,
                    "the SVG file of chapter 10, or of --chapter 8; default tour.svg or leader.svg")
@@ -73,7 +75,7 @@ int run(int argc, char** argv) {
     }
     if (!how.diagram.empty() && number != 0 && !chapters[number - 1].draws)
         fmt::print(stderr, "tour: --diagram {}: not written, since chapter {} draws nothing\n",
-                   how.diagram, number);
+                   examples::for_terminal(how.diagram), number);
 
     if (list) {
         for (std::size_t i = 0; i < std::size(chapters); ++i) {

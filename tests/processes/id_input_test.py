@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: BSL-1.0
+"""The example id reads ids and options as people paste and type them."""
+
+import json
+import subprocess
+import unittest
+
+from saved_text import PROGRAMS, ToolTest, saved_forms
+
+ULID, UUID, SNOWFLAKE = IDS = ["01ARZ3NDEKTSV4RRFFQ69G5FAV", "017f22e2-79b0-7cc3-98c4-dc0c0c07398f",
+                               "1541815603606036480"]
+
+
+class IdInput(ToolTest):
+    program = "id"
+
+    def explained(self, *words, stdin=b""):
+        printed = self.run_tool("explain", "--json", *words, stdin=stdin)
+        return [json.loads(line)["text"] for line in printed.splitlines()]
+
+    def worker(self, *words):
+        return int(self.run_tool("mint", "snowflake", "--layout", "twitter", *words)) >> 12 & 31
+
+    def test_each_saved_form(self):
+        for form, data in saved_forms("\n".join(IDS) + "\n").items():
+            with self.subTest(form):
+                self.assertEqual(self.explained(stdin=data), IDS)
+
+    def test_quotes_and_blanks(self):
+        for form in ('"%s"', "'%s'", "`%s`", "“%s”", '"%s",', "%s;", "%s,,", '="%s"', "'%s", '"""%s"""', "('%s'),",
+                     "\xa0%s\xa0", "\u200b%s\u202f", "\ufeff%s\r", "\t%s "):
+            with self.subTest(form):
+                self.assertEqual(self.explained(*(form % one for one in IDS)), IDS)
+                self.assertEqual(self.explained(stdin="\n".join(form % one for one in IDS).encode()), IDS)
+
+    def test_lists(self):
+        for text in (json.dumps(IDS), json.dumps(IDS, indent=2), repr(IDS), ",".join(IDS), "\t".join(IDS)):
+            with self.subTest(text):
+                self.assertEqual(self.explained(text), IDS)
+                self.assertEqual(self.explained(stdin=text.encode()), IDS)
+
+    def test_tables_with_a_header(self):
+        for header, row in (("id", "%s"), ('"UUID"', '"%s"'), ("name,order_id,count", '"Doe, Ann",%s,3'),
+                            ("price;User ID", "1,5;%s"), ("eventId\tnote", "%s\t")):
+            with self.subTest(header):
+                self.assertEqual(self.explained(stdin="\n".join([header, *(row % one for one in IDS)]).encode()), IDS)
+        joined = "sep=;\n" + "".join(f"name;id\nAnn;{one}\n" for one in IDS)
+        self.assertEqual(self.explained(stdin=joined.encode()), IDS)
+        self.assert_refused("INVALID", "explain", stdin=f"INVALID\n{ULID}\n".encode())
+
+    def test_a_number_that_a_spreadsheet_has_formatted_is_refused_whole(self):
+        for text in ("1,541,815,603,606,036,480", '"1,541,815"', "1,54182E+18", "1.54182E+18", "1\xa0541\xa0815"):
+            with self.subTest(text):
+                self.assertTrue(self.run_tool("explain", stdin=text.encode(), status=2).startswith("id: 1"))
+
+    def test_a_line_is_answered_before_the_input_ends(self):
+        with subprocess.Popen([PROGRAMS / "id", "explain"], stdin=subprocess.PIPE, stderr=subprocess.PIPE) as tool:
+            tool.stdin.write(b"hello\n")
+            tool.stdin.flush()
+            self.assertIn(b"id: hello", tool.stderr.readline())
+
+    def test_refused_text_stays_text(self):
+        self.assert_refused("id: 日本" + r"\x1B[2J", "explain", "日本\x1b[2J")
+        self.assert_refused("id: " + "日" * 21 + "...", "explain", "日" * 30)
+        self.assert_refused(r"--mark \x1B[2J: no such", "mint", "snowflake", "--layout=discord", "--mark=\x1b[2J")
+
+    def test_a_typeid_without_a_prefix(self):
+        said = json.loads(self.run_tool("explain", "--json", "-k", "typeid", ULID.lower()))["candidates"]
+        self.assertEqual([(one["kind"], one["id"]) for one in said], [("TypeID", ULID.lower())])
+        self.assertIn("01563e3a-b5d3-d676-4c61-efb99302bd5b", said[0]["notes"][0])
+        self.assertNotIn("TypeID", self.run_tool("explain", ULID.lower()))
+        self.assert_refused("not a TypeID", "explain", "-k", "typeid", "_" + ULID.lower())
+
+    def test_a_day_needs_a_year_of_four_digits(self):
+        for day in ("25-12-26", "26-12-2025", "20261-01-01", "2026-257-01", "2026-01-257", "-026-01-01", "2026-+1-01"):
+            with self.subTest(day):
+                self.assert_refused("expected a day", "explain", "--now=" + day, ULID)
+        self.assertIn('"is_future":true', self.run_tool("explain", "--json", "--now", "2016-7-9", ULID))
+
+    def test_numbers_are_decimal(self):
+        for number in ("010", "0010", "+010", "0xa", "0x0A"):
+            with self.subTest(number):
+                self.assertEqual(self.worker("--worker", number), 10)
+        self.assertEqual(self.worker("--worker", "08"), 8)
+        self.assertEqual(self.worker("--worker", "00"), 0)
+        self.assertEqual(self.worker("--field", "worker=010"), 10)
+        for count in ("010", " 010", "+010"):
+            self.assertEqual(len(self.run_tool("mint", "ulid", "-n", count).split()), 10)
+        for count in ("1e1", "1,0", "1.000", "1_0", "0b10", "0o10"):
+            self.assert_refused(count, "mint", "ulid", "-n", count)
+        self.assert_refused("write 1000 or 1.000", "mint", "ulid", "-n", "1,000")
+
+    def test_contradictions_are_refused(self):
+        for reason, line in (("expected once", "--worker 1 --worker 2"),
+                             ("worker is 1 already", "--worker 1 --field worker=2"),
+                             ("worker is 0 already", "--worker 0 --field worker=2"),
+                             ("datacenter is 1 already", "--field datacenter=1 --field datacenter=2")):
+            with self.subTest(line):
+                self.assert_refused(reason, "mint", "snowflake", "--layout", "twitter", *line.split())
+        self.assertEqual(self.worker("--worker", "3", "--field", "worker=3"), 3)
+        self.assert_refused("beside it", "explain", "--json", "--draw", ULID)
+        self.assert_refused("--increment random", "mint", "uuid-v7", "--method", "counter", "--increment", "random")
+
+
+if __name__ == "__main__":
+    unittest.main()
