@@ -52,6 +52,34 @@ TEST_CASE("a comma that may be a decimal one is an error") {
     CHECK(parse_delays("1,5,7").value() == std::vector{delay(1), delay(5), delay(7)});
 }
 
+TEST_CASE("a number with an exponent or thousands is not split at its comma") {
+    const auto error = [](std::string_view text) { return parse_delays(text).error(); };
+    for (const std::string_view text : {"8,00E-01", "1,250.5", "1,250.5\n900\n", "0,8, 1,2"})
+        CHECK(error(text) == parse_error{parse_errc::invalid_character, 1});
+    CHECK(error("1.250,5\n900\n") == parse_error{parse_errc::invalid_character, 5});
+    CHECK(parse_delays("0.125,5").value() == std::vector{delay(.125), delay(5)});
+    CHECK(parse_delays("1000,250.5").value() == std::vector{delay(1000), delay(250.5)});
+}
+
+TEST_CASE("a table is refused at its second row") {
+    const auto error = [](std::string_view text) { return parse_delays(text).error(); };
+    for (const std::string_view text :
+         {"101,0.8\n102,1.2\n", "101;0.8\n102;1.2", "0.8\t900\n1.2 90\n", "101,0.8\r102,1.2\r",
+          "101,0.8\n102,1.2\n103"})
+        CHECK(error(text) == parse_error{parse_errc::invalid_character, 11});
+    CHECK(error("17, 900, 1\r\n\r\n18, 800, 1\r\n") ==
+          parse_error{parse_errc::invalid_character, 16});
+    CHECK(error("1 0.8\n2 1.2 7\n3 2.5") == parse_error{parse_errc::invalid_character, 15});
+}
+
+TEST_CASE("lines that differ in length or separator are one list") {
+    const std::vector expected{delay(1), delay(2), delay(3), delay(4)};
+    for (const std::string_view text :
+         {"1 2\n3, 4\n", "1 2 3\n4\n", "1,\n2,\n3,\n4\n", " 1 \n 2 \n3\n4"})
+        CHECK(parse_delays(text).value() == expected);
+    CHECK(parse_delays("1 2 3\n4 5\n").value().size() == 5);
+}
+
 TEST_CASE("any text is read or refused at one of its characters") {
     coterie::rng random(coterie::test::seed());
     constexpr std::string_view alphabet = "0123456789.-+eE ,;\n\tinfax";
