@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 
 #include <string>
+#include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -11,6 +13,8 @@
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/nrw.hpp>
 
+#include "common/text_input.hpp"
+#include "quorum/cluster.hpp"
 #include "quorum/commands.hpp"
 
 namespace quorum_tool {
@@ -63,7 +67,23 @@ void print_numbers(const check_request& q) {
     fmt::print("misses last write    {:.6g}, if it goes no further\n", c.miss_probability());
 }
 
+void check_home_answers(const check_request& q) {
+    for (const auto& [option, home, all] :
+         {std::tuple{'r', q.use.pr, q.sizes.r}, {'w', q.use.pw, q.sizes.w}}) {
+        if (home > 0 && !q.use.sloppy)
+            throw bad_argument(fmt::format("--p{}: expected --sloppy too", option));
+        if (home > all) {
+            throw bad_argument(
+                fmt::format("--p{0} {1}: expected 0 to {2}, the value of -{0}", option, home, all));
+        }
+    }
+}
+
 }  // namespace
+
+void warn(std::string_view what) {
+    fmt::print(stderr, "quorum: warning: {}\n", examples::for_terminal(what));
+}
 
 bool refuse_sizes(const nrw& sizes) {
     for (const auto& [option, size] : {std::pair{"-r", sizes.r}, {"-w", sizes.w}}) {
@@ -77,6 +97,7 @@ bool refuse_sizes(const nrw& sizes) {
 
 int check(const check_request& q) {
     if (refuse_sizes(q.sizes)) return bad_input;
+    check_home_answers(q);
     const auto found = q.sizes.diagnose(q.use);
     if (q.json) {
         print_json(q, found);

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +20,7 @@
 #include <coterie/quorum/strategy.hpp>
 
 #include "common/arguments.hpp"
+#include "quorum/cell.hpp"
 
 namespace quorum_tool {
 
@@ -72,18 +74,29 @@ double time_in(const char* option, const std::string& argument, const std::strin
     return *seconds;
 }
 
-/// "a=..." as the profile of node a, and what is behind the equals sign.
-std::pair<quorum::node_profile*, std::string> assignment(const char* option,
-                                                         const std::string& text,
-                                                         const std::vector<std::string>& names,
-                                                         quorum::workload& work) {
-    const std::size_t equals = text.find('=');
-    if (equals == std::string::npos)
-        refuse(option, text, "expected NODE=VALUE, as {}=...", names.front());
-    const auto node = std::ranges::find(names, text.substr(0, equals));
-    if (node == names.end())
-        refuse(option, text, "no such node; expected {}", examples::any_of(names));
-    return {&work.nodes[static_cast<std::size_t>(node - names.begin())], text.substr(equals + 1)};
+/// Calls `assign(node, argument, value)` for each "a=value". Each node must be named once, or none at all.
+template <class Assign>
+void assign_to_nodes(const char* option, const std::vector<std::string>& arguments,
+                     const std::vector<std::string>& names, Assign assign) {
+    if (arguments.empty()) return;
+    std::vector<std::string> missing = names;
+    for (const std::string& text : arguments) {
+        const std::size_t equals = text.rfind('=');
+        if (equals == std::string::npos)
+            refuse(option, text, "expected NODE=VALUE, as {}=...", names.front());
+        const std::string name(trimmed(text.substr(0, equals)));
+        const auto node = std::ranges::find(names, name);
+        if (node == names.end())
+            refuse(option, text, "no such node; expected {}", examples::any_of(names));
+        if (std::erase(missing, name) == 0)
+            refuse(option, text, "{} is given twice; expected one value for each node", name);
+        assign(static_cast<std::size_t>(node - names.begin()), text,
+               std::string(trimmed(text.substr(equals + 1))));
+    }
+    if (!missing.empty()) {
+        throw bad_argument(fmt::format("{}: expected one for each node; missing: {}", option,
+                                       fmt::join(missing, ", ")));
+    }
 }
 
 /// "0.9", or "0.9:3" with how often it is so.
@@ -97,20 +110,43 @@ quorum::read_share read_share_of(const std::string& text) {
             colon == std::string::npos ? 1 : positive("--reads", text, text.substr(colon + 1))};
 }
 
+/// Splits one value of --reads at its commas, unless the comma may be a decimal one.
+std::vector<std::string> split_read_shares(const std::string& text) {
+    std::string with_point = text;
+    std::ranges::replace(with_point, ',', '.');
+    const std::size_t comma = text.find(','), colon = text.find(':');
+    if (comma > 0 && comma < text.size() - 1 && is_digit(text[comma - 1]) &&
+        is_digit(text[comma + 1])) {
+        const auto share = examples::number_of(with_point.substr(0, colon));
+        if (share.has_value() && *share <= 1 &&
+            (colon == text.npos || examples::is_number(with_point.substr(colon + 1)))) {
+            refuse(
+                "--reads", text,
+                "the comma is ambiguous; write {} for one fraction, or give --reads once for each",
+                with_point);
+        }
+    }
+    std::vector<std::string> shares;
+    std::istringstream parts(text);
+    for (std::string part; std::getline(parts, part, ',');)
+        if (!trimmed(part).empty()) shares.emplace_back(trimmed(part));
+    if (shares.empty()) shares.push_back(text);
+    return shares;
+}
+
 }  // namespace
 
 void cluster_options::add_to(CLI::App& app) {
     app.add_option("--capacity", capacities,
-                   "requests a second that a node takes: a=2000, or a=4000/2000 for reads and "
+                   "requests a second that each node takes: a=2000, or a=4000/2000 for reads and "
                    "writes; default 1")
         ->delimiter(',');
     app.add_option("--latency", latencies,
-                   "how long a node takes to answer: a=20ms; default not looked at")
+                   "how long each node takes to answer: a=20ms; default not looked at")
         ->delimiter(',');
     app.add_option("--reads", reads,
                    "fraction of reads, 0 to 1: 0.5, or several with how often it is so: "
-                   "0.9:1,0.1:3; default 0.5")
-        ->delimiter(',');
+                   "0.9:1,0.1:3; default 0.5");
     app.add_option("--objective", objective, "what is to be least")
         ->check(examples::one_of({"load", "network", "latency"}))
         ->capture_default_str();
@@ -128,23 +164,21 @@ void cluster_options::add_to(CLI::App& app) {
 quorum::workload cluster_options::workload_of(const std::vector<std::string>& names) const {
     quorum::workload work;
     work.nodes.resize(names.size());
-    for (const std::string& text : capacities) {
-        const auto [node, value] = assignment("--capacity", text, names, work);
-        const std::size_t slash = value.find('/');
-        node->read_capacity = positive("--capacity", text, value.substr(0, slash));
-        node->write_capacity = slash == std::string::npos
-                                   ? node->read_capacity
-                                   : positive("--capacity", text, value.substr(slash + 1));
-    }
-    if (!capacities.empty() && capacities.size() != names.size()) {
-        throw bad_argument(
-            fmt::format("--capacity: expected one for each node: {}", fmt::join(names, ", ")));
-    }
-    for (const std::string& text : latencies) {
-        const auto [node, value] = assignment("--latency", text, names, work);
-        node->latency = std::chrono::nanoseconds(
-            static_cast<std::int64_t>(std::round(time_in("--latency", text, value) * 1e9)));
-    }
+    assign_to_nodes("--capacity", capacities, names,
+                    [&](std::size_t i, const std::string& text, const std::string& value) {
+                        quorum::node_profile& node = work.nodes[i];
+                        const std::size_t slash = value.find('/');
+                        node.read_capacity = positive("--capacity", text, value.substr(0, slash));
+                        node.write_capacity =
+                            slash == std::string::npos
+                                ? node.read_capacity
+                                : positive("--capacity", text, value.substr(slash + 1));
+                    });
+    assign_to_nodes("--latency", latencies, names,
+                    [&](std::size_t i, const std::string& text, const std::string& value) {
+                        work.nodes[i].latency = std::chrono::nanoseconds(static_cast<std::int64_t>(
+                            std::round(time_in("--latency", text, value) * 1e9)));
+                    });
     if (latencies.empty() && objective == "latency") {
         throw bad_argument("--objective latency: expected --latency too");
     }
@@ -155,12 +189,19 @@ quorum::workload cluster_options::workload_of(const std::vector<std::string>& na
         work.reads.clear();
     }
     for (const std::string& text : reads) {
-        work.reads.push_back(read_share_of(text));
+        for (const std::string& share : split_read_shares(text))
+            work.reads.push_back(read_share_of(share));
     }
     return work;
 }
 
 quorum::limits cluster_options::limits() const {
+    if ((objective == "load" && max_load > 0) || (objective == "network" && max_network_load > 0) ||
+        (objective == "latency" && !max_latency.empty())) {
+        throw bad_argument(fmt::format(
+            "--max-{}: limits the objective itself; expected another --objective, or no limit",
+            objective));
+    }
     quorum::limits within{.resilience = may_fail};
     if (max_load > 0) {
         within.load = max_load;
@@ -170,6 +211,8 @@ quorum::limits cluster_options::limits() const {
     }
     if (!max_latency.empty()) {
         within.latency = quorum::mean_time(time_in("--max-latency", max_latency, max_latency));
+        if (within.latency->count() == 0)
+            refuse("--max-latency", max_latency, "expected a time above 0");
     }
     return within;
 }

@@ -6,8 +6,9 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <CLI/CLI.hpp>
@@ -16,11 +17,16 @@
 #include <coterie/quorum/pbs.hpp>
 
 #include "common/program.hpp"
+#include "quorum/delays.hpp"
+#include "quorum/table.hpp"
 
 namespace quorum_tool {
 
 constexpr int has_fault = 1;
 using examples::bad_input;
+
+/// Says on stderr that a part of the command line has no effect, or is probably a mistake.
+void warn(std::string_view what);
 
 struct check_request {
     coterie::quorum::nrw sizes;
@@ -40,6 +46,7 @@ struct staleness_request {
     std::string model = "disk";
     std::string delays;        ///< a file of measured delays, instead of the model
     std::string write_delays;  ///< another, for writes alone
+    table_options table;       ///< how both files are read
     double distance = 0;       ///< milliseconds
     std::size_t trials = 200'000;
     std::uint64_t seed = 1;
@@ -48,12 +55,17 @@ struct staleness_request {
     std::string svg;
 };
 
-/// The delays that are simulated: "delays of the model disk", with what was asked for besides.
-std::string describe_delays(const staleness_request& request);
+/// What the files of a request contain. They are read once, since one may be standard input.
+struct delay_files {
+    std::optional<measured_delays> other, write;
+};
 
-/// Plays writes and reads, or says what is wrong with a file.
-std::expected<coterie::quorum::staleness, std::string> play_staleness(
-    const staleness_request& request);
+/// The delays that are simulated: "delays of the model disk", with what was asked for besides.
+std::string describe_delays(const staleness_request& request, const delay_files& files = {});
+
+/// Plays writes and reads.
+coterie::quorum::staleness play_staleness(const staleness_request& request,
+                                          const delay_files& files);
 
 /// Names of the published models.
 std::vector<std::string> model_names();
@@ -62,7 +74,7 @@ std::vector<std::string> model_names();
 int show_staleness(const staleness_request& request);
 
 /// For all R and W what reads and writes take and when all see a write, and which of them no other one beats.
-int show_front(const staleness_request& request);
+int show_front(const staleness_request& request, const delay_files& files);
 
 /// The first of 1, 2, 4, 8, 10, 20, ... that is not less: where an axis ends.
 double round_up(double x);

@@ -60,8 +60,9 @@ nlohmann::ordered_json to_json(std::span<const point> points) {
     return all;
 }
 
-void print_table(const staleness_request& q, std::span<const point> points) {
-    fmt::print("N={}; {}\n\n", q.sizes.n, describe_delays(q));
+void print_table(const staleness_request& q, const delay_files& files,
+                 std::span<const point> points) {
+    fmt::print("N={}; {}\n\n", q.sizes.n, describe_delays(q, files));
     fmt::print("   R  W   read 99.9 %   write 99.9 %   99.9 % fresh after\n");
     for (const point& p : points) {
         fmt::print(" {} {:1}  {:1}   {:8.2f} ms    {:8.2f} ms          {:8.2f} ms\n",
@@ -127,7 +128,7 @@ std::string draw(const staleness_request& q, std::span<const point> points) {
 
 }  // namespace
 
-int show_front(const staleness_request& request) {
+int show_front(const staleness_request& request, const delay_files& files) {
     staleness_request q = request;
     const unsigned n = q.sizes.n;
     if (n > most_replicas) {
@@ -139,22 +140,20 @@ int show_front(const staleness_request& request) {
     for (q.sizes.r = 1; q.sizes.r <= n; ++q.sizes.r) {
         for (q.sizes.w = 1; q.sizes.w <= n; ++q.sizes.w) {
             if (shows_progress) fmt::print(stderr, "\r{}/{}", points.size(), n * n);
-            const auto seen = play_staleness(q);
-            if (!seen.has_value()) {
-                fmt::print(stderr, "quorum: {}\n", seen.error());
-                return bad_input;
-            }
-            points.push_back({q.sizes, seen->read_latency(.999).value.count(),
-                              seen->write_latency(.999).value.count(),
-                              seen->time_to(.999).value.count()});
+            const auto seen = play_staleness(q, files);
+            points.push_back({q.sizes, seen.read_latency(.999).value.count(),
+                              seen.write_latency(.999).value.count(),
+                              seen.time_to(.999).value.count()});
         }
     }
     if (shows_progress) fmt::print(stderr, "\r{:10}\r", "");
     mark_best(points);
+    // This JSON is an array, which has no place for what was read.
+    if (q.json && files.other.has_value()) fmt::print(stderr, "{}\n", describe_delays(q, files));
     if (q.json)
         fmt::print("{}\n", to_json(points).dump(2));
     else
-        print_table(q, points);
+        print_table(q, files, points);
     if (!q.svg.empty()) examples::write_file(q.svg, draw(q, points));
     return 0;
 }

@@ -14,13 +14,14 @@
 #include <cstddef>
 #include <string>
 
-#include <fmt/core.h>
 #include <CLI/CLI.hpp>
 
 #include "common/arguments.hpp"
 #include "common/program.hpp"
+#include "quorum/cell.hpp"
 #include "quorum/cluster.hpp"
 #include "quorum/commands.hpp"
+#include "quorum/table.hpp"
 
 namespace {
 
@@ -38,9 +39,13 @@ void add_check(CLI::App& app, check_request& q, int& status) {
         ->required()
         ->check(examples::whole_number());
     command->add_flag("--sloppy", q.use.sloppy, "fallback nodes answer for home nodes");
-    command->add_option("--pr", q.use.pr, "answers of home nodes that a read waits for; default 0")
+    command
+        ->add_option("--pr", q.use.pr,
+                     "with --sloppy: answers of home nodes among the R; default 0")
         ->check(examples::whole_number());
-    command->add_option("--pw", q.use.pw, "answers of home nodes that a write waits for; default 0")
+    command
+        ->add_option("--pw", q.use.pw,
+                     "with --sloppy: answers of home nodes among the W; default 0")
         ->check(examples::whole_number());
     command->add_flag("--write-back", q.use.write_back, "a read writes what it returns");
     command->add_option("--up", q.up, "the probability that a node is up")
@@ -48,6 +53,35 @@ void add_check(CLI::App& app, check_request& q, int& status) {
         ->capture_default_str();
     command->add_flag("--json", q.json, "print JSON");
     command->callback([&] { status = check(q); });
+}
+
+void add_table_options(CLI::App& command, table_options& table, CLI::Option* delays) {
+    command
+        .add_option("--column", table.column,
+                    "column of the delays: a name, a number from 1, or all")
+        ->check(examples::not_empty())
+        ->needs(delays);
+    command
+        .add_option("--unit", table.unit,
+                    "unit of numbers that have none: ns, us, ms, s or min; default that of the "
+                    "header, else ms")
+        ->check([](const std::string& unit) {
+            return find_unit(unit) != nullptr
+                       ? ""
+                       : examples::shown(unit) + ": expected ns, us, ms, s or min";
+        })
+        ->needs(delays);
+    command
+        .add_option("--counts", table.counts,
+                    "column that says how often each delay occurred, or none")
+        ->check(examples::not_empty())
+        ->needs(delays);
+    command.add_option("--separator", table.separator, "between cells, if the file is ambiguous")
+        ->check(examples::one_of(separator_names()))
+        ->needs(delays);
+    command.add_option("--decimal", table.decimal, "decimal separator, if the file is ambiguous")
+        ->check(examples::one_of({"point", "comma"}))
+        ->needs(delays);
 }
 
 void add_staleness(CLI::App& app, staleness_request& q, int& status) {
@@ -69,7 +103,9 @@ void add_staleness(CLI::App& app, staleness_request& q, int& status) {
                             ->check(examples::one_of(model_names()))
                             ->capture_default_str();
     auto* const delays =
-        command->add_option("--delays", q.delays, "a file of measured one-way delays, in ms")
+        command
+            ->add_option("--delays", q.delays,
+                         "measured one-way delays: a list or a table; - is standard input")
             ->type_name("FILE")
             ->check(examples::not_empty("the name of a file, or no option"))
             ->excludes(model);
@@ -77,6 +113,7 @@ void add_staleness(CLI::App& app, staleness_request& q, int& status) {
         ->type_name("FILE")
         ->check(examples::not_empty("the name of a file, or no option"))
         ->needs(delays);
+    add_table_options(*command, q.table, delays);
     command
         ->add_option("--distance", q.distance,
                      "ms more to every other replica than the nearest; default 0")
@@ -97,29 +134,33 @@ void add_staleness(CLI::App& app, staleness_request& q, int& status) {
 void add_pacelc(CLI::App& app, pacelc_request& q, int& status) {
     auto* const command = app.add_subcommand(
         "pacelc", "says what a partition of the zones does, and what consistency costs else");
-    command->add_option("-r", q.r, "answers that a read waits for")
-        ->check(examples::whole_number())
-        ->capture_default_str();
-    command->add_option("-w", q.w, "answers that a write waits for")
-        ->check(examples::whole_number())
-        ->capture_default_str();
+    auto* const r = command->add_option("-r", q.r, "answers that a read waits for")
+                        ->check(examples::whole_number())
+                        ->capture_default_str();
+    auto* const w = command->add_option("-w", q.w, "answers that a write waits for")
+                        ->check(examples::whole_number())
+                        ->capture_default_str();
     auto* const read = command->add_option("--read", q.read_level, "a level instead of R")
                            ->check(examples::one_of(level_names()));
     auto* const write = command->add_option("--write", q.write_level, "a level instead of W")
                             ->check(examples::one_of(level_names()));
-    read->needs(write);
-    write->needs(read);
+    read->excludes(r)->needs(write);
+    write->excludes(w)->needs(read);
     command->add_option("--zones", q.zones, "replicas of each zone: 3,2; default 1,1,1")
         ->delimiter(',')
         ->check(examples::between(0U, 64U));
     command->add_option("--within", q.within, "ms one way within a zone")
         ->check(examples::between(0.0, 1e9))
         ->capture_default_str();
-    command->add_option("--across", q.across, "ms one way between zones")
-        ->check(examples::between(0.0, 1e9))
-        ->capture_default_str();
+    auto* const across = command->add_option("--across", q.across, "ms one way between zones")
+                             ->check(examples::between(0.0, 1e9))
+                             ->capture_default_str();
     command->add_flag("--json", q.json, "print JSON");
-    command->callback([&] { status = show_pacelc(q); });
+    command->callback([&q, &status, across] {
+        if (across->count() > 0 && q.zones.size() == 1)
+            warn("--across has no effect with one zone");
+        status = show_pacelc(q);
+    });
 }
 
 int run(int argc, char** argv) {
@@ -137,8 +178,7 @@ int run(int argc, char** argv) {
     try {
         if (const auto ended = examples::parse(app, argc, argv)) return *ended;
     } catch (const bad_argument& error) {
-        fmt::print(stderr, "quorum: {}\n", error.what());
-        return bad_input;
+        return examples::report_error("quorum", error.what());
     }
     return status;
 }

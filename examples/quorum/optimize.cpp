@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSL-1.0
 
+#include <cstddef>
 #include <cstdio>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <fmt/core.h>
 #include <CLI/CLI.hpp>
@@ -31,6 +33,19 @@ struct options {
     cluster_options cluster;
 };
 
+/// In majority(a, a, b) the node a has two votes. That is valid, but more often a typing error.
+void warn_of_repeated_members(const quorum::expression& e) {
+    const auto elements = e.elements();
+    for (std::size_t gate = 0; gate < elements.size(); ++gate) {
+        std::vector<unsigned> seen(e.node_count());
+        for (std::size_t i = gate + 1; i < gate + elements[gate].extent; i += elements[i].extent) {
+            if (elements[i].is_node() && ++seen[elements[i].value] == 2)
+                warn(fmt::format("{} is given twice in one list, sum or product",
+                                 e.names()[elements[i].value]));
+        }
+    }
+}
+
 quorum::expression read_expression(const std::string& text) {
     if (text.empty()) {
         throw bad_argument("expression \"\": empty; expected quorums, as a*b + c*d");
@@ -40,6 +55,7 @@ quorum::expression read_expression(const std::string& text) {
         throw bad_argument(fmt::format("{}\n  {}\n  {:>{}}", to_string(parsed.error()), text, '^',
                                        parsed.error().position + 1));
     }
+    warn_of_repeated_members(*parsed);
     return *parsed;
 }
 

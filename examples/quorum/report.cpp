@@ -11,6 +11,7 @@
 #include <coterie/quorum/analysis.hpp>
 #include <nlohmann/json.hpp>
 
+#include "common/text_input.hpp"
 #include "common/time_text.hpp"
 
 namespace quorum_tool {
@@ -51,7 +52,7 @@ std::string side(const solution& s, const char* name, const quorum::expression& 
     for (const auto& [nodes, probability] : most_asked_first(quorums)) {
         text += fmt::format("        {:6.2f} %  {}\n", 100 * probability, members(s, nodes));
     }
-    return text;
+    return examples::for_terminal(text);
 }
 
 ordered_json side(const solution& s, const quorum::expression& e,
@@ -115,7 +116,7 @@ std::string to_json(const solution& s) {
                       {"bound", s.best.bound},
                       {"gap", s.best.gap}};
     if (has_latency(s)) json["latency_s"] = cost.latency.count();
-    return json.dump(2) + "\n";
+    return json.dump(2, ' ', true, ordered_json::error_handler_t::replace) + "\n";
 }
 
 std::string draw_load(const solution& s) {

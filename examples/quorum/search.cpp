@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <memory>
@@ -14,6 +15,8 @@
 #include <coterie/quorum/search.hpp>
 
 #include "common/arguments.hpp"
+#include "common/text_input.hpp"
+#include "quorum/cell.hpp"
 #include "quorum/cluster.hpp"
 #include "quorum/commands.hpp"
 #include "quorum/report.hpp"
@@ -41,16 +44,32 @@ void show_progress(const quorum::search& search) {
     }
     fmt::print(stderr, "\r{} of {} expressions", search.looked_at(), search.size());
     if (search.best().has_value()) {
-        fmt::print(stderr, ", best {}\x1b[K", search.best()->system.reads().to_string());
+        fmt::print(stderr, ", best {}\x1b[K",
+                   examples::for_terminal(search.best()->system.reads().to_string()));
     }
 }
 
+/// The result is an expression over these names, so a name must not look like one.
+std::vector<std::string> node_names(const std::vector<std::string>& arguments) {
+    std::vector<std::string> names;
+    for (const std::string& argument : arguments) {
+        const std::string& name = names.emplace_back(trimmed(argument));
+        if (name.empty() || name.find_first_of("+*();") != name.npos)
+            throw bad_argument(fmt::format("nodes {}: expected names, as a,b,c", in_quotes(name)));
+        if (std::ranges::count(names, name) > 1)
+            throw bad_argument(fmt::format("nodes {}: {}", fmt::join(arguments, ","),
+                                           describe(quorum::search_errc::repeated_name)));
+    }
+    return names;
+}
+
 int run(const search_arguments& given) {
-    const auto work = given.cluster.workload_of(given.nodes);
-    auto search = quorum::search::start(given.nodes, {.what = given.cluster.goal(),
-                                                      .work = work,
-                                                      .within = given.cluster.limits(),
-                                                      .resilience = given.resilience});
+    const std::vector<std::string> names = node_names(given.nodes);
+    const auto work = given.cluster.workload_of(names);
+    auto search = quorum::search::start(names, {.what = given.cluster.goal(),
+                                                .work = work,
+                                                .within = given.cluster.limits(),
+                                                .resilience = given.resilience});
     if (!search.has_value()) {
         throw bad_argument(
             fmt::format("nodes {}: {}", fmt::join(given.nodes, ","), describe(search.error())));

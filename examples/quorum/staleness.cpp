@@ -4,9 +4,10 @@
 #include <array>
 #include <cmath>
 #include <cstddef>
-#include <expected>
+#include <filesystem>
+#include <stdexcept>
 #include <string>
-#include <string_view>
+#include <system_error>
 #include <vector>
 
 #include <fmt/core.h>
@@ -14,11 +15,13 @@
 
 #include <coterie/core/random.hpp>
 #include <coterie/quorum/delay.hpp>
-#include <coterie/quorum/measured.hpp>
 #include <coterie/quorum/pbs.hpp>
 
 #include "common/file.hpp"
+#include "common/text_input.hpp"
+#include "quorum/cluster.hpp"
 #include "quorum/commands.hpp"
+#include "quorum/delays.hpp"
 
 namespace quorum_tool {
 namespace {
@@ -41,31 +44,23 @@ struct named_model {
 constexpr std::array models{named_model{"ssd", ssd, ssd}, named_model{"disk", disk, ssd},
                             named_model{"ymmr", ymmr_write, ymmr_other}};
 
-/// What is wrong at a place of a file of delays, and what to write there.
-std::string explain(const std::string& path, const std::string& text, std::size_t position) {
-    constexpr std::string_view blank = " \t\r\n;";
-    const std::size_t before = text.find_last_of(blank, position);
-    const std::size_t begin = before == text.npos ? 0 : before + 1;
-    const std::string word = text.substr(begin, text.find_first_of(blank, begin) - begin);
-    const auto line =
-        std::count(text.begin(), text.begin() + static_cast<std::ptrdiff_t>(position), '\n') + 1;
-    const std::string where = fmt::format("{}, line {}: {}", path, line, word.substr(0, 40));
-    if (text[position] != ',') return where + ": expected a delay in ms, as 1.5";
-    std::string with_point = word, with_blank = word;
-    with_point.replace(position - begin, 1, ".");
-    with_blank.insert(position - begin + 1, " ");
-    return fmt::format("{}: write {}, or \"{}\" for two delays", where, with_point, with_blank);
-}
-
-std::expected<empirical, std::string> read_delays(const std::string& path) {
-    const auto text = examples::read_file(path);
-    if (!text.has_value()) return std::unexpected("cannot read " + path);
-    const auto parsed = parse_delays(*text);
-    if (!parsed.has_value()) return std::unexpected(explain(path, *text, parsed.error().position));
-    const auto measured = empirical::from(*parsed);
-    if (!measured.has_value())
-        return std::unexpected(path + ": expected delays in ms, one a line; there are none");
-    return *measured;
+delay_files read_files(const staleness_request& q) {
+    if (q.delays == "-" && q.write_delays == "-")
+        throw bad_argument(
+            "--write-delays -: standard input is taken by --delays; expected a file");
+    for (const std::string& path : {q.delays, q.write_delays}) {
+        std::error_code absent;
+        if (std::filesystem::equivalent(path, q.svg, absent))
+            throw bad_argument(fmt::format("--svg {}: would overwrite the delays", q.svg));
+    }
+    delay_files files;
+    try {
+        if (!q.delays.empty()) files.other = read_delays(q.delays, q.table);
+        if (!q.write_delays.empty()) files.write = read_delays(q.write_delays, q.table);
+    } catch (const std::runtime_error& error) {
+        throw bad_argument(error.what());
+    }
+    return files;
 }
 
 template <class W, class Other>
@@ -78,25 +73,23 @@ staleness run(const staleness_request& q, const W& write, const Other& other) {
 
 }  // namespace
 
-std::string describe_delays(const staleness_request& q) {
+std::string describe_delays(const staleness_request& q, const delay_files& files) {
     std::string text = "delays: ";
     if (q.delays.empty())
         text += "the published model " + q.model;
     else
         text += "measured, " + q.delays;
+    if (files.other.has_value()) text += fmt::format(" ({})", files.other->summary);
     if (!q.write_delays.empty()) text += fmt::format(", and {} for writes", q.write_delays);
+    if (files.write.has_value()) text += fmt::format(" ({})", files.write->summary);
     if (q.distance > 0) text += fmt::format("; {:g} ms more to all replicas but one", q.distance);
-    return text;
+    return examples::for_terminal(text);
 }
 
-std::expected<staleness, std::string> play_staleness(const staleness_request& q) {
-    if (!q.delays.empty()) {
-        const auto other = read_delays(q.delays);
-        if (!other.has_value()) return std::unexpected(other.error());
-        if (q.write_delays.empty()) return run(q, *other, *other);
-        const auto write = read_delays(q.write_delays);
-        if (!write.has_value()) return std::unexpected(write.error());
-        return run(q, *write, *other);
+staleness play_staleness(const staleness_request& q, const delay_files& files) {
+    if (files.other.has_value()) {
+        const empirical& other = files.other->samples;
+        return run(q, files.write.has_value() ? files.write->samples : other, other);
     }
     const auto* const model = std::find_if(models.begin(), models.end(),
                                            [&](const named_model& m) { return m.name == q.model; });
@@ -114,7 +107,15 @@ ordered_json to_json(const estimate<T>& e, Count count) {
     return {{"value", count(e.value)}, {"low", count(e.low)}, {"high", count(e.high)}};
 }
 
-ordered_json to_json(const staleness_request& asked, const staleness& seen) {
+ordered_json to_json(const measured_delays& measured) {
+    const auto& sorted = measured.samples.samples();
+    return {{"count", sorted.size()},
+            {"min_ms", sorted.front().count()},
+            {"max_ms", sorted.back().count()}};
+}
+
+ordered_json to_json(const staleness_request& asked, const delay_files& files,
+                     const staleness& seen) {
     const auto ms = [](delay d) { return d.count(); };
     ordered_json latencies = ordered_json::array(), curve = latencies, reached = latencies;
     for (const double q : quantiles) {
@@ -128,16 +129,19 @@ ordered_json to_json(const staleness_request& asked, const staleness& seen) {
     }
     for (const double p : probabilities)
         reached.push_back({{"probability", p}, {"ms", to_json(seen.time_to(p), ms)}});
-    return {{"delays", asked.delays.empty() ? asked.model : asked.delays},
-            {"trials", seen.trials()},
-            {"latencies", latencies},
-            {"consistency", curve},
-            {"time_to", reached}};
+    ordered_json json{{"delays", asked.delays.empty() ? asked.model : asked.delays},
+                      {"trials", seen.trials()},
+                      {"latencies", latencies},
+                      {"consistency", curve},
+                      {"time_to", reached}};
+    if (files.other.has_value()) json["measured"] = to_json(*files.other);
+    if (files.write.has_value()) json["measured_writes"] = to_json(*files.write);
+    return json;
 }
 
-void print_table(const staleness_request& asked, const staleness& seen) {
+void print_table(const staleness_request& asked, const delay_files& files, const staleness& seen) {
     fmt::print("N={}, R={}, W={}; {}\n\n", asked.sizes.n, asked.sizes.r, asked.sizes.w,
-               describe_delays(asked));
+               describe_delays(asked, files));
     fmt::print("latency      read             write\n");
     for (const double q : quantiles) {
         fmt::print("{:5.1f} %   {:8.2f} ms   {:10.2f} ms\n", 100 * q,
@@ -211,18 +215,18 @@ std::vector<std::string> model_names() {
 }
 
 int show_staleness(const staleness_request& q) {
-    if (q.front) return show_front(q);
-    if (refuse_sizes(q.sizes)) return bad_input;
-    const auto seen = play_staleness(q);
-    if (!seen.has_value()) {
-        fmt::print(stderr, "quorum: {}\n", seen.error());
-        return bad_input;
-    }
+    if (!q.front && refuse_sizes(q.sizes)) return bad_input;
+    if (q.sizes.n == 1 && q.distance > 0) warn("--distance has no effect with one replica");
+    const delay_files files = read_files(q);
+    if (q.front) return show_front(q, files);
+    const staleness seen = play_staleness(q, files);
     if (q.json)
-        fmt::print("{}\n", to_json(q, *seen).dump(2));
+        fmt::print(
+            "{}\n",
+            to_json(q, files, seen).dump(2, ' ', true, ordered_json::error_handler_t::replace));
     else
-        print_table(q, *seen);
-    if (!q.svg.empty()) examples::write_file(q.svg, draw_curve(q, *seen));
+        print_table(q, files, seen);
+    if (!q.svg.empty()) examples::write_file(q.svg, draw_curve(q, seen));
     return 0;
 }
 
