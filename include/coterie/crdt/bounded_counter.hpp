@@ -48,7 +48,7 @@ class bounded_counter {
 public:
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::bounded_counter;
-    /// Says that a copy is cheap: one is kept while a change may have to be undone.
+    /// Says that a copy is cheap. The library does not read it.
     static constexpr bool is_cheap_to_copy = true;
     /// Says that an or_map cannot remove it. After a remove the same quota could be spent again.
     static constexpr bool is_removable = false;

@@ -15,6 +15,7 @@
 #include <coterie/causality/retired_replicas.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/change_function.hpp>
 #include <coterie/crdt/dot_store.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lattice.hpp>
@@ -35,14 +36,14 @@ public:
     causal_value(const causal_value& other) : state_(other.state_) {}
     /// What is lent stays with whom it is lent to: that is copied.
     causal_value(causal_value&& other) noexcept
-        : state_(other.log() == nullptr ? std::move(other.state_) : state_type(other.state_)) {}
+        : state_(other.loan_.is_lent() ? state_type(other.state_) : std::move(other.state_)) {}
     causal_value& operator=(const causal_value& other) {
         if (this != &other) assign(state_type(other.state_));
         return *this;
     }
     causal_value& operator=(causal_value&& other) noexcept {
         if (this != &other) {
-            assign(other.log() == nullptr ? std::move(other.state_) : state_type(other.state_));
+            assign(other.loan_.is_lent() ? state_type(other.state_) : std::move(other.state_));
         }
         return *this;
     }
@@ -53,11 +54,8 @@ public:
     /// If a copy of an element throws, a part of the other state was merged, or nothing: merge again.
     void merge(const Derived& other) {
         if (&other.state_ == &state_) return;
-        COTERIE_ASSERT(!is_away() && !other.is_away());
-        if (auto* const log = loan_.log()) {
-            log->keep(state_.lost_to(other.state_));
-            log->note_merge(other.state_.context.without(state_.context));
-        }
+        if (loan_.is_lent()) return merge_lent(other);
+        COTERIE_ASSERT(!other.is_away());
         state_.merge(other.state_);
     }
 
@@ -66,7 +64,7 @@ public:
     /// Complexity: that of merge, and linear in the retired replicas. See causality/retired_replicas.hpp.
     void merge(const Derived& other, const causality::retired_replicas<Replica>& retired) {
         context_type theirs = other.state_.context;
-        keep_whole();
+        if (!keep_whole()) return;
         retired.restore_in(state_.context, theirs);
         if (&other.state_ != &state_) state_.merge(other.state_.store, theirs);
         forget(retired);
@@ -88,14 +86,15 @@ public:
     /// From then on, merge states with `merge(other, retired)`, and compare only states that have both forgotten
     /// them.
     void forget(const causality::retired_replicas<Replica>& retired) {
-        keep_whole();
-        retired.forget_in(state_.context);
+        if (keep_whole()) retired.forget_in(state_.context);
     }
 
     /// Returns the smallest state that brings `other` up to date with this one.
     [[nodiscard]] Derived delta_since(const Derived& other) const {
         Derived delta;
-        delta.state_ = state_.since(other.state_);
+        // The difference to the value of another key would be a remove of all of that value. The whole state is a
+        // valid delta too, and the merge recognises it as foreign.
+        delta.state_ = other.is_foreign(state_.store) ? state_ : state_.since(other.state_);
         return delta;
     }
 
@@ -126,7 +125,21 @@ protected:
 
     /// Whether a part of the state is lent: then nothing else is done with it.
     [[nodiscard]] bool is_away() const noexcept { return loan_.is_away(); }
-    void set_away(bool is_away) noexcept { loan_.set_away(is_away); }
+    [[nodiscard]] loan_state<log_type>& loan() noexcept { return loan_; }
+
+    /// Removes events, also those that have not arrived yet.
+    void remove_events(const context_type& events) {
+        auto* const log = loan_.log();
+        if (log == nullptr) return state_.merge(Store(), events);
+        // In a map, an event that has not arrived may belong to any key. The additions of an element are single
+        // events, so a longer range is the context of a whole map.
+        if (log->writer() != nullptr && !state_.context.includes(events)) {
+            events.for_each_range([log](const dot_range<Replica>& r) {
+                if (r.first != r.last) log->refuse(crdt_errc::foreign_value);
+            });
+        }
+        merge_logged(Store(), events);
+    }
 
     /// Takes a new event into the context.
     void know(const dot<Replica>& event) {
@@ -170,14 +183,66 @@ protected:
 
 private:
     void assign(state_type&& state) {
-        COTERIE_ASSERT(!is_away());
+        if (loan_.refuses_change()) return;
         if (auto* const log = loan_.log()) log->keep_whole(std::move(state_));
         state_ = std::move(state);
     }
 
-    void keep_whole() {
-        COTERIE_ASSERT(!is_away());
+    /// Prepares for a change of any kind. Returns: whether it may be made.
+    [[nodiscard]] bool keep_whole() {
+        if (loan_.refuses_change()) return false;
         if (auto* const log = loan_.log()) log->keep_whole(state_type(state_));
+        return true;
+    }
+
+    /// Whether this is the lent value of a key, and `rows` cannot have come from a copy of it.
+    ///
+    /// A row of a copy is one that the key had during the update, or a new event of the writer. Any other row may
+    /// stand under another key, here or at a peer, and an event under two keys is lost from both.
+    [[nodiscard]] bool is_foreign(const Store& rows) const {
+        const auto* const log = loan_.log();
+        if (log == nullptr || log->writer() == nullptr || log->has_whole()) return false;
+        context_type events = dots_of(rows);
+        const context_type fresh = events.without(state_.context);
+        bool is_of_others = false;
+        fresh.for_each_range([&](const dot_range<Replica>& r) {
+            is_of_others = is_of_others || !(r.replica == *log->writer());
+        });
+        events = events.without(fresh).without(alive_of(events));
+        return is_of_others || (!events.empty() && !log->effects().includes(events));
+    }
+
+    [[nodiscard]] context_type alive_of(const context_type& events) const {
+        std::vector<dot<Replica>> dots;
+        state_.store.collect_alive(events, dots);
+        context_type alive;
+        alive.insert_all(std::move(dots));
+        return alive;
+    }
+
+    void merge_lent(const Derived& other) {
+        if (loan_.refuses_change()) return;
+        auto* const log = loan_.log();
+        if (other.is_away()) return log->refuse(crdt_errc::update_in_progress);
+        const auto& [rows, theirs] = other.state_;
+        if (log->has_whole()) return state_.merge(rows, theirs);
+        if constexpr (requires { state_.store.prepare_to_find_events(); })
+            state_.store.prepare_to_find_events();
+        if (is_foreign(rows)) return log->refuse(crdt_errc::foreign_value);
+        context_type events = dots_of(rows);
+        const context_type shared = alive_of(events);
+        if (!(state_.store.select(shared) == rows.since(theirs.without(shared))))
+            return log->refuse(crdt_errc::reused_dot);
+        if (log->writer() == nullptr) return merge_logged(rows, theirs);
+        // The context of a value in a map is that of a whole map. Only the events of this key are taken from it.
+        events.merge(alive_of(theirs));
+        merge_logged(rows, events);
+    }
+
+    void merge_logged(const Store& rows, const context_type& events) {
+        loan_.log()->keep(state_.lost_to(rows, events));
+        loan_.log()->note(events.without(state_.context));
+        state_.merge(rows, events);
     }
 
     loan_state<log_type> loan_;
@@ -202,7 +267,9 @@ struct causal_access {
 template <class Value>
 class lending {
 public:
-    explicit lending(Value& value) noexcept : value_(&value) {
+    /// `writer` is the replica that updates a key, if the value is one of a map.
+    explicit lending(Value& value, const Value::replica_type* writer = nullptr) noexcept
+        : value_(&value), log_(writer) {
         causal_access::set_log(value, &log_);
     }
     lending(const lending&) = delete;
@@ -212,23 +279,40 @@ public:
         if (!is_kept_) log_.undo(causal_access::state(*value_));
     }
 
-    /// Makes value and delta tell the same: what only one of them has gets into the other.
-    void reconcile(Value& delta) {
-        auto& state = causal_access::state(*value_);
-        auto& told = causal_access::state(delta);
-        log_.settle(state);
-        if (log_.is_told_by(told)) return;
-        value_->merge(delta);
-        told.merge(log_.delta_of(state));
+    /// Calls `f(value)`, and merges a value that it returns. Returns: the delta of all of that, or an error.
+    template <class F>
+    std::expected<Value, crdt_errc> call(F& f) {
+        const auto returned = call_change(f, *value_);
+        if (!returned.has_value()) return std::unexpected(returned.error());
+        return finish(*returned);
     }
 
-    /// What was done stays. Requires: reconciled.
+    /// What was done stays.
     void keep() noexcept { is_kept_ = true; }
 
-    /// What was done. Requires: reconciled.
+    /// What was done.
     [[nodiscard]] auto& log() noexcept { return log_; }
 
 private:
+    std::expected<Value, crdt_errc> finish(const std::optional<Value>& returned) {
+        auto& state = causal_access::state(*value_);
+        if (log_.has_whole()) {
+            // A replica only grows, so an assignment counts as a merge.
+            Value assigned;
+            causal_access::state(assigned) = std::move(state);
+            log_.undo(state);
+            value_->merge(assigned);
+        }
+        Value delta;
+        causal_access::state(delta) = log_.delta_of(state);
+        if (returned.has_value() && !(*returned == delta)) {
+            value_->merge(*returned);
+            causal_access::state(delta) = log_.delta_of(state);
+        }
+        if (const auto cause = log_.refusal()) return std::unexpected(*cause);
+        return delta;
+    }
+
     Value* value_;
     causal_access::log_of<Value> log_;
     bool is_kept_ = false;

@@ -7,7 +7,7 @@
 // a key is to remove the dots in its value. For the library's own headers.
 //
 // A store S: `merge(mine, other, theirs)` joins by the two contexts; `is_empty()`; `for_each_dot(f)`;
-// `since(context)` is what of it a context has not seen; `keeps_all_of(other, mine)` says whether it has
+// `since(context)` is what of it a context has not seen, and `select(events)` what it has seen; `keeps_all_of(other, mine)` says whether it has
 // everything alive that `other` has alive and `mine` has seen; `find_conflict(other)` finds a dot that both have
 // alive and that says different things. To undo: `lost_to(other, theirs)`, `put_back(rows, events)`, `absorb(rows)`.
 // For small deltas: `collect_alive(events, dots)` finds what is alive of some events, `remove_lost(dots, other, f)`
@@ -249,6 +249,12 @@ public:
         return rest;
     }
 
+    [[nodiscard]] dot_values select(const causal_context<Replica>& events) const {
+        std::vector<dot<Replica>> alive;
+        collect_alive(events, alive);
+        return lost_among(alive, dot_values());
+    }
+
     [[nodiscard]] bool keeps_all_of(const dot_values& other,
                                     const causal_context<Replica>& mine) const {
         return std::ranges::all_of(
@@ -326,14 +332,14 @@ struct causal_state {
     }
 
     /// Copies of what a merge with `other` would remove.
-    [[nodiscard]] Store::taken_type lost_to(const causal_state& other) {
+    [[nodiscard]] Store::taken_type lost_to(const Store& other, const context_type& theirs) {
         if constexpr (looks_for_events) {
-            if (is_small(other)) {
+            if (is_small(other, theirs)) {
                 store.prepare_to_find_events();
-                return store.lost_among(alive_in(other.context), other.store);
+                return store.lost_among(alive_in(theirs), other);
             }
         }
-        return store.lost_to(other.store, other.context);
+        return store.lost_to(other, theirs);
     }
 
     /// What brings `other` up to date: what it has not seen, and what it has alive that was removed here.

@@ -228,6 +228,14 @@ public:
         return rest;
     }
 
+    /// The rows of some events.
+    [[nodiscard]] dot_table select(const causal_context<Replica>& events) const {
+        dot_table rows;
+        columns_.for_each_seen(events,
+                               [&rows](const dot<Replica>& d, const T& x) { rows.insert(d, x); });
+        return rows;
+    }
+
     /// Whether all dots that are alive in `other` and seen by `mine` are alive here.
     [[nodiscard]] bool keeps_all_of(const dot_table& other,
                                     const causal_context<Replica>& mine) const {

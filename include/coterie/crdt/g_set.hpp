@@ -20,6 +20,8 @@
 #include <vector>
 
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/journal.hpp>
+#include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/sorted_rows.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
@@ -30,7 +32,9 @@ namespace coterie::inline v0::crdt {
 /// A regular type; a lattice. Elements lie sorted in chunks of 128. Complexity: contains and add logarithmic, plus a
 /// chunk; merge linear, and for a small delta an add for each element. Thread safety: that of a value.
 template <std::totally_ordered T>
-class g_set {
+class g_set : public detail::journaled<g_set<T>> {
+    static_assert(detail::check_order<T>());
+
 public:
     using value_type = T;
     using const_iterator = detail::sorted_rows<T>::const_iterator;
@@ -44,6 +48,7 @@ public:
         g_set delta;
         if (contains(x)) return delta;
         delta.elements_.append(T(x));
+        this->record(delta);
         elements_.insert(std::move(x));
         return delta;
     }
@@ -63,6 +68,7 @@ public:
     /// Adds all elements of another set.
     void merge(const g_set& other) {
         if (&other == this) return;
+        this->record_merge(other);
         auto news = other.without(*this);  // the copies that may throw are before all changes
         elements_.join(std::move(news));
     }
@@ -104,7 +110,7 @@ private:
 ///
 /// A regular type; a lattice. Complexity: as g_set. Thread safety: that of a value.
 template <std::totally_ordered T>
-class two_phase_set {
+class two_phase_set : public detail::journaled<two_phase_set<T>> {
 public:
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::two_phase_set;
@@ -113,6 +119,7 @@ public:
     two_phase_set add(T x) {
         two_phase_set delta;
         delta.added_ = added_.add(std::move(x));
+        this->record(delta);
         return delta;
     }
 
@@ -121,6 +128,7 @@ public:
         two_phase_set delta;
         if (!added_.contains(x)) return delta;
         delta.removed_ = removed_.add(x);
+        this->record(delta);
         return delta;
     }
 
@@ -142,6 +150,7 @@ public:
 
     /// Brings all adds and removes of another state into this one.
     void merge(const two_phase_set& other) {
+        this->record_merge(other);
         added_.merge(other.added_);
         removed_.merge(other.removed_);
     }

@@ -392,6 +392,28 @@ public:
         return rest;
     }
 
+    /// The rows of some events. A store of more than a few keys builds its index for this.
+    [[nodiscard]] keyed_stores select(const causal_context<Replica>& events) {
+        keyed_stores rows;
+        const auto add_rows = [&rows](entry& e, const causal_context<Replica>& some) {
+            Store s = e.second.select(some);
+            if (!s.is_empty()) rows.append(Key(e.first), std::move(s));
+        };
+        if (entries_.size() <= 16) {
+            entries_.for_each_mutable([&](row& e) { add_rows(*e, events); });
+            return rows;
+        }
+        prepare_to_find_events();
+        std::vector<dot<Replica>> alive;
+        index_.collect(events, alive);
+        for_each_key_of(alive, [&](entry& e, std::span<const dot<Replica>> dots) {
+            causal_context<Replica> some;
+            for (const dot<Replica>& d : dots) some.insert(d);
+            add_rows(e, some);
+        });
+        return rows;
+    }
+
     [[nodiscard]] bool keeps_all_of(const keyed_stores& other,
                                     const causal_context<Replica>& mine) const {
         const Store none;

@@ -24,6 +24,8 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/content_count.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/journal.hpp>
+#include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/sorted_rows.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
@@ -37,7 +39,9 @@ namespace coterie::inline v0::crdt {
 template <std::totally_ordered Key, std::totally_ordered Value,
           std::totally_ordered Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>
-class lww_map {
+class lww_map : public detail::journaled<lww_map<Key, Value, Timestamp, Replica>> {
+    static_assert(detail::check_order<Key>() && detail::check_time_order<Timestamp>());
+
 public:
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::lww_map;
@@ -126,9 +130,12 @@ private:
 
     /// Of two assignments to one key: whether x is before y. Removes are before values of the same time.
     static bool is_before(const row& x, const row& y) {
-        if (!(x.timestamp == y.timestamp)) return x.timestamp < y.timestamp;
+        if (!(x.timestamp == y.timestamp)) {
+            if (detail::loses_to(x.timestamp, y.timestamp)) return true;
+            if (!detail::has_nan(x.timestamp)) return false;
+        }
         if (!(x.writer == y.writer)) return x.writer < y.writer;
-        return x.value < y.value;
+        return detail::loses_tie(x.value, y.value);
     }
 
     /// Whether who has `theirs` for the key, or null, does not know of an assignment.
@@ -158,6 +165,7 @@ private:
     lww_map write(row x) {
         lww_map delta;
         delta.put(x);
+        this->record_merge(delta);
         put(std::move(x));
         return delta;
     }
@@ -174,6 +182,7 @@ void lww_map<Key, Value, Timestamp, Replica>::merge(const lww_map& other) {
     if (&other == this) return;
     // The copies that may throw are before all changes.
     lww_map news = other.delta_since(*this);
+    this->record(news);
     alive_ += news.alive_;
     rows_.join(std::move(news.rows_), [this](row& before, row&& x) {
         alive_ -= before.value ? 1U : 0U;

@@ -34,11 +34,12 @@
 
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
-#include <coterie/core/assert.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/causal_value.hpp>
 #include <coterie/crdt/count_shares.hpp>
+#include <coterie/crdt/detail/change_function.hpp>
 #include <coterie/crdt/detail/counter_map_wire.hpp>
+#include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/dot_store.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/keyed_stores.hpp>
@@ -73,6 +74,8 @@ class or_map
           or_map<Key, Value, Replica>,
           detail::keyed_stores<Key, typename detail::store_for<Value, Replica>::type, Replica>,
           Replica> {
+    static_assert(detail::check_order<Key>());
+
 public:
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::or_map;
@@ -82,25 +85,26 @@ public:
 
     /// Calls `f(value)` to change the value of a key. A missing key gets a new value. Returns: the delta of the map.
     ///
-    /// `f` returns the delta of the value, or a std::expected of it. If f fails or throws, the map does not change.
-    /// Otherwise map and delta have all that f did, and what it returned. f must not use the map.
+    /// The delta has all that f did, and changes no other key. f need not return anything. If it returns an error or
+    /// throws, the map does not change. If it returns a value, that is merged. f may read other keys of the map.
     ///
     /// Requires: moving keys and elements does not throw. Errors: those of f; dots_exhausted; counter_overflow if a
-    /// replica's share of a counter does not fit 64 bits.
+    /// replica's share of a counter does not fit 64 bits; foreign_value or reused_dot if f merges, assigns or returns
+    /// a value over dots that is no current copy of this one; update_in_progress if f changes the map itself.
     template <class F>
     std::expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
-        COTERIE_ASSERT(!this->is_away());
+        if (this->loan().refuses_change()) return std::unexpected(crdt_errc::update_in_progress);
         if constexpr (detail::causal<Value>) {
-            return update_lent(key, std::forward<F>(f));
+            return update_lent(r, key, f);
         } else {
-            return update_copy(r, key, std::forward<F>(f));
+            return update_copy(r, key, f);
         }
     }
 
     /// Removes a key, with all that was seen of its value here. Returns: the delta.
     or_map remove(const Replica& /*r*/, const Key& key) {
-        check_removal();
         or_map delta;
+        if (!may_remove()) return delta;
         if (const auto* const store = this->state_.store.find(key)) {
             delta.state_.context = this->dots_of(*store);
         }
@@ -115,14 +119,16 @@ public:
 
     /// Removes all keys that were seen here. Returns: the delta.
     or_map clear(const Replica& /*r*/) {
-        check_removal();
         or_map delta;
+        if (!may_remove()) return delta;
         delta.state_.context = this->dots_of(this->state_.store);
         this->take_all();
         return delta;
     }
 
     /// Returns a copy of the value of a key, or nothing. Complexity: that of a copy.
+    ///
+    /// A value over dots has the causal context of the map. So merge it only with values of the same key.
     [[nodiscard]] std::optional<Value> find(const Key& key) const {
         const auto* const store = this->state_.store.find(key);
         if (store == nullptr) return std::nullopt;
@@ -145,12 +151,12 @@ public:
     [[nodiscard]] bool empty() const noexcept { return this->state_.store.is_empty(); }
 
 private:
-    void check_removal() const {
+    [[nodiscard]] bool may_remove() {
         static_assert(
             is_removable,
             "a bounded_counter cannot be removed from a map: what was taken of it would be "
             "forgotten, and the same quota spent again");
-        COTERIE_ASSERT(!this->is_away());
+        return !this->loan().refuses_change();
     }
 
     using value_store = detail::store_for<Value, Replica>::type;
@@ -161,7 +167,8 @@ private:
             Value value;
             auto& state = detail::causal_access::state(value);
             state.store = store;
-            state.context = this->state_.context;
+            // During an update, the context of the map is with the lent value.
+            state.context = this->is_away() ? this->dots_of(store) : this->state_.context;
             return value;
         } else if constexpr (detail::shareable<Value>) {
             return detail::counter_of_shares<Value, Replica>(store);
@@ -173,16 +180,28 @@ private:
     }
 
     template <class F>
-    std::expected<or_map, crdt_errc> update_lent(const Key& key, F&& f);
+    std::expected<or_map, crdt_errc> update_lent(const Replica& r, const Key& key, F& f);
     template <class F>
-    std::expected<or_map, crdt_errc> update_copy(const Replica& r, const Key& key, F&& f);
+    std::expected<or_map, crdt_errc> update_copy(const Replica& r, const Key& key, F& f);
 
     /// Puts `mark` under a new event in the place of the rows of `old`. Returns: the delta.
     or_map replace(const Key& key, const value_store& old, const causality::dot<Replica>& event,
                    value_store mark);
 
     /// The part of the map that f works on. It goes back when this ends.
-    class loan;
+    class lent_value;
+
+    /// While this exists, the map refuses changes.
+    class busy {
+    public:
+        explicit busy(or_map& map) noexcept : map_(&map) { map.loan().set_away(true); }
+        busy(const busy&) = delete;
+        busy& operator=(const busy&) = delete;
+        ~busy() { map_->loan().set_away(false); }
+
+    private:
+        or_map* map_;
+    };
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -219,22 +238,20 @@ struct innermost<or_map<Key, Value, Replica>> : innermost<Value> {};
 
 // The value has its part of the store, and the context, while f works on it: nothing is copied.
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
-class or_map<Key, Value, Replica>::loan {
+class or_map<Key, Value, Replica>::lent_value {
 public:
-    loan(or_map& map, const Key& key) : map_(&map), at_(map.state_.store.place_for(key)) {
+    lent_value(or_map& map, const Key& key) : map_(&map), at_(map.state_.store.place_for(key)) {
         auto& lent = detail::causal_access::state(value);
         lent.store = std::move(at_->second);
         lent.context = std::move(map.state_.context);
-        map.set_away(true);
     }
-    loan(const loan&) = delete;
-    loan& operator=(const loan&) = delete;
-    ~loan() {
+    lent_value(const lent_value&) = delete;
+    lent_value& operator=(const lent_value&) = delete;
+    ~lent_value() {
         auto& lent = detail::causal_access::state(value);
         at_->second = std::move(lent.store);
         map_->state_.store.settle(at_);
         map_->state_.context = std::move(lent.context);
-        map_->set_away(false);
     }
 
     /// Tells the map what was done to the value.
@@ -252,17 +269,18 @@ private:
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
 template <class F>
 std::expected<or_map<Key, Value, Replica>, crdt_errc> or_map<Key, Value, Replica>::update_lent(
-    const Key& key, F&& f) {
+    const Replica& r, const Key& key, F& f) {
     or_map delta;
     typename rows_type::taken_type taken;
     const auto told = delta.state_.store.place_for(key);
     if (this->log() != nullptr) (void)taken.place_for(key);
     {
-        loan lent(*this, key);
-        detail::lending<Value> work(lent.value);
-        std::expected<Value, crdt_errc> change = f(lent.value);
+        const busy guard(*this);
+        lent_value lent(*this, key);
+        detail::lending<Value> work(lent.value, &r);
+        auto change = work.call(f);
+        if (this->loan().has_refused()) return std::unexpected(crdt_errc::update_in_progress);
         if (!change.has_value()) return std::unexpected(change.error());
-        work.reconcile(*change);
         auto& changed = detail::causal_access::state(*change);
         told->second = std::move(changed.store);
         delta.state_.context = std::move(changed.context);
@@ -284,16 +302,18 @@ std::expected<or_map<Key, Value, Replica>, crdt_errc> or_map<Key, Value, Replica
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
 template <class F>
 std::expected<or_map<Key, Value, Replica>, crdt_errc> or_map<Key, Value, Replica>::update_copy(
-    const Replica& r, const Key& key, F&& f) {
+    const Replica& r, const Key& key, F& f) {
     const auto event = this->next_event(r);
     if (!event.has_value()) return std::unexpected(event.error());
     const auto* const found = this->state_.store.find(key);
     const value_store none;
     const value_store& rows = found == nullptr ? none : *found;
     Value value = value_of(rows);
-    const std::expected<Value, crdt_errc> change = f(value);
-    if (!change.has_value()) return std::unexpected(change.error());
-    if (!(*change <= value)) value.merge(*change);
+    const busy guard(*this);
+    const auto returned = detail::call_change(f, value);
+    if (this->loan().has_refused()) return std::unexpected(crdt_errc::update_in_progress);
+    if (!returned.has_value()) return std::unexpected(returned.error());
+    if (returned->has_value() && !(**returned <= value)) value.merge(**returned);
     value_store mark;
     if constexpr (detail::shareable<Value>) {
         const value_store own = detail::shares_replaced_by<Value, Replica>(rows, r);

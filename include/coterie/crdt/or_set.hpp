@@ -79,7 +79,7 @@ public:
     or_set remove_observed(const context_type& additions) {
         or_set delta;
         delta.state_.context = additions;
-        this->merge(delta);
+        this->remove_events(additions);
         return delta;
     }
 

@@ -34,7 +34,7 @@ public:
 
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::pn_counter;
-    /// Says that a copy is cheap: one is kept while a change may have to be undone.
+    /// Says that a copy is cheap. The library does not read it.
     static constexpr bool is_cheap_to_copy = true;
 
     /// Adds a number of any arithmetic type. A negative one counts as a decrement. Returns: the delta.

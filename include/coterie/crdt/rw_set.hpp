@@ -26,6 +26,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/crdt/causal_value.hpp>
+#include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/dot_store.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/keyed_stores.hpp>
@@ -41,6 +42,8 @@ template <std::totally_ordered T, causality::replica_name Replica = causality::r
 class rw_set : public detail::causal_value<
                    rw_set<T, Replica>,
                    detail::keyed_stores<T, detail::dot_values<bool, Replica>, Replica>, Replica> {
+    static_assert(detail::check_order<T>());
+
 public:
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::rw_set;

@@ -5,13 +5,13 @@
 // events that are new. Both are gathered while the function works, so nothing is copied beforehand, and what
 // succeeds costs next to nothing. For the library's own headers.
 
-#include <cstdint>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include <coterie/causality/causal_context.hpp>
 #include <coterie/crdt/dot_store.hpp>
+#include <coterie/crdt/error.hpp>
 
 namespace coterie::inline v0::crdt::detail {
 
@@ -25,6 +25,15 @@ public:
     using context_type = causal_context<Replica>;
     using taken_type = Store::taken_type;
 
+    /// `writer` is the replica that updates a key, if the state is a value in a map. Otherwise it is null.
+    explicit undo_log(const Replica* writer) noexcept : writer_(writer) {}
+
+    [[nodiscard]] const Replica* writer() const noexcept { return writer_; }
+
+    /// A call that cannot return an error makes the whole update fail.
+    void refuse(crdt_errc cause) noexcept { refusal_ = cause; }
+    [[nodiscard]] std::optional<crdt_errc> refusal() const noexcept { return refusal_; }
+
     /// An event is new in the context.
     void note(const dot<Replica>& event) {
         if (whole_.has_value()) return;
@@ -36,20 +45,14 @@ public:
             events_.insert(event);
         }
     }
-    /// Events are new in the context, and all of them are alive in the store.
+    /// Events are new in the context.
     void note(const context_type& events) {
         if (!whole_.has_value()) events_.merge(events);
-    }
-    /// The events of another state are new in the context, alive or not.
-    void note_merge(const context_type& events) {
-        note(events);
-        has_merged_ = true;
     }
 
     /// What a part of the state has noted is new as well.
     template <class Part>
     void note_all_of(undo_log<Part, Replica>& part) {
-        if (part.has_merged_) has_merged_ = true;
         if (whole_.has_value()) return;
         if (part.events_.empty() && part.run_.has_value() && !run_.has_value()) {
             run_ = part.run_;
@@ -72,76 +75,29 @@ public:
         if (!whole_.has_value()) whole_.emplace(std::move(before));
     }
 
-    /// Makes the state what it was when the log began. Moves, and copies nothing.
+    [[nodiscard]] bool has_whole() const noexcept { return whole_.has_value(); }
+
+    /// Makes the state what it was when the log began, and empties the log. Moves, and copies nothing.
     void undo(state_type& state) {
         if (whole_.has_value()) state = std::move(*whole_);
         whole_.reset();
         join_run();
-        state.store.put_back(std::move(taken_), events_);
-        state.context = state.context.without(events_);
+        state.store.put_back(std::exchange(taken_, {}), events_);
+        state.context = state.context.without(std::exchange(events_, {}));
     }
 
-    /// Where the whole state was kept: joins the state with it, so that nothing of it is lost, and finds out
-    /// what is new.
-    void settle(state_type& state) {
-        if (!whole_.has_value()) return;
-        has_merged_ = true;
-        state_type before = *whole_;
-        const state_type after = state;
-        undo(before);
-        state = before;
-        state.merge(after);
-        taken_ = before.lost_to(after);
-        events_ = after.context.without(before.context);
-        run_.reset();
+    /// The delta of all that was done. Requires: no whole state is kept. Complexity: that of what was done.
+    [[nodiscard]] state_type delta_of(state_type& state) {
+        return {state.store.select(events()), effects()};
     }
 
-    /// Whether a delta tells just what was done. May be false where it does. Requires: settled.
-    /// Complexity: that of the delta and of what was done, not of the state.
-    [[nodiscard]] bool is_told_by(const state_type& delta) const {
-        if (has_merged_) return false;
-        std::uint64_t events = 0, taken = 0, rows = 0, told = 0;
-        bool is_told = true;
-        const auto is_new = [this](const dot<Replica>& d) {
-            return (run_.has_value() && run_->replica == d.replica && run_->first <= d.counter &&
-                    d.counter <= run_->last) ||
-                   events_.contains(d);
-        };
-        const auto add_size = [](std::uint64_t& n) {
-            return [&n](const dot_range<Replica>& r) { n += r.last - r.first + 1; };
-        };
-        // All new events are alive, unless they were taken out again.
-        taken_.for_each_dot([&](const dot<Replica>& d) {
-            is_told = is_told && !is_new(d) && delta.context.contains(d);
-            taken += 1;
-        });
-        delta.store.for_each_dot([&](const dot<Replica>& d) {
-            is_told = is_told && is_new(d);
-            rows += 1;
-        });
-        if (run_.has_value()) add_size(events)(*run_);
-        events_.for_each_range(add_size(events));
-        delta.context.for_each_range(add_size(told));
-        return is_told && rows == events && told == events + taken;
-    }
-
-    /// The delta of all that was done. Requires: settled.
-    [[nodiscard]] state_type delta_of(const state_type& state) {
-        join_run();
-        return {state.store.since(state.context.without(events_)), effects()};
-    }
-
-    /// The rows that were taken out. Requires: settled.
+    /// The rows that were taken out.
     [[nodiscard]] taken_type& taken() noexcept { return taken_; }
-    /// The new events. Requires: settled.
+    /// The new events.
     [[nodiscard]] const context_type& events() {
         join_run();
         return events_;
     }
-
-private:
-    template <class Other, replica_name R>
-    friend class undo_log;
 
     /// The new events, and those whose rows were taken out.
     [[nodiscard]] context_type effects() const {
@@ -153,6 +109,10 @@ private:
         return all;
     }
 
+private:
+    template <class Other, replica_name R>
+    friend class undo_log;
+
     void join_run() {
         if (run_.has_value()) events_.insert_range(*run_);
         run_.reset();
@@ -163,7 +123,8 @@ private:
     std::optional<dot_range<Replica>>
         run_;  // the first new events in a row; most logs have no others
     std::optional<state_type> whole_;
-    bool has_merged_ = false;
+    const Replica* writer_;
+    std::optional<crdt_errc> refusal_;
 };
 
 /// Where a value's log is while the value is lent to somebody; and whether its own state is away, since a part of it
@@ -182,12 +143,21 @@ public:
     void set_log(Log* log) noexcept { log_ = log; }
     [[nodiscard]] Log* log() const noexcept { return log_; }
 
-    void set_away(bool is_away) noexcept { is_away_ = is_away; }
+    void set_away(bool is_away) noexcept {
+        is_away_ = is_away;
+        has_refused_ = false;
+    }
     [[nodiscard]] bool is_away() const noexcept { return is_away_; }
+    [[nodiscard]] bool is_lent() const noexcept { return log_ != nullptr || is_away_; }
+
+    /// Returns whether a change must be refused because the state is away, and remembers that it was.
+    [[nodiscard]] bool refuses_change() noexcept { return has_refused_ = is_away_; }
+    [[nodiscard]] bool has_refused() const noexcept { return has_refused_; }
 
 private:
     Log* log_ = nullptr;
     bool is_away_ = false;
+    bool has_refused_ = false;
 };
 
 }  // namespace coterie::inline v0::crdt::detail

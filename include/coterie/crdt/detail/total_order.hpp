@@ -138,15 +138,15 @@ constexpr bool check_order() {
     return true;
 }
 
-/// Refuses a timestamp that is not known to be totally ordered.
+/// Refuses a partially ordered timestamp, as check_order does, with advice of its own.
 template <class Timestamp>
 constexpr bool check_time_order() {
-    static_assert(order_kind_of<Timestamp>() <= order_kind::total_but_for_nan,
-                  "a timestamp must be totally ordered, but the <=> of this type gives "
-                  "std::partial_ordering, as that of a vector_clock does: replicas would diverge. "
-                  "Use a hybrid_timestamp or a lamport_timestamp, or keep concurrent values in an "
-                  "mv_register. A class that only wraps a floating-point number can declare "
-                  "`static constexpr bool is_totally_ordered = true;`");
+    static_assert(order_kind_of<Timestamp>() != order_kind::partial,
+                  "a timestamp must be totally ordered, but this type is only partially ordered, "
+                  "as a vector_clock is: replicas would diverge. Use a hybrid_timestamp or a "
+                  "lamport_timestamp, or keep concurrent values in an mv_register");
+    if constexpr (order_kind_of<Timestamp>() == order_kind::unknown)
+        warn_of_unknown_order<Timestamp>();
     return true;
 }
 

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Calls the function that a user passes to `update`, whatever it returns. The library computes the delta itself, so
+// the result matters in two cases only: an error cancels the update, and a value of the same type is merged.
+
+#include <concepts>
+#include <expected>
+#include <optional>
+#include <type_traits>
+#include <utility>
+
+#include <coterie/crdt/error.hpp>
+
+namespace coterie::inline v0::crdt::detail {
+
+/// The error that the function returned, or else the value that it returned, if any.
+template <class Value>
+using change_result = std::expected<std::optional<Value>, crdt_errc>;
+
+template <class Result>
+inline constexpr bool is_expected = false;
+template <class T, class Error>
+inline constexpr bool is_expected<std::expected<T, Error>> = true;
+
+/// Calls `f(value)`.
+template <class Value, class F>
+change_result<Value> call_change(F& f, Value& value) {
+    using result = std::invoke_result_t<F&, Value&>;
+    using plain = std::remove_cvref_t<result>;
+    if constexpr (std::convertible_to<result, std::expected<Value, crdt_errc>>) {
+        std::expected<Value, crdt_errc> returned = f(value);
+        if (!returned.has_value()) return std::unexpected(returned.error());
+        return std::optional<Value>(std::move(*returned));
+    } else if constexpr (is_expected<plain>) {
+        static_assert(std::same_as<typename plain::error_type, crdt_errc>,
+                      "the function of an update reports a failure as a crdt_errc");
+        const plain returned = f(value);
+        if (!returned.has_value()) return std::unexpected(returned.error());
+        return {};
+    } else if constexpr (std::same_as<plain, crdt_errc>) {
+        return std::unexpected(f(value));
+    } else {
+        (void)f(value);
+        return {};
+    }
+}
+
+}  // namespace coterie::inline v0::crdt::detail

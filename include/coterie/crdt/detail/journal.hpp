@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Records the deltas of a container without dots while a user's function changes it. A comparison with a copy would
+// give the same delta, but would cost the size of the container for each update.
+
+#include <optional>
+#include <utility>
+
+namespace coterie::inline v0::crdt::detail {
+
+/// What was done to a value.
+template <class Value>
+struct journal {
+    Value delta;
+    /// The value before it was first assigned to or moved from, since these calls have no delta.
+    std::optional<Value> before;
+};
+
+/// The base of a value that can have a journal. Copies do not have it.
+///
+/// A base is assigned and moved before the members of `Derived`, so it still sees their old contents.
+template <class Derived>
+class journaled {
+public:
+    journaled& operator=(const journaled& other) {
+        if (this != &other) keep_whole();
+        return *this;
+    }
+    journaled& operator=(journaled&& other) noexcept {
+        keep_whole();
+        other.keep_whole();
+        return *this;
+    }
+    ~journaled() = default;
+
+    friend bool operator==(const journaled&, const journaled&) noexcept { return true; }
+
+private:
+    friend Derived;
+    template <class Value>
+    friend class journaling;
+
+    journaled() = default;
+    journaled(const journaled& /*other*/) noexcept {}
+    journaled(journaled&& other) noexcept { other.keep_whole(); }
+
+    void record(const Derived& delta) {
+        if (journal_ != nullptr) journal_->delta.merge(delta);
+    }
+    /// Records what `other` adds to the value. Call it before the merge.
+    void record_merge(const Derived& other) {
+        if (journal_ != nullptr) record(other.delta_since(static_cast<const Derived&>(*this)));
+    }
+    void keep_whole() {
+        if (journal_ != nullptr && !journal_->before.has_value())
+            journal_->before.emplace(static_cast<const Derived&>(*this));
+    }
+
+    journal<Derived>* journal_ = nullptr;
+};
+
+/// Gives a value a journal, until this ends.
+template <class Value>
+class journaling {
+public:
+    explicit journaling(Value& value) : value_(&value) { value.journal_ = &journal_; }
+    journaling(const journaling&) = delete;
+    journaling& operator=(const journaling&) = delete;
+    ~journaling() {
+        value_->journal_ = nullptr;
+        if (journal_.before.has_value()) *value_ = std::move(*journal_.before);
+    }
+
+    /// Returns the delta of all that was done. An assignment counts as a merge, since a replica only grows.
+    [[nodiscard]] Value finish() {
+        value_->journal_ = nullptr;
+        if (journal_.before.has_value()) {
+            journal_.delta.merge(value_->delta_since(*journal_.before));
+            journal_.before->merge(journal_.delta);
+        }
+        return std::move(journal_.delta);
+    }
+
+private:
+    Value* value_;
+    journal<Value> journal_;
+};
+
+}  // namespace coterie::inline v0::crdt::detail
