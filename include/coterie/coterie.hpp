@@ -48,6 +48,7 @@
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/anti_entropy.hpp>
+#include <coterie/crdt/anti_entropy_message.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/envelope.hpp>
 #include <coterie/crdt/error.hpp>

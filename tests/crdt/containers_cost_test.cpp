@@ -6,10 +6,12 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/bits.hpp>
+#include <coterie/crdt/anti_entropy.hpp>
 
 #include "crdt/any_container.hpp"
 #include "support/catch.hpp"
@@ -39,7 +41,7 @@ void check(const char* name, number most) {
     constexpr Where where;
     INFO(name);
     State s;
-    std::vector<cost> filling, changes, merges, questions;
+    std::vector<cost> filling, changes, updates, merges, questions;
     number size = 0;
     for (number n = 100; n <= most; n *= 10) {
         filling.push_back({n - size, test::steps_of([&] {
@@ -71,10 +73,23 @@ void check(const char* name, number most) {
         REQUIRE(s == theirs);
         changes.push_back({n, median(changed)});
         merges.push_back({n, median(merged)});
+        // The function returns no delta, so the library finds both changes.
+        crdt::anti_entropy<State, int> replica(1, {}, std::move(theirs));
+        changed.clear();
+        for (number i = 0; i < 33; ++i) {
+            changed.push_back(test::steps_of([&] {
+                (void)replica.update({}, [&](State& x) {
+                    (void)where.put(x, there, at(2 * n + i));
+                    (void)where.put(x, there, at(i * n / 33));
+                });
+            }));
+        }
+        updates.push_back({n, median(changed)});
         questions.push_back({n, median(asked)});
     }
     CHECK(test::exponent_of(filling) < 1.2);
     CHECK(test::spread_of(changes) < 5);
+    CHECK(test::spread_of(updates) < 5);
     CHECK(test::spread_of(merges) < 5);
     CHECK(test::spread_of(questions) < 5);
 }

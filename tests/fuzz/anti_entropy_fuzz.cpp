@@ -33,13 +33,19 @@ Message without_checksum(reader& r) {
     Message m;
     for (std::uint64_t* number : {&m.session, &m.receiver, &m.since, &m.up_to})
         *number = r.varint();
-    m.delta = r.value<decltype(m.delta)>();
+    const auto kind = r.fixed<std::uint8_t>();
+    if (kind == 1) m.delta = r.value<typename decltype(m.delta)::value_type>();
+    if (kind > 1) {
+        m.part = crdt::anti_entropy_part{kind == 3, r.varint(), r.varint(), r.varint()};
+        const auto bytes = r.bytes();
+        m.part->bytes.assign(bytes.begin(), bytes.end());
+    }
     return m;
 }
 
 std::uint64_t refused(const crdt::anti_entropy_status& s) {
     return s.refused_unknown_peer + s.refused_never_sent + s.refused_ends_too_early +
-           s.refused_reused_dot;
+           s.refused_reused_dot + s.refused_parts;
 }
 
 template <class State>
@@ -47,7 +53,7 @@ void check(std::span<const std::byte> input) {
     using replica = crdt::anti_entropy<State, int>;
     using message = replica::message;
     constexpr std::size_t max_deltas = 2;
-    const crdt::anti_entropy_options options{.max_deltas = max_deltas};
+    const crdt::anti_entropy_options options{.max_deltas = max_deltas, .max_part_bytes = 8};
     replica here(1, {0, 1}, State(), options);
     typename replica::output out;
     steady_time now{};

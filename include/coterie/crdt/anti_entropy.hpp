@@ -7,6 +7,7 @@
 // part of a message that was news here goes on. In a mesh this saves about 98 % of the traffic.
 //
 //   crdt::anti_entropy<crdt::or_set<std::string>, int> replica(host.boot(), {peer_a, peer_b});
+//   const auto me = replica.own_id(node_number);
 //   replica.update(now, [&](auto& cart) { return cart.add(me, "apples"); });
 //   ...                                          // and as every protocol: start, receive, tick, next_deadline
 //
@@ -16,7 +17,7 @@
 // with a gap before it waits for the missing ones.
 //
 // New changes go by datagrams. States and repetitions go by the stream, and so do the questions about them: a
-// question that overtakes a large state would cause the state to be sent again.
+// question that overtakes a large state would cause the state to be sent again. A large state or delta goes in parts.
 //
 // Source: Almeida, Shoker and Baquero, "Delta State Replicated Data Types", arXiv:1603.01529, algorithm 2; Enes,
 // Almeida, Baquero and Leitão, "Efficient Synchronization of State-based CRDTs", arXiv:1803.02750.
@@ -29,19 +30,21 @@
 #include <iterator>
 #include <optional>
 #include <string>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include <coterie/causality/replica_id.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/crc32c.hpp>
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/status_text.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/anti_entropy_message.hpp>  // IWYU pragma: export
+#include <coterie/crdt/detail/apply_change.hpp>
+#include <coterie/crdt/detail/part_transfer.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lattice.hpp>
 
@@ -59,6 +62,10 @@ enum class anti_entropy_errc : std::uint8_t {
     ends_too_early,
     /// Two states use one dot for different things. To do: find the replica id that is used twice.
     reused_dot,
+    /// A peer's state is larger than max_state_bytes. To do: raise that option.
+    too_large,
+    /// The parts of a delta do not decode. To do: check that both sides use the same type.
+    undecodable_parts,
 };
 
 [[nodiscard]] constexpr const char* describe(anti_entropy_errc code) noexcept {
@@ -67,11 +74,13 @@ enum class anti_entropy_errc : std::uint8_t {
         case anti_entropy_errc::never_sent: return "acknowledgement of a delta that was never sent";
         case anti_entropy_errc::ends_too_early: return "delta ends before it begins";
         case anti_entropy_errc::reused_dot: return "one dot names two different things";
+        case anti_entropy_errc::too_large: return "state is larger than max_state_bytes";
+        case anti_entropy_errc::undecodable_parts: return "parts of a delta do not decode";
     }
     return "unknown anti-entropy error";
 }
 
-/// Options of anti_entropy: the interval and the size of the buffer.
+/// Options of anti_entropy: the interval, the size of the buffer, and the sizes of messages.
 struct anti_entropy_options {
     /// Deprecated: only the constructor that takes the options first reads it.
     std::uint64_t session = 0;
@@ -81,6 +90,19 @@ struct anti_entropy_options {
     /// How many deltas are kept for peers. A peer that lacks more gets the whole state. As many early deltas are kept
     /// from each peer. Requires: > 0, and more than there are updates in a round trip.
     std::size_t max_deltas = 1024;
+    /// A state or delta whose encoding is larger goes in parts of this size, one in each round trip. Requires: > 0.
+    std::size_t max_part_bytes = std::size_t{1} << 20;
+    /// The largest encoded state that is accepted in parts. Requires: > 0.
+    std::size_t max_state_bytes = std::size_t{1} << 30;
+
+    /// Returns the first option with an invalid value and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (interval.count() <= 0) return "interval: expected more than 0";
+        if (max_deltas == 0) return "max_deltas: expected more than 0";
+        if (max_part_bytes == 0) return "max_part_bytes: expected more than 0";
+        if (max_state_bytes == 0) return "max_state_bytes: expected more than 0";
+        return nullptr;
+    }
 };
 
 /// The state of a replica, for monitoring. Messages are counted since the replica was made.
@@ -97,35 +119,20 @@ struct anti_entropy_status {
     std::uint64_t refused_never_sent = 0;
     std::uint64_t refused_ends_too_early = 0;
     std::uint64_t refused_reused_dot = 0;
+    std::uint64_t parts_sent = 0;     ///< parts of large states and deltas, repetitions included
+    std::uint64_t refused_parts = 0;  ///< for too_large and undecodable_parts
 
-    /// Appends a line of name=value pairs.
+    /// Appends a line of name=value pairs. The counts of parts are left out while they are 0.
     void append_to(std::string& out) const;
 
     friend bool operator==(const anti_entropy_status&, const anti_entropy_status&) = default;
 };
 
-/// A message of anti_entropy: a delta, a question or an answer.
-///
-/// Its codec ends with a checksum, since a damaged delta would spread to all replicas.
-template <delta_lattice State>
-struct anti_entropy_message {
-    std::uint64_t session = 0;  ///< the session of the replica that numbered the deltas
-    /// with this message the receiver has all deltas before this number; 0: it has nothing
-    std::uint64_t up_to = 0;
-    /// the delta; a default value in a question, nothing in an answer
-    std::optional<State> delta = std::nullopt;
-    /// its receiver must have all before this number; an answer repeats it
-    std::uint64_t since = 0;
-    std::uint64_t receiver = 0;  ///< in an answer: the session of the replica that answers
-
-    friend bool operator==(const anti_entropy_message&, const anti_entropy_message&) = default;
-};
-
 /// Sends the changes of a value to peers, and merges theirs.
 ///
 /// It satisfies `protocol`. Complexity: a tick joins the deltas that are new, for each peer. A message costs what
-/// `delta_since` and `merge` cost. Memory: the state, at most max_deltas deltas, and as many for each peer. Thread
-/// safety: none.
+/// `delta_since` and `merge` cost. Memory: the state, at most max_deltas deltas, and as many for each peer; during a
+/// transfer in parts, also the encoded delta at both ends. Thread safety: none.
 template <delta_lattice State, std::regular Address>
 class anti_entropy {
 public:
@@ -150,8 +157,7 @@ public:
     anti_entropy(std::uint64_t session, std::vector<Address> peers, State state = State(),
                  const anti_entropy_options& options = {})
         : session_(session), options_(options), state_(std::move(state)) {
-        COTERIE_ASSERT(options.interval.count() > 0);
-        COTERIE_ASSERT(options.max_deltas > 0);
+        COTERIE_DETAIL_REQUIRE_VALID(options);
         for (auto& p : peers) add_peer(std::move(p));
     }
     COTERIE_DETAIL_DEPRECATED("pass the session first")
@@ -162,20 +168,41 @@ public:
     /// Returns the value of this replica.
     [[nodiscard]] const State& state() const noexcept { return state_; }
 
-    /// Calls `f(state)` to change the value, and sends the change to the peers.
+    /// Returns the replica id under which this start of a node makes its changes. `node` differs for each node.
     ///
-    /// `f` returns the delta, or a std::expected of it. Returns: the error of f, if any. The change is sent at the
-    /// next tick, which is due now.
+    /// The id is new in each session, so it is safe with any stored state: a current one, an old one, or none.
+    [[nodiscard]] causality::replica_id own_id(std::uint64_t node) const noexcept {
+        return {.id = node, .incarnation = session_};
+    }
+
+    /// Calls `f(state)` to change the value, and sends all that f did to the peers, at the next tick, which is due now.
     ///
-    /// If f fails or throws, causal values and counters are what they were before. Causal values are the sets, maps,
-    /// flags and registers with replica ids. Any other value keeps what f did, and each peer gets the whole state.
+    /// f need not return anything. If it returns a State, that is merged. If it returns an error or throws, the value
+    /// is what it was before. Only a g_set, two_phase_set or lww_map keeps what f did then, and each peer gets the
+    /// whole state.
+    ///
+    /// Errors: that of f; reused_dot; update_in_progress if it is called from f. Complexity: that of the change; for
+    /// a type of your own, that of a copy and of `delta_since`.
     template <class F>
     std::expected<void, crdt_errc> update(steady_time now, F&& f) {
+        if (is_updating_) return std::unexpected(crdt_errc::update_in_progress);
         attempt work(*this, now);
-        std::expected<State, crdt_errc> delta = f(state_);
+        auto delta = detail::apply_change(state_, f);
         if (!delta.has_value()) return std::unexpected(delta.error());
-        work.succeed(*delta);
         buffer(std::move(*delta), std::nullopt);
+        work.succeed();
+        wake(now);
+        return {};
+    }
+
+    /// Merges a delta or a state, and sends it to the peers. Unlike `update`, it never copies the whole value.
+    ///
+    /// Errors: reused_dot; update_in_progress.
+    std::expected<void, crdt_errc> merge(steady_time now, State delta) {
+        if (is_updating_) return std::unexpected(crdt_errc::update_in_progress);
+        if (has_reused_dot(delta)) return std::unexpected(crdt_errc::reused_dot);
+        state_.merge(delta);
+        buffer(std::move(delta), std::nullopt);
         wake(now);
         return {};
     }
@@ -240,6 +267,10 @@ private:
         std::uint64_t received = 0;  // we have all before this number
         std::vector<early_delta> early{};
         std::optional<std::uint64_t> session = std::nullopt;
+        // Of large deltas. While one is in flight, nothing else is sent, so it goes up to `sent`.
+        std::optional<detail::outgoing_parts> outgoing = std::nullopt;
+        detail::incoming_parts incoming{};
+        bool reads_parts = false;  // an earlier release does not
 
         [[nodiscard]] bool lacks_state() const noexcept { return confirmed < state_from; }
         [[nodiscard]] bool is_state_sent() const noexcept { return sent >= state_from; }
@@ -282,18 +313,30 @@ private:
     }
 
     void buffer(State delta, std::optional<Address> from) {
-        if (deltas_.size() == options_.max_deltas) {
-            const std::uint64_t lost = deltas_.front().number;
-            deltas_.erase(deltas_.begin());
-            forgotten_ = lost;
+        deltas_.push_back({next_++, std::move(delta), std::move(from)});
+        if (deltas_.size() > options_.max_deltas) shorten_buffer();
+        forget_acknowledged();
+    }
+
+    void shorten_buffer() {
+        const std::uint64_t oldest = deltas_[0].number;
+        bool is_awaited = false;
+        for (const peer& p : peers_)
+            is_awaited = is_awaited || (p.outgoing.has_value() && p.offered <= oldest);
+        if (is_awaited) {
+            // Otherwise, under steady updates, each transfer of the state would be followed by another one.
+            deltas_[0].delta.merge(deltas_[1].delta);
+            deltas_[1].delta = std::move(deltas_[0].delta);
+            if (deltas_[1].from != deltas_[0].from) deltas_[1].from.reset();
+        } else {
+            forgotten_ = oldest;
             // Who was sent the delta may have it; but who has not answered for as long is sent no more.
             for (peer& p : peers_) {
-                const bool is_too_far_behind = p.offered <= lost || p.heard <= lost;
+                const bool is_too_far_behind = p.offered <= oldest || p.heard <= oldest;
                 if (p.is_state_sent() && is_too_far_behind) p.state_from = p.sent + 1;
             }
         }
-        deltas_.push_back({next_++, std::move(delta), std::move(from)});
-        forget_acknowledged();
+        deltas_.erase(deltas_.begin());
     }
 
     void forget_acknowledged() {
@@ -315,6 +358,9 @@ private:
         if (!is_another) return;
         p.received = 0;
         p.early.clear();
+        p.outgoing.reset();
+        p.incoming = {};
+        p.reads_parts = false;
         p.lose_state();
         wake(now);
     }
@@ -324,7 +370,15 @@ private:
     void take_in(peer& from, std::uint64_t up_to, const State& delta, steady_time now, output& out);
     static void keep_early(peer& from, const message& m, std::size_t most);
 
-    void send(peer& p, State delta, std::uint64_t since, steady_time now, output& out);
+    std::expected<void, error> on_part(peer& from, const message& m, steady_time now, output& out);
+    void on_acknowledged_part(peer& p, const message& m, steady_time now, output& out);
+
+    template <class Delta>
+    void send(peer& p, Delta&& delta, std::uint64_t since, steady_time now, output& out);
+    [[nodiscard]] bool must_go_in_parts(peer& p, const State& delta, std::uint64_t since,
+                                        output& out);
+    void send_part(peer& p, anti_entropy_part part, std::uint64_t since, output& out);
+    void ask(peer& p, output& out);
     void send_news(peer& p, steady_time now, output& out);
     void repeat(peer& p, steady_time now, output& out);
     [[nodiscard]] std::optional<State> join_from(std::uint64_t first, const peer& p) const;
@@ -353,6 +407,7 @@ private:
     std::uint64_t forgotten_ = 0;         // of the last that went before all had acknowledged it
     std::optional<steady_time> due_;
     anti_entropy_status counts_;  // of messages
+    bool is_updating_ = false;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -360,42 +415,23 @@ private:
 template <delta_lattice State, std::regular Address>
 class anti_entropy<State, Address>::attempt {
 public:
-    attempt(anti_entropy& replica, steady_time now)
-        : replica_(&replica), now_(now), before_(replica.state_) {}
+    attempt(anti_entropy& replica, steady_time now) : replica_(&replica), now_(now) {
+        replica.is_updating_ = true;
+    }
     attempt(const attempt&) = delete;
     attempt& operator=(const attempt&) = delete;
     ~attempt() {
-        if (has_succeeded_) return;
-        if constexpr (is_copied) {
-            replica_->state_ = std::move(before_);
-        } else if constexpr (!detail::lendable<State>) {
-            for (peer& p : replica_->peers_) p.lose_state();
-            replica_->wake(now_);
-        }
+        replica_->is_updating_ = false;
+        if (has_succeeded_ || !detail::has_journal<State>) return;
+        for (peer& p : replica_->peers_) p.lose_state();
+        replica_->wake(now_);
     }
 
-    void succeed(State& delta) {
-        if constexpr (detail::lendable<State>) {
-            before_.reconcile(delta);
-            before_.keep();
-        }
-        has_succeeded_ = true;
-    }
+    void succeed() noexcept { has_succeeded_ = true; }
 
 private:
-    struct nothing_kept {
-        explicit nothing_kept(State& /*state*/) noexcept {}
-    };
-    static constexpr bool is_copied = requires { requires State::is_cheap_to_copy; };
-    using kept =
-        std::conditional_t<is_copied, State,
-                           typename std::conditional_t<detail::lendable<State>,
-                                                       std::type_identity<detail::lending<State>>,
-                                                       std::type_identity<nothing_kept>>::type>;
-
     anti_entropy* replica_;
     steady_time now_;
-    kept before_;
     bool has_succeeded_ = false;
 };
 
@@ -411,6 +447,8 @@ inline void anti_entropy_status::append_to(std::string& out) const {
     append_field(out, "refused_never_sent", refused_never_sent);
     append_field(out, "refused_ends_too_early", refused_ends_too_early);
     append_field(out, "refused_reused_dot", refused_reused_dot);
+    if (parts_sent != 0) append_field(out, "parts_sent", parts_sent);
+    if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
 }
 
 template <delta_lattice State, std::regular Address>
@@ -432,6 +470,8 @@ std::unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error ca
         case error::never_sent: ++counts_.refused_never_sent; break;
         case error::ends_too_early: ++counts_.refused_ends_too_early; break;
         case error::reused_dot: ++counts_.refused_reused_dot; break;
+        case error::too_large:
+        case error::undecodable_parts: ++counts_.refused_parts; break;
     }
     return std::unexpected(cause);
 }
@@ -450,7 +490,10 @@ template <delta_lattice State, std::regular Address>
 std::optional<anti_entropy_errc> anti_entropy<State, Address>::fault_of(const peer* sender,
                                                                         const message& m) const {
     if (sender == nullptr) return error::unknown_peer;
-    if (!m.delta.has_value()) {
+    if (m.part.has_value() && !m.part->is_acknowledgement) {
+        if (m.up_to < m.since) return error::ends_too_early;
+        if (m.part->size > options_.max_state_bytes) return error::too_large;
+    } else if (!m.delta.has_value()) {
         const bool is_of_earlier_life = m.session != session_;
         if (!is_of_earlier_life && (m.up_to > sender->sent || m.since > sender->sent))
             return error::never_sent;
@@ -469,12 +512,62 @@ std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive(con
                                                                              output& out) {
     peer* const sender = find(from);
     if (const auto fault = fault_of(sender, m)) return refuse(*fault);
+    if (m.part.has_value() && !m.part->is_acknowledgement) return on_part(*sender, m, now, out);
     if (m.delta.has_value()) {
         on_delta(*sender, m, now, out);
     } else if (m.session == session_) {  // no answer to an earlier life
-        on_answer(*sender, m, now, out);
+        const bool was_in_transfer = sender->outgoing.has_value();
+        if (m.part.has_value()) {
+            on_acknowledged_part(*sender, m, now, out);
+        } else {
+            on_answer(*sender, m, now, out);
+        }
+        // The deltas that waited for a transfer go at once, since the next update could push them out of the buffer.
+        if (was_in_transfer && !sender->outgoing.has_value()) {
+            wake(now);
+            tick(now, out);
+        }
     }
     return {};
+}
+
+template <delta_lattice State, std::regular Address>
+std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::on_part(peer& from,
+                                                                             const message& m,
+                                                                             steady_time now,
+                                                                             output& out) {
+    if constexpr (encodable<State>) {
+        hear_of(from, m.session, now);
+        from.reads_parts = true;
+        if (from.incoming.take(m.up_to, *m.part)) {
+            // max_state_bytes has limited the input, and a decoder allocates in proportion to its input.
+            constexpr auto any = ~std::size_t{0};
+            auto delta = decode<State>(from.incoming.release(),
+                                       {.max_bytes = any, .max_elements = any, .max_memory = any});
+            if (!delta.has_value()) return refuse(error::undecodable_parts);
+            if (has_reused_dot(*delta)) return refuse(error::reused_dot);
+            on_delta(from, {m.session, m.up_to, std::move(*delta), m.since}, now, out);
+        }
+        out.messages.push_back({.to = from.at,
+                                .message = {m.session, m.up_to, std::nullopt, m.since, session_,
+                                            from.incoming.acknowledge(m.up_to, *m.part)}});
+        return {};
+    } else {
+        return refuse(error::undecodable_parts);
+    }
+}
+
+template <delta_lattice State, std::regular Address>
+void anti_entropy<State, Address>::on_acknowledged_part(peer& p, const message& m, steady_time now,
+                                                        output& out) {
+    hear_of(p, m.receiver, now);
+    p.reads_parts = true;
+    p.heard = next_;
+    if (!p.outgoing.has_value() || m.up_to != p.sent || !p.outgoing->is_current(*m.part)) return;
+    if (m.part->offset >= p.outgoing->size()) return p.outgoing.reset();
+    p.ask_at = after_interval(now);
+    const auto offset = static_cast<std::size_t>(m.part->offset);
+    send_part(p, p.outgoing->next(offset, options_.max_part_bytes), p.outgoing->since(), out);
 }
 
 template <delta_lattice State, std::regular Address>
@@ -530,6 +623,11 @@ void anti_entropy<State, Address>::on_answer(peer& p, const message& m, steady_t
                                              output& out) {
     hear_of(p, m.receiver, now);
     p.heard = next_;
+    if (p.outgoing.has_value()) {
+        // Until the last part has arrived, an answer is about earlier messages.
+        if (m.up_to < p.sent) return;
+        p.outgoing.reset();
+    }
     if (p.confirmed < m.up_to) {
         p.confirmed = m.up_to;
         p.ask_at = after_interval(now);
@@ -562,34 +660,79 @@ void anti_entropy<State, Address>::tick(steady_time now, output& out) {
     due_.reset();
     for (peer& p : peers_) {
         const bool is_state_due = !p.is_state_sent() && !p.is_answer_due();
-        if (p.must_repeat(now) || is_state_due) {
-            repeat(p, now, out);
-        } else if (p.is_state_sent()) {
-            send_news(p, now, out);
-        }
-        if (!p.is_answer_due()) continue;
-        if (now >= p.ask_at && !p.has_lost()) {
-            p.ask_at = after_interval(now);
-            // A network may lose the same message of each round, say every third one. So rounds differ in length.
-            for (int copies = bernoulli(random_, 0.25) ? 2 : 1; copies > 0; --copies) {
-                ++counts_.questions_sent;
-                out.messages.push_back(
-                    {.to = p.at, .message = {session_, p.sent, State(), p.sent}, .via = p.via()});
+        if (!p.outgoing.has_value()) {
+            if (p.must_repeat(now) || is_state_due) {
+                repeat(p, now, out);
+            } else if (p.is_state_sent()) {
+                send_news(p, now, out);
             }
         }
-        wake(p.has_lost() ? p.repeat_at : p.ask_at);
+        if (!p.is_answer_due()) continue;
+        const bool is_repeated_next = p.has_lost() && !p.outgoing.has_value();
+        if (now >= p.ask_at && !is_repeated_next) {
+            p.ask_at = after_interval(now);
+            ask(p, out);
+        }
+        wake(is_repeated_next ? p.repeat_at : p.ask_at);
     }
     forget_acknowledged();
 }
 
+template <delta_lattice State, std::regular Address>
+void anti_entropy<State, Address>::ask(peer& p, output& out) {
+    // A network may lose the same message of each round, say every third one. So rounds differ in length.
+    for (int copies = bernoulli(random_, 0.25) ? 2 : 1; copies > 0; --copies) {
+        ++counts_.questions_sent;
+        if (p.outgoing.has_value()) {
+            send_part(p, p.outgoing->probe(), p.outgoing->since(), out);
+        } else {
+            out.messages.push_back(
+                {.to = p.at, .message = {session_, p.sent, State(), p.sent}, .via = p.via()});
+        }
+    }
+}
+
 /// Sends a delta that goes up to the present.
 template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::send(peer& p, State delta, std::uint64_t since, steady_time now,
-                                        output& out) {
+template <class Delta>
+void anti_entropy<State, Address>::send(peer& p, Delta&& delta, std::uint64_t since,
+                                        steady_time now, output& out) {
     if (!p.is_answer_due()) p.ask_at = after_interval(now);
     p.offered = p.sent = next_;
-    out.messages.push_back(
-        {.to = p.at, .message = {session_, next_, std::move(delta), since}, .via = p.via()});
+    if (must_go_in_parts(p, delta, since, out)) return;
+    out.messages.push_back({.to = p.at,
+                            .message = {session_, next_, std::forward<Delta>(delta), since},
+                            .via = p.via()});
+}
+
+/// Begins the transfer of a large delta. Returns: false if the caller is to send the delta in one message.
+template <delta_lattice State, std::regular Address>
+bool anti_entropy<State, Address>::must_go_in_parts(peer& p, const State& delta,
+                                                    std::uint64_t since, output& out) {
+    if constexpr (encodable<State>) {
+        std::vector<std::byte> bytes = encode(delta);
+        if (bytes.size() <= options_.max_part_bytes) return false;
+        if (p.reads_parts) {
+            p.outgoing.emplace(since, std::move(bytes));
+            send_part(p, p.outgoing->next(0, options_.max_part_bytes), since, out);
+            return true;
+        }
+        // The peer may be down, or of an earlier release. A probe finds out whether it reads parts. Meanwhile it
+        // gets one message if that is below the default limit of a host, 16 parts. A larger delta counts as lost.
+        send_part(p, {}, since, out);
+        return bytes.size() / 16 >= options_.max_part_bytes;
+    } else {
+        return false;
+    }
+}
+
+template <delta_lattice State, std::regular Address>
+void anti_entropy<State, Address>::send_part(peer& p, anti_entropy_part part, std::uint64_t since,
+                                             output& out) {
+    counts_.parts_sent += part.bytes.empty() ? 0U : 1U;
+    out.messages.push_back({.to = p.at,
+                            .message = {session_, p.sent, std::nullopt, since, 0, std::move(part)},
+                            .via = channel::stream});
 }
 
 template <delta_lattice State, std::regular Address>
@@ -640,28 +783,3 @@ std::optional<State> anti_entropy<State, Address>::join_from(std::uint64_t first
 }
 
 }  // namespace coterie::inline v0::crdt
-
-/// The numbers, the delta if there is one, and a CRC-32C of these.
-template <coterie::crdt::delta_lattice State>
-    requires coterie::encodable<State>
-struct coterie::codec<coterie::crdt::anti_entropy_message<State>> {
-    using message = crdt::anti_entropy_message<State>;
-
-    static void encode(writer& w, const message& m) {
-        const std::size_t begin = w.size();
-        for (const std::uint64_t number : {m.session, m.receiver, m.since, m.up_to})
-            w.varint(number);
-        encode_to(w, m.delta);
-        w.fixed(crc32c(w.written_since(begin)));
-    }
-    static std::expected<message, decode_error> decode(reader& r) {
-        const std::size_t begin = r.offset();
-        message m;
-        for (std::uint64_t* number : {&m.session, &m.receiver, &m.since, &m.up_to})
-            *number = r.varint();
-        m.delta = r.value<std::optional<State>>();
-        const std::uint32_t sum = crc32c(r.read_since(begin));
-        if (r.fixed<std::uint32_t>() != sum) r.fail(decode_errc::damaged);
-        return r.result(std::move(m));
-    }
-};
