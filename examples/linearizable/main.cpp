@@ -5,20 +5,24 @@
 //   linearizable history.edn register.log    a verdict a line; what is wrong below it
 //   linearizable --svg why.svg FILE...       the same, drawn
 //   linearizable --initial 0 FILE            registers that hold 0 at first
+//   linearizable --ignore-field status FILE  a field that is no outcome
 //
-// Status: 0 all linearizable, 3 one is not, 4 else if one is unknown; 2 if a file cannot be read.
+// Status: 0 all linearizable, 3 one is not, 4 else if one is unknown; 2 if a file is not understood.
 
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <fstream>
 #include <map>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <stop_token>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <type_traits>
 #include <vector>
@@ -26,33 +30,40 @@
 #include <unistd.h>
 
 #include <fmt/core.h>
+#include <fmt/ranges.h>
 #include <CLI/CLI.hpp>
 
 #include <coterie/check/linearizable.hpp>
 #include <coterie/check/model.hpp>
 #include <coterie/check/recorded.hpp>
+#include <coterie/check/recorded_error.hpp>
 #include <coterie/check/recorded_events.hpp>
 #include <coterie/check/recorded_models.hpp>
 #include <coterie/check/recorded_store.hpp>
 #include <coterie/check/recorded_value.hpp>
 #include <coterie/check/register_model.hpp>
 #include <coterie/check/verdict.hpp>
+#include <coterie/core/printable.hpp>
 #include <coterie/core/text.hpp>
 
 #include "common/arguments.hpp"
-#include "common/file.hpp"
 #include "common/intervals.hpp"
 #include "common/program.hpp"
+#include "common/text_input.hpp"
+#include "linearizable/advice.hpp"
 
 namespace {
 
 namespace check = coterie::check;
 using examples::bad_input;
+using examples::for_terminal;
 
 constexpr int not_linearizable = 3, not_known = 4;
+constexpr std::size_t longest_line = 300;  // A read of a set has all elements.
+constexpr std::size_t most_drawn = 100;
 
 struct options {
-    std::vector<std::string> files;
+    std::vector<std::string> files, ignored_fields;
     std::string svg;
     std::optional<check::recorded_object> object;
     std::string initial = "nil";
@@ -85,16 +96,18 @@ class judge {
 public:
     explicit judge(const options& given) : given_(&given) {}
 
-    void read(const std::string& file) {
-        const auto text = examples::read_file(file);
-        if (!text.has_value()) return refuse("cannot read " + file);
-        const auto recorded = check::parse_events(*text);
-        if (!recorded.has_value())
-            return refuse(file + ", " + coterie::to_string(recorded.error()));
+    void read(const std::string& path) {
+        const std::string file = path == "-" ? "standard input" : for_terminal(path);
+        std::string text;
+        try {
+            text = examples::read_text(path);
+        } catch (const examples::text_error& error) {
+            return refuse(error.what());
+        }
+        const auto recorded = check::parse_events(text, given_->ignored_fields);
+        if (!recorded.has_value()) return refuse(file, recorded.error());
         check::with_model_of(given_->object.value_or(check::object_of(*recorded)),
                              [&](const auto& model) { judge_as(file, *recorded, model); });
-        if (!given_->is_quiet && recorded->skipped_lines != 0)
-            fmt::print("   lines that are not events: {}\n", recorded->skipped_lines);
     }
 
     int finish() {
@@ -114,19 +127,63 @@ public:
 
 private:
     void refuse(const std::string& why) {
-        fmt::print(stderr, "linearizable: {}\n", why);
+        fmt::print(stderr, "linearizable: {}\n", for_terminal(why));
         has_refused_ = true;
+    }
+
+    void refuse(const std::string& file, const check::recorded_error& error) {
+        refuse(fmt::format("{}, {}; {}", file, coterie::to_string(error),
+                           linearizable_tool::advice(error.code)));
+    }
+
+    /// Says what the verdict is based on, and what was left out on purpose.
+    static void report_input(const check::recorded_events& recorded) {
+        const auto of_clients =
+            std::ranges::count_if(recorded.events, &check::recorded_event::is_of_client);
+        fmt::print("   events read: {}{}\n", of_clients,
+                   recorded.is_ordered_by_time ? ", ordered by their times" : "");
+        if (const auto others = std::ssize(recorded.events) - of_clients; others != 0)
+            fmt::print("   events of the nemesis, skipped: {}\n", others);
+        if (recorded.skipped_lines != 0)
+            fmt::print("   lines that are not events: {}\n", recorded.skipped_lines);
+        if (!recorded.skipped_fields.empty())
+            fmt::print("   fields that are not read: {}\n",
+                       coterie::clipped(fmt::to_string(fmt::join(recorded.skipped_fields, ", ")),
+                                        longest_line));
+    }
+
+    /// Says who the clients of a picture are, if they have names.
+    template <class History>
+    static void report_names(const check::recorded_events& recorded, const History& h,
+                             const check::verdict& v) {
+        std::map<check::client_id, bool> is_blamed;
+        for (const check::operation_id id : v.offending) is_blamed[h[id].client] = true;
+        std::vector<std::string> names;
+        for (const auto& [process, id] : check::client_numbers(recorded))
+            if (is_blamed[id] && process.number().value_or(-1) < 0)
+                names.push_back(fmt::format("client {} is {}", id, process.text()));
+        if (!names.empty())
+            fmt::print("   {}\n",
+                       coterie::clipped(fmt::to_string(fmt::join(names, ", ")), longest_line));
     }
 
     template <class Model>
     void judge_as(const std::string& file, const check::recorded_events& recorded, Model m) {
         const auto initial = *check::recorded_value::parse(given_->initial);
-        if constexpr (std::is_same_v<Model, check::recorded_register>) m.each.at_first = initial;
-        if constexpr (std::is_same_v<Model, check::recorded_store>) m.at_first = initial;
+        if constexpr (std::is_same_v<Model, check::recorded_register>) {
+            m.each.at_first = initial;
+        } else if constexpr (std::is_same_v<Model, check::recorded_store>) {
+            m.at_first = initial;
+        } else if (!initial.is_nil() &&
+                   !(std::is_same_v<Model, check::recorded_counter> && initial == 0)) {
+            return refuse(file +
+                          ": --initial is for registers and stores; record the first value "
+                          "of another object as a call");
+        }
         const auto h = check::history_from<Model>(
             recorded, given_->has_refusals ? check::failed_calls::were_refused
                                            : check::failed_calls::did_not_happen);
-        if (!h.has_value()) return refuse(file + ", " + coterie::to_string(h.error()));
+        if (!h.has_value()) return refuse(file, h.error());
         const auto known = std::count_if(h->begin(), h->end(),
                                          [](const auto& op) { return op.output.has_value(); });
         if (known == 0)
@@ -150,14 +207,22 @@ private:
                        h->size() == 1 ? "" : "s", known);
         fmt::print("\n");
         if (v.answer == check::answer::no) show(file, *h, m, v);
+        if (given_->is_quiet) return;
+        report_names(recorded, *h, v);
+        report_input(recorded);
     }
 
     template <class History, class Model>
     void show(const std::string& file, const History& h, const Model& m, const check::verdict& v) {
         // The other lines of the reason are the operations, which are drawn here.
-        const std::string reason = v.reason.substr(0, v.reason.find('\n'));
+        std::string reason =
+            coterie::clipped(v.reason.substr(0, v.reason.find('\n')), longest_line);
+        // A picture is as wide as it has operations, so its size is quadratic in them.
+        const auto shown = std::span(v.offending).last(std::min(v.offending.size(), most_drawn));
+        if (shown.size() < v.offending.size())
+            reason += fmt::format("; the last {} of {} operations", most_drawn, v.offending.size());
         examples::picture drawn{file + ": not linearizable", reason, {}, h.size()};
-        for (const check::operation_id id : v.offending) {
+        for (const check::operation_id id : shown) {
             const auto& op = h[id];
             drawn.intervals.push_back({op.client, op.invoked.time_since_epoch().count(),
                                        op.ended.time_since_epoch().count(),
@@ -171,7 +236,8 @@ private:
             fmt::print("   {}:\n{}", reason, examples::draw_intervals(drawn.intervals));
             if constexpr (std::is_same_v<Model, check::recorded_register>) explain(h, m, v);
             if constexpr (std::is_same_v<Model, check::recorded_queue>)
-                if (check::linearizable(h, check::recorded_unordered_queue(), given_->limits))
+                if (check::is_linearizable(h, check::recorded_unordered_queue(), given_->limits) ==
+                    check::answer::yes)
                     fmt::print(
                         "   If elements may come in any order, it is: --object unordered-queue.\n");
         }
@@ -181,16 +247,19 @@ private:
     /// Says so where a value may have been there before the history.
     static void explain(const check::history_of<check::recorded_register>& h,
                         const check::recorded_register& m, const check::verdict& v) {
-        for (const check::operation_id id : v.offending) {
+        // Each look costs a pass through the history, and the reads to blame are among the last.
+        const std::size_t few = std::min(v.offending.size(), most_drawn);
+        for (const check::operation_id id : std::span(v.offending).last(few)) {
             const auto& [key, call] = h[id].input;
             const auto& found = h[id].output->value;
+            if (call.kind != check::register_call::read) continue;
             const bool is_known = std::any_of(h.begin(), h.end(), [&](const auto& op) {
                 return op.input.key == key && op.input.call.kind != check::register_call::read &&
                        op.input.call.value == found;
             });
-            if (call.kind == check::register_call::read && !is_known && found != m.each.at_first)
+            if (!is_known && found != m.each.at_first)
                 return fmt::print("   Nobody wrote {}. If it was there at first, say --initial.\n",
-                                  found->text());
+                                  coterie::clipped(found->text(), longest_line));
         }
     }
 
@@ -200,6 +269,22 @@ private:
     std::size_t operations_ = 0;
     bool has_refused_ = false, is_any_bad_ = false, is_any_unknown_ = false;
 };
+
+/// Returns what is wrong with options that are each right by themselves; empty if nothing is.
+std::string contradiction_in(const options& given) {
+    if (!check::recorded_value::parse(given.initial).has_value())
+        return fmt::format("--initial {}: expected a value, as 0, \"a\" or nil",
+                           examples::shown(given.initial));
+    if (std::ranges::count(given.files, "-") > 1) return "-: expected standard input once";
+    for (const std::string& name : given.ignored_fields)
+        if (name == "process" || name == "type" || name == "f" || name == "value")
+            return fmt::format("--ignore-field {}: expected a field that a verdict can do without",
+                               name);
+    for (const std::string& file : given.files)
+        if (std::error_code unknown; std::filesystem::equivalent(file, given.svg, unknown))
+            return fmt::format("--svg {}: expected another file than a history", given.svg);
+    return {};
+}
 
 int run(int argc, char** argv) {
     options given;
@@ -223,6 +308,10 @@ int run(int argc, char** argv) {
         "--refusals", given.has_refusals,
         "a failed cas has found another value, a failed dequeue an empty queue; otherwise they "
         "just did not happen");
+    app.add_option("--ignore-field", given.ignored_fields,
+                   "skip this field of the events, whatever it holds; can be repeated")
+        ->allow_extra_args(false)
+        ->check(examples::not_empty("the name of a field"));
     app.add_option("--svg", given.svg, "draw what is wrong into this file")
         ->check(examples::writable_file());
     app.add_flag("--quiet", given.is_quiet, "verdicts alone");
@@ -231,13 +320,12 @@ int run(int argc, char** argv) {
                    "give up after so many steps for a file; default 100000000")
         ->check(examples::whole_number());
     app.footer(
-        "Status: 0 all linearizable, 3 one is not, 4 else if one is unknown; 2 if a file cannot be "
-        "read.");
+        "Status: 0 all linearizable, 3 one is not, 4 else if one is unknown; 2 if a file is not "
+        "understood. The file - is standard input.");
     if (const auto status = examples::parse(app, argc, argv)) return *status;
     if (!object.empty()) given.object = objects.at(object);
-    if (!check::recorded_value::parse(given.initial).has_value()) {
-        fmt::print(stderr, "linearizable: --initial {}: expected a value, as 0, \"a\" or nil\n",
-                   examples::shown(given.initial));
+    if (const std::string wrong = contradiction_in(given); !wrong.empty()) {
+        fmt::print(stderr, "linearizable: {}\n", for_terminal(wrong));
         return bad_input;
     }
     judge all(given);

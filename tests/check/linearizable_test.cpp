@@ -316,6 +316,36 @@ TEST_CASE("a search gives up at its limits") {
     CHECK(r.judged({.bytes = 10'000}).answer == check::answer::unknown);
 }
 
+TEST_CASE("all limits are valid: the default, and each field alone") {
+    recorder good, bad;
+    for (recorder* const r : {&good, &bad}) {
+        r->wrote(1, 0, 1);
+        r->saw(r == &good ? 1 : 2, 2, 3);
+    }
+    const auto check_answers = [&](const check::search_limits& limits, bool is_enough) {
+        CHECK(limits.find_bad() == nullptr);
+        CHECK(good.judged(limits).answer ==
+              (is_enough ? check::answer::yes : check::answer::unknown));
+        CHECK(bad.judged(limits).answer ==
+              (is_enough ? check::answer::no : check::answer::unknown));
+    };
+    check_answers({}, true);
+    check_answers({.steps = 0}, false);
+    check_answers({.steps = ~std::uint64_t{0}}, true);
+    check_answers({.bytes = 0}, false);
+    check_answers({.bytes = ~std::size_t{0}}, true);
+}
+
+TEST_CASE("a reason has no control characters of a key or a value") {
+    check::history_of<check::key_value_model> h;
+    h.complete(h.invoke(0, {check::key_value_call::get, "k\x1b[2J", ""}, at(0)),
+               "\xe6\x9d\xb1\n\xc2\x9b\xff", at(1));
+    const std::string call = "get k\\x1B[2J: \"\xe6\x9d\xb1\\n\\x9B\xef\xbf\xbd\"";
+    CHECK(check::linearizable(h, check::key_value_model()).reason ==
+          "no order of the operations explains operation 0 of client 0, " + call +
+              "\n  client 0: " + call);
+}
+
 TEST_CASE("limits are for all keys together") {
     check::history_of<counted_store> h;
     for (const char* key : {"a", "b", "c", "d", "e", "f", "g", "h"}) add_hard_key(h, key);
@@ -460,7 +490,7 @@ TEST_CASE("an element that a set has lost is blamed on its add and the read") {
 }
 
 TEST_CASE("a long history of one client needs no more memory than its states") {
-    using queue = check::queue_model<int>;
+    struct queue : check::queue_model<int> {};  // A derived model is searched with its own states.
     check::history_of<queue> h;
     for (int i = 0; i < 4000; ++i) {
         const bool adds = i < 2000;
@@ -483,6 +513,6 @@ TEST_CASE("reads beside one client that writes need no more memory") {
         h.complete(read, text += 'x', at(t + 3));
     }
     // All its states together take 4.5 MB.
-    CHECK(check::is_linearizable(h, check::key_value_model(), {.bytes = 2 << 20}) ==
-          check::answer::yes);
+    struct strings : check::key_value_model {};
+    CHECK(check::is_linearizable(h, strings(), {.bytes = 2 << 20}) == check::answer::yes);
 }

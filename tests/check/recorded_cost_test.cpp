@@ -26,11 +26,15 @@ TEST_CASE("reading a history costs little more than its size, whatever its shape
     };
     const std::string ok = map("0", ":ok", "1"), invoke = map("0", ":invoke", "nil");
     const auto texts = [&](std::size_t n) {
-        std::string numbers, processes, drains;
+        std::string numbers, processes, drains, joined, fields;
         for (std::size_t i = 0; i < n; ++i) {
             numbers += std::to_string(n - i) + " ";
             processes += map(std::to_string(i * 7919), ":invoke", "[1 nil]");
             drains += std::to_string(i) + " :invoke :drain nil\n";
+            for (const char* type : {"invoke", "ok"})
+                joined += std::to_string(2 * (n - i) + (type[0] == 'o' ? 1 : 0)) + " " +
+                          std::to_string(i) + " :" + type + " :read nil\n";
+            fields += " :a" + std::to_string(i) + " 1";
         }
         return std::vector<std::string>{
             repeated(n, invoke + ok),
@@ -42,6 +46,9 @@ TEST_CASE("reading a history costs little more than its size, whatever its shape
             invoke + map("0", ":ok", "\"" + repeated(n, "\\u0041") + "\""),
             processes,
             drains,
+            joined,
+            invoke + map("0", ":ok", "#{" + numbers + "}" + fields),
+            std::string(n, 'x') + " 0 :invoke :read nil\n" + repeated(n, "x\n"),
             repeated(n, "#_ 1 "),
             repeated(n, "^a "),
             repeated(n, "\""),

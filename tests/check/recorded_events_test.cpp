@@ -172,6 +172,13 @@ TEST_CASE("equal values have one spelling") {
     CHECK(spelled(" +3 ") == "3");
     CHECK(spelled("-0") == "0");
     CHECK(spelled("12N") == "12");
+    for (const char* one : {"1.0", "1.", "1e0", "0.1E+1", "100e-2", "1.00M"})
+        CHECK(spelled(one) == "1");
+    CHECK(spelled("[-2.50 1e3 25e-3 -0.0]") == "[-2.5 1000 0.025 0]");
+    CHECK(spelled("9007199254740993.0") == "9007199254740993");
+    CHECK(spelled("[007 0e12 1.2.3 1e9999 \"1.0\"]") == "[007 0e12 1.2.3 1e9999 \"1.0\"]");
+    CHECK(spelled("\"\\u12\"") == "no value");
+    CHECK(spelled("\"\\ud83d\\u0041\"") != spelled("\"\\ud83d\\u0441\""));
     CHECK(spelled("null") == "nil");
     CHECK(spelled("(1,2 [:a])") == "[1 2 [:a]]");
     CHECK(spelled("#{3 1 2}") == "#{1 2 3}");

@@ -11,6 +11,8 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <utility>
+#include <vector>
 
 #include <nlohmann/json.hpp>
 
@@ -336,6 +338,160 @@ TEST_CASE("clients have numbers, names, and more operations after one of unknown
     CHECK((*h)[3].client == 5);
 }
 
+TEST_CASE("times decide the order where they contradict the lines") {
+    // A call of a process, with the times of its two events.
+    const auto call = [](int process, const std::string& f, int value, const std::string& from,
+                         const std::string& to, const std::string& field = "time") {
+        const auto event = [&](const std::string& type, const std::string& time) {
+            return "{:process " + std::to_string(process) + " :type :" + type + " :f :" + f +
+                   " :value " + std::to_string(value) + " :" + field + " " + time + "}\n";
+        };
+        return event("invoke", from) + event("ok", to);
+    };
+    const std::vector<std::vector<std::string>> clocks{
+        {"10", "15", "20", "25", "30", "35"},
+        {"-1.5", "-1.25", "-0.5", "0.25", "5e-1", "\"9\""},
+        {"1700000000000000001", "1700000000000000002", "1700000000000000003", "1700000000000000004",
+         "1700000000000000005", "1700000000000000006"},
+        {"\"2024-02-28T23:59:58Z\"", "\"2024-02-28T23:59:59Z\"", "\"2024-02-29T09:00:00+09:00\"",
+         "\"2024-02-28T19:00:00.5-0500\"", "\"2024-02-29 00:00:00,75\"",
+         "\"2024-03-01T00:00:00Z\""}};
+    for (const auto& t : clocks) {
+        for (const char* field : {"time", "timestamp", "ts", "time_ns"}) {
+            CAPTURE(t[0], field);
+            const std::string first = call(0, "write", 1, t[0], t[1], field);
+            CHECK(judged(first + call(0, "read", 1, t[4], t[5], field) +
+                         call(1, "write", 2, t[2], t[3], field)) == "no");
+            CHECK(judged(first + call(0, "write", 2, t[4], t[5], field) +
+                         call(1, "read", 1, t[2], t[3], field)) == "yes");
+        }
+    }
+    // Operations that overlap, or that meet at one time, are concurrent.
+    const std::string writes = call(0, "write", 1, "1", "2") + call(0, "write", 2, "10", "20");
+    CHECK(judged(writes + call(1, "read", 1, "15", "30")) == "yes");
+    CHECK(judged(call(1, "read", 1, "20", "30") + writes) == "yes");
+    CHECK(judged(call(1, "read", 1, "21", "30") + writes) == "no");
+    CHECK(judged(writes + call(0, "read", 1, "20", "30") + call(1, "read", 1, "3", "4")) == "no");
+    CHECK(judged(writes + call(0, "read", 2, "20", "30") + call(1, "read", 1, "3", "20") +
+                 call(1, "read", 2, "20", "21")) ==
+          "line 9: the lines are out of order, and equal times leave the order open");
+    CHECK(judged(writes + writes) == "line 5: the time of the process goes back");
+    CHECK(judged(writes + call(1, "read", 1, "3", "nil")) ==
+          "line 6: the lines are out of order, and times are missing");
+    CHECK(judged(call(0, "read", 1, "\"3 May 10:00:00\"", "1")) ==
+          "line 1, column 45: the time cannot be read");
+    CHECK(judged(call(0, "write", 1, "0", "1", "index") + call(1, "read", 1, "0", "1", "index")) ==
+          "line 3: the lines are out of order, and times are missing");
+    // Indices that were given after the logs were joined say no more than the lines.
+    CHECK(judged(call(0, "write", 1, "1 :index 0", "2 :index 1") +
+                 call(0, "read", 1, "8 :index 2", "9 :index 3") +
+                 call(1, "write", 2, "4 :index 4", "5 :index 5")) == "no");
+    CHECK(judged("INFO [2026-03-04 05:06:07,100] a.b - 0 :invoke :read nil\n"
+                 "INFO [2026-03-04 05:06:07,200] a.b - 0 :ok :read nil\n"
+                 "INFO [2026-03-04 05:06:06,800] a.b - 1 :invoke :write 1\n"
+                 "INFO [2026-03-04 05:06:06,900] a.b - 1 :ok :write 1\n") == "no");
+}
+
+TEST_CASE("a log that threads wrote while they ran may have times slightly out of order") {
+    const auto log = [](const std::string& index) {
+        return "{:process 0 :type :invoke :f :write :value 1 :time 10 :" + index + " 0}\n" +
+               "{:process 1 :type :invoke :f :read :value nil :time 30 :" + index + " 1}\n" +
+               "{:process :nemesis :type :info :f :start :time 5 :" + index + " 2}\n" +
+               "{:process 0 :type :ok :f :write :value 1 :time 20 :" + index + " 3}\n" +
+               "{:process 1 :type :ok :f :read :value nil :time 35 :" + index + " 4}\n";
+    };
+    CHECK(judged(log("index")) == "yes");
+    CHECK(judged(log("latency")) == "no");  // Without indices, lines and times both count.
+}
+
+TEST_CASE("a field that may hold an outcome, an argument or a key is not skipped") {
+    const auto call = [](const std::string& f, const std::string& asked, const std::string& given) {
+        return "{:process 0 :type :invoke :f :" + f + " " + asked + "}\n" +
+               "{:process 0 :type :ok :f :" + f + " " + given + "}\n";
+    };
+    const auto refusal = [](const std::string& text) {
+        const auto recorded = check::parse_events(text);
+        REQUIRE_FALSE(recorded.has_value());
+        return std::pair(recorded.error().code, recorded.error().line);
+    };
+    const auto unknown = [](std::size_t line) {
+        return std::pair(recorded_errc::unknown_field, line);
+    };
+    for (const char* given : {":result 9", ":value nil :Output 9", ":value nil :whatever 9",
+                              ":value 1 :result 9", ":value nil :status 404"})
+        CHECK(refusal(call("read", "", given)) == unknown(2));
+    CHECK(refusal(call("cas", ":value [nil 1]", ":value [nil 1] :matched false")) == unknown(2));
+    CHECK(refusal(call("incr", ":delta 5", "")) == unknown(1));
+    CHECK(refusal(call("write", ":value 1 :object :x", "") +
+                  call("read", ":object :y", ":value 1")) == unknown(3));
+    CHECK(refusal("[0 :invoke :read nil]\n[0 :ok :read nil 9]") == unknown(2));
+    CHECK(refusal(call("read", "", ":value 1 :value nil")).first == recorded_errc::duplicate_field);
+    CHECK(refusal(call("read", "", ":value 1,000,000")).first == recorded_errc::not_an_event);
+    // Names are read in any case, and with spaces around them.
+    CHECK(judged(call("Read", "", "\"Value\xc2\xa0\" 9")) == "no");
+
+    const std::string harmless =
+        call("read", ":trace 7", ":value nil :trace 7 :node \"n1\" :latency-ms 3 :result nil") +
+        call("write", ":value 1", ":value 1 :status \"OK\" :revision 4 :error nil");
+    CHECK(judged(harmless) == "yes");
+    CHECK(check::parse_events(harmless).value().skipped_fields ==
+          std::vector<std::string>{"latency-ms", "node", "revision", "status", "trace"});
+    CHECK(check::parse_events(call("read", "", ":result 9"), {"result"}).has_value());
+}
+
+TEST_CASE("a line that resembles an event is read or refused") {
+    const std::string written = "0 invoke write 1\n0 ok write 1\n";
+    for (const std::string client : {"c1", "alice", "worker-2", "INFO a.b - c1"})
+        CHECK(judged(written + client + " invoke read nil\n" + client + " ok read 2\n") == "no");
+    CHECK(judged(written + "\xef\xbb\xbf"
+                           "1\xe2\x80\xafinvoke read nil\n1 ok read 2\n") == "no");
+    const std::string open = written + "1 invoke read nil\n";
+    using namespace std::string_literals;
+    for (const std::string& line :
+         {"1 done read 2"s, "1 OK read 2"s, "1 read 2"s, "1,ok,read,2"s, "client 1: ok read 2"s,
+          "bob return read 2"s, "INFO a.b - c1 :done :read 2"s, "1\tok\tread\t1\t2"s,
+          "1 ok read 1;2"s, "{:process 1, :type :ok, :f :read, :value 2}"s, "\0 \0o\0k"s}) {
+        INFO(line);
+        CHECK(judged(open + line + "\n") == "line 4: not an event of a history");
+    }
+    const std::string cut = ": the text ends in the middle of an event";
+    CHECK(judged(open + "1") == "line 4" + cut);
+    CHECK(judged(open + "c1 o") == "line 4" + cut);
+    CHECK(judged("INFO a.b - 0 :invoke :read nil\nINFO a.") == "line 2" + cut);
+    const std::string map = "{:process 0 :type :invoke :f :read}";
+    CHECK(judged("title\nx" + map + "\n" + map) == "line 2: not an event of a history");
+    CHECK(judged(map + ";" + map) == "line 1: not an event of a history");
+    for (const char* line : {"# 1 ok read 2", "INFO read the options", "Failed to acquire lock",
+                             " {:process 1, :type :ok, :f :read, :value 2}"})
+        CHECK(judged(open + line + "\n") == "yes");
+}
+
+TEST_CASE("no value or key is dropped, and none is taken for another") {
+    const auto call = [](const std::string& f, const std::string& asked, const std::string& given) {
+        return "0 :invoke :" + f + " " + asked + "\n0 :ok :" + f + " " + given + "\n";
+    };
+    CHECK(judged(call("write", "1", "1") + call("read", "nil", "1.0")) == "yes");
+    for (const char* other : {"\"a\xc2\xa0"
+                              "b\"",
+                              "\"a \x1b[0mb\""})
+        CHECK(judged(call("write", "\"a b\"", "nil") + call("read", "nil", other)) == "no");
+    const std::string no_answer = "line 2: not an answer to what the process invoked";
+    CHECK(judged(call("incr", "1", "5")) == no_answer);
+    CHECK(judged(call("add", "1", "false")) == no_answer);
+    CHECK(judged(call("enqueue", "1", "2")) == no_answer);
+    const std::string wrong = ": the call cannot have this value";
+    CHECK(judged(call("acquire", "nil", "false")) == "line 2" + wrong);
+    CHECK(judged(call("incr", "1", "1") + call("read", "nil", "nil")) == "line 4" + wrong);
+    CHECK(judged(call("txn", "[[:w 1 1]]", "[[:w 1 1]]") + call("read", "nil", "7")) ==
+          "line 3" + wrong);
+    const std::string unclear = "line 3: the key is not written like those before it";
+    CHECK(judged(call("write", "[1 5]", "[1 5]") + call("read", "[\"1\" nil]", "[\"1\" nil]")) ==
+          unclear);
+    CHECK(judged("{:process 0 :type :invoke :f :write :key 1 :value 5}\n"
+                 "{:process 0 :type :ok :f :write}\n{:process 0 :type :invoke :f :read}") ==
+          unclear);
+}
+
 TEST_CASE("what is wrong with a history is said with its line") {
     const std::string good = "3 :invoke :write 7\n";
     const auto error_of = [](const std::string& log) {
@@ -361,6 +517,6 @@ TEST_CASE("what is wrong with a history is said with its line") {
     CHECK(judged("{:type :info, :f :start, :value nil, :process :nemesis}") ==
           "line 1: no client invoked anything until here");
     CHECK(judged("0 :info :write 1\n0 :info :write 1\n") ==
-          "line 2: no client invoked anything until here");
+          "line 1: the process has no operation open");
     CHECK(to_string(of(already_open, 3)) == "line 3: the process has an operation open already");
 }

@@ -4,7 +4,7 @@
 // Reads the notation of Clojure (EDN), as programs print it, and JSON. For the library's own headers.
 //
 // Every value comes out in one spelling, so that equal values are equal strings: one blank between elements, lists as
-// vectors, sets and maps in order, no tags, no metadata. Nothing here calls itself, however deep the text nests.
+// vectors, sets and maps in order, no tags, no metadata, 1.0 as 1. Nothing here calls itself, however deep the text nests.
 
 #include <algorithm>
 #include <cstddef>
@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coterie/check/detail/words.hpp>
 #include <coterie/check/recorded_error.hpp>
 
 namespace coterie::inline v0::check::detail {
@@ -95,13 +96,20 @@ public:
             // A colon by itself stands between a key and its value in JSON.
             const char c = text_[at_];
             if (c == ';')
-                while (at_ < text_.size() && !ends_line(text_, at_)) ++at_;
+                skip_line();
             else if (is_blank(c) || (c == ':' && ends_token(at_ + 1)))
                 step();
             else
                 break;
         }
         return text_.substr(at_);
+    }
+
+    /// What comes next, with its blanks and comments.
+    [[nodiscard]] std::string_view unread() const { return text_.substr(at_); }
+
+    void skip_line() {
+        while (at_ < text_.size() && !ends_line(text_, at_)) ++at_;
     }
 
     /// Takes `text` if it comes next.
@@ -303,32 +311,38 @@ private:
                 continue;
             }
             if (++at_ == text_.size()) break;
-            read_escape(out);
+            if (!read_escape(out)) return false;
         }
         return fail(recorded_errc::truncated, first_line, first_column);
     }
 
     /// What follows a backslash, but for its last character.
-    void read_escape(std::string& out) {
+    bool read_escape(std::string& out) {
         static constexpr std::string_view escapes = "ntrbf", meanings = "\n\t\r\b\f";
         const std::size_t which = escapes.find(text_[at_]);
-        if (which != std::string_view::npos) return out.push_back(meanings[which]);
-        if (text_[at_] != 'u') return out.push_back(text_[at_]);
-        std::uint32_t code = read_hex();
-        if (code >= 0xd800 && code < 0xdc00 && text_.substr(at_ + 1).starts_with("\\u")) {
-            at_ += 2;
-            code = 0x10000 + ((code - 0xd800) << 10) + ((read_hex() - 0xdc00) & 0x3ff);
+        if (which != std::string_view::npos) return out.push_back(meanings[which]), true;
+        if (text_[at_] != 'u') return out.push_back(text_[at_]), true;
+        std::uint32_t code = hex_at(at_ + 1);
+        if (code == no_hex) return fail(recorded_errc::not_an_event);
+        at_ += 4;
+        if (code >> 10 == 0x36 && text_.substr(at_ + 1).starts_with("\\u") &&
+            hex_at(at_ + 3) >> 10 == 0x37) {
+            code = 0x10000 + ((code - 0xd800) << 10) + (hex_at(at_ + 3) - 0xdc00);
+            at_ += 6;
         }
         append_utf8(out, code);
+        return true;
     }
 
-    /// Up to four digits after the character that is next. The last of them is next then.
-    std::uint32_t read_hex() {
+    static constexpr std::uint32_t no_hex = 0x10000;
+
+    /// The number of four hexadecimal digits, or no_hex.
+    [[nodiscard]] std::uint32_t hex_at(std::size_t at) const {
         static constexpr std::string_view digits = "0123456789abcdef0123456789ABCDEF";
         std::uint32_t code = 0;
-        for (int i = 0; i < 4 && at_ + 1 < text_.size(); ++i, ++at_) {
-            const std::size_t digit = digits.find(text_[at_ + 1]);
-            if (digit == std::string_view::npos) break;
+        for (std::size_t i = at; i < at + 4; ++i) {
+            const std::size_t digit = i < text_.size() ? digits.find(text_[i]) : digits.npos;
+            if (digit == std::string_view::npos) return no_hex;
             code = code << 4 | (digit & 15);
         }
         return code;
@@ -338,15 +352,7 @@ private:
     static void append_word(std::string& out, std::string_view word) {
         const auto is_control = [](char c) { return (c >= 0 && c < ' ') || c == 0x7f; };
         if (std::any_of(word.begin(), word.end(), is_control)) return append_quoted(out, word);
-        const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
-        if (word == "null") word = "nil";
-        if (word.size() > 1 && word[0] == '+' && is_digit(word[1])) word.remove_prefix(1);
-        const std::string_view digits = word.substr(word.starts_with('-') ? 1 : 0);
-        const bool is_whole = digits.size() > 1 &&
-                              (digits.back() == 'N' || is_digit(digits.back())) &&
-                              std::all_of(digits.begin(), digits.end() - 1, is_digit);
-        if (is_whole && word.back() == 'N') word.remove_suffix(1);
-        out.append(word == "-0" ? "0" : word);
+        if (!append_decimal_number(out, word)) out.append(word == "null" ? "nil" : word);
     }
 
     std::string_view text_;

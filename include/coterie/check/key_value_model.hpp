@@ -11,6 +11,7 @@
 #include <string>
 
 #include <coterie/check/text_of.hpp>
+#include <coterie/core/printable.hpp>
 
 namespace coterie::inline v0::check {
 
@@ -81,7 +82,8 @@ struct key_value_model {
     /// Returns the text of a call for a report.
     [[nodiscard]] std::string text(const input& in, const output* out) const {
         using detail::text_of;
-        const std::string of_key = " " + in.key;
+        std::string of_key = " ";
+        append_printable(of_key, in.key);
         switch (in.kind) {
             case key_value_call::get:
                 return "get" + of_key + ": " + (out != nullptr ? text_of(*out) : "?");

@@ -22,12 +22,19 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/check/detail/key_value_stand_in.hpp>  // IWYU pragma: keep
+#include <coterie/check/detail/queue_stand_in.hpp>      // IWYU pragma: keep
+#include <coterie/check/detail/set_stand_in.hpp>        // IWYU pragma: keep
+#include <coterie/check/detail/stand_in.hpp>
+#include <coterie/check/detail/store_stand_in.hpp>  // IWYU pragma: keep
 #include <coterie/check/history.hpp>
 #include <coterie/check/linearization_search.hpp>
 #include <coterie/check/model.hpp>
 #include <coterie/check/timeline.hpp>
 #include <coterie/check/verdict.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/printable.hpp>
 
 namespace coterie::inline v0::check {
 
@@ -40,6 +47,9 @@ struct search_limits {
     /// The bytes held at one time, beside a copy of the history's times. Heap memory of your own state type counts if
     /// the model has `bytes(s)`.
     std::size_t bytes = std::size_t{1} << 30;
+
+    /// Returns null, because all limits are valid. A limit that is too low, such as 0, gives the answer `unknown`.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 /// Checks whether a history is linearizable, and finds the operations to blame.
@@ -75,27 +85,19 @@ public:
 
     /// One search. What it takes is taken from the steps that are left.
     answer run(std::uint64_t steps, search_limits& left) {
-        // What begins after all known returns, and need not happen, has no say.
-        steady_time last_return = steady_time::min();
-        for (std::size_t i = 0; i < ids_.size(); ++i)
-            if (is_held_[i]) last_return = std::max(last_return, (*history_)[ids_[i]].ended);
-        std::vector<operation_id> ids;
-        std::vector<interval> intervals;
-        const std::vector<bool> counts = those_that_count(last_return);
-        for (std::size_t i = 0; i < ids_.size(); ++i) {
-            if (!counts[i]) continue;
-            const auto& op = (*history_)[ids_[i]];
-            ids.push_back(ids_[i]);
-            intervals.push_back({op.invoked, op.ended, is_held_[i]});
-        }
-        const timeline line(intervals);
-        search<M> s(*history_, *model_, ids, line);
-        const answer found = s.run(std::min(steps, left.steps), left.bytes);
-        steps_ = s.steps();
-        lacks_bytes_ = s.lacks_bytes();
-        left.steps -= steps_;
-        if (found == answer::no) stuck_ = ids[s.stuck()];
-        return found;
+        return with_stand_in([&](const auto& m) {
+            if constexpr (has_stand_in<M> && requires { m.decide(); }) {
+                const auto held = std::count(is_held_.begin(), is_held_.end(), true);
+                steps_ = static_cast<std::uint64_t>(held);
+                lacks_bytes_ = false;
+                if (const auto found = m.decide(); found && steps_ <= std::min(steps, left.steps)) {
+                    left.steps -= steps_;
+                    if (found->stuck.has_value()) stuck_ = ids_[*found->stuck];
+                    return found->stuck.has_value() ? answer::no : answer::yes;
+                }
+            }
+            return search_with(m, std::min(steps, left.steps), left);
+        });
     }
 
     [[nodiscard]] std::size_t size() const noexcept { return ids_.size(); }
@@ -109,7 +111,8 @@ public:
         std::uint64_t each = 4 * steps_ + 100'000;
         left.steps = std::min(left.steps, 20 * each);
         left.steps -= std::min<std::uint64_t>(left.steps, 2 * ids_.size());  // of suspects_of()
-        std::vector<std::size_t> suspects = suspects_of(stuck);
+        std::vector<std::size_t> suspects =
+            with_stand_in([&](const auto& m) { return suspects_of(stuck, m); });
         is_held_.assign(ids_.size(), false);
         while (!suspects.empty() && !is_spent_) {
             // The last one of those that it takes is needed; the others may be.
@@ -128,25 +131,71 @@ public:
     }
 
 private:
+    /// Calls `f` with the stand-in of the model for the outcomes that are held, or with the model if it has none.
+    template <class F>
+    auto with_stand_in(F f) const {
+        if constexpr (has_stand_in<M>) {
+            object_calls<M> calls;
+            for (std::size_t i = 0; i < ids_.size(); ++i) {
+                const auto& op = (*history_)[ids_[i]];
+                calls.push_back({&op.input, is_held_[i] ? &*op.output : nullptr, op.invoked,
+                                 is_held_[i] ? op.ended : steady_time::max()});
+            }
+            return f(stand_in<M>(*model_, std::move(calls)));
+        } else {
+            return f(*model_);
+        }
+    }
+
+    template <model S>
+    answer search_with(const S& m, std::uint64_t steps, search_limits& left) {
+        // What begins after all known returns, and need not happen, has no say.
+        steady_time last_return = steady_time::min();
+        for (std::size_t i = 0; i < ids_.size(); ++i)
+            if (is_held_[i]) last_return = std::max(last_return, (*history_)[ids_[i]].ended);
+        std::vector<operation_id> ids;
+        std::vector<interval> intervals;
+        const std::vector<bool> counts = those_that_count(m, last_return, steps);
+        for (std::size_t i = 0; i < ids_.size(); ++i) {
+            if (!counts[i]) continue;
+            const auto& op = (*history_)[ids_[i]];
+            ids.push_back(ids_[i]);
+            intervals.push_back({op.invoked, op.ended, is_held_[i]});
+        }
+        const timeline line(intervals);
+        search<S> s(*history_, m, ids, line);
+        const answer found = s.run(steps, left.bytes);
+        steps_ = s.steps();
+        lacks_bytes_ = s.lacks_bytes();
+        left.steps -= steps_;
+        if (found == answer::no) stuck_ = ids[s.stuck()];
+        return found;
+    }
+
     /// Which operations can have a say: those whose outcome is held, and of the others those that can enable one that has.
-    std::vector<bool> those_that_count(steady_time last_return) const {
+    /// All of them count if finding out would cost more than the steps of the search.
+    template <model S>
+    std::vector<bool> those_that_count(const S& m, steady_time last_return,
+                                       std::uint64_t steps) const {
         const history_of<M>& h = *history_;
         std::vector<bool> counts = is_held_;
         std::vector<std::size_t> others, counted;
         for (std::size_t i = 0; i < ids_.size(); ++i) {
             if (is_held_[i])
                 counted.push_back(i);
-            else if (h[ids_[i]].invoked <= last_return &&
-                     !only_reads(*model_, h[ids_[i]].input, nullptr))
+            else if (h[ids_[i]].invoked <= last_return && !only_reads(m, h[ids_[i]].input, nullptr))
                 others.push_back(i);
         }
-        if constexpr (enabling_model<M>) {
+        if constexpr (enabling_model<S>) {
+            std::uint64_t questions = 0;
             for (std::size_t k = 0; k < counted.size() && !others.empty(); ++k) {
+                questions += others.size();
+                const bool is_too_dear = questions / 32 > steps;
                 const auto& op = h[ids_[counted[k]]];
                 const auto* const output = is_held_[counted[k]] ? &*op.output : nullptr;
                 const auto enabling =
                     std::partition(others.begin(), others.end(), [&](std::size_t i) {
-                        return !model_->can_enable(h[ids_[i]].input, op.input, output);
+                        return !is_too_dear && !m.can_enable(h[ids_[i]].input, op.input, output);
                     });
                 counted.insert(counted.end(), enabling, others.end());
                 others.erase(enabling, others.end());
@@ -159,14 +208,17 @@ private:
 
     /// The operations that may be to blame, those first that are so most often: the one that no order comes past, those
     /// that alone would explain it or rule it out, and then the latest.
-    std::vector<std::size_t> suspects_of(operation_id stuck) const {
+    template <model S>
+    std::vector<std::size_t> suspects_of(operation_id stuck, const S& m) const {
         const history_of<M>& h = *history_;
         const auto decides = [&](const auto& op) {
-            typename M::state s = model_->initial();
-            if (!model_->step(s, op.input, &*op.output)) return false;
-            if constexpr (growing_model<M>)
-                if (!model_->can_grow_to(s, h[stuck].input, *h[stuck].output)) return true;
-            return model_->step(s, h[stuck].input, &*h[stuck].output);
+            typename S::state s = m.initial();
+            if (!m.step(s, op.input, &*op.output)) return false;
+            if constexpr (growing_model<S>)
+                if (m.only_reads(h[stuck].input, &*h[stuck].output) &&
+                    !m.can_grow_to(s, h[stuck].input, *h[stuck].output))
+                    return true;
+            return m.step(s, h[stuck].input, &*h[stuck].output);
         };
         std::vector<std::tuple<int, steady_time, std::size_t>> ranked;
         for (std::size_t i = 0; i < ids_.size(); ++i) {
@@ -227,7 +279,8 @@ private:
         const auto& op = (*history_)[id];
         std::string text =
             "operation " + std::to_string(id) + " of client " + std::to_string(op.client);
-        if constexpr (described_model<M>) text += ", " + model_->text(op.input, &*op.output);
+        if constexpr (described_model<M>)
+            append_printable(text += ", ", model_->text(op.input, &*op.output));
         return text;
     }
 
@@ -236,7 +289,8 @@ private:
         if constexpr (has_text_at_first<M> && enabling_model<M>) {
             for (const operation_id id : blamed) {
                 const auto& op = (*history_)[id];
-                const std::string text = model_->text_at_first(op.input);
+                std::string text;
+                append_printable(text, model_->text_at_first(op.input));
                 const bool has_cause = std::any_of(ids_.begin(), ids_.end(), [&](operation_id i) {
                     return i != id &&
                            model_->can_enable((*history_)[i].input, op.input, &*op.output);
@@ -255,7 +309,7 @@ private:
             const auto& op = (*history_)[blamed[i]];
             text += "\n  client " + std::to_string(op.client) + ": ";
             if constexpr (described_model<M>)
-                text += model_->text(op.input, &*op.output);
+                append_printable(text, model_->text(op.input, &*op.output));
             else
                 text += "operation " + std::to_string(blamed[i]);
         }
@@ -303,6 +357,7 @@ std::vector<std::vector<operation_id>> objects_of(const history_of<M>& h, const 
 /// that is not enough begin anew with more. So a bad one is found soon, beside others that are too hard as well.
 template <model M>
 verdict judge(const history_of<M>& h, const M& m, search_limits left, bool wants_blame) {
+    COTERIE_DETAIL_REQUIRE_VALID(left);
     std::vector<object_check<M>> open;
     for (auto& ids : objects_of(h, m)) open.emplace_back(h, m, std::move(ids));
     const std::uint64_t all_steps = left.steps;

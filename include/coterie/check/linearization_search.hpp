@@ -97,7 +97,13 @@ private:
     [[nodiscard]] index tries() const noexcept {
         return 2 * line_->returning() + 1 + 2 * line_->slots();
     }
-    [[nodiscard]] std::uint64_t steps_of_a_try() const noexcept { return line_->returning() + 3; }
+    [[nodiscard]] std::uint64_t steps_of_a_try() const noexcept {
+        return line_->returning() + 3 + line_->slots() / slots_a_step * 2;
+    }
+
+    /// With thousands of slots, looking through them costs more than the model does. That work counts as steps too, so
+    /// that the limit of steps bounds the time.
+    static constexpr index slots_a_step = 256;
 
     void try_next() {
         const index n = tried_++, returning = line_->returning(), required = place_.required();
@@ -116,6 +122,7 @@ private:
             if (steps_to(scratch_, state_, required)) take(required);
         } else {
             const index pass = n - 2 * returning - 1, slot = pass % line_->slots();
+            if (slot >= slots_a_step && slot % 16 == 0) ++steps_;
             const index op = place_.waiting_in(slot);
             if (op == none || op == required || has_twin_waiting(slot) || can_wait(op)) return;
             if (!steps_to(scratch_, state_, op)) return;
@@ -251,6 +258,7 @@ private:
         if (does_not_need_last(op)) return;
         const move m{op, place_.position(), state_, tried_};
         const bool is_only_way = path_.empty() && is_only_way_on();
+        steps_ += line_->slots() / slots_a_step;
         place_.take(op);
         if (!is_same) state_ = states_.number_of(scratch_);
         if (place_.position() > farthest_) {

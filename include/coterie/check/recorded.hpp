@@ -19,10 +19,12 @@
 #include <expected>
 #include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
 
+#include <coterie/check/detail/words.hpp>
 #include <coterie/check/history.hpp>
 #include <coterie/check/key_value_model.hpp>
 #include <coterie/check/model.hpp>
@@ -44,10 +46,16 @@ enum class failed_calls : std::uint8_t {
 /// Finds the kind of object from the names of the calls. Complexity: linear.
 [[nodiscard]] inline recorded_object object_of(const recorded_events& recorded);
 
+/// Returns the number that history_from() gives to each process.
+///
+/// A process that is a number keeps it. The others get numbers after the largest. Complexity: n log n, for n events.
+[[nodiscard]] inline std::map<recorded_value, client_id> client_numbers(
+    const recorded_events& recorded);
+
 /// Makes a history for a model from recorded events.
 ///
 /// M is one of the recorded models or key_value_model. Events of `:nemesis` are left out. Values may have the key in
-/// front, as in `[key value]`, if all have. Clients with a number keep it; others get numbers after the largest.
+/// front, as in `[key value]`, if all have.
 ///
 /// Errors: the first event that does not fit, with its line. Complexity: n log n, for n events.
 template <model M>
@@ -65,8 +73,6 @@ parse_register_log(std::string_view text, failed_calls failed = failed_calls::di
 // --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
-
-inline bool is_client(const recorded_event& e) { return e.process.characters() != "nemesis"; }
 
 /// Whether the value of an event is steps such as [:r 1 nil].
 inline bool is_transaction(const recorded_event& e) {
@@ -90,7 +96,7 @@ inline bool has_named_locks(const recorded_events& recorded) {
     std::map<recorded_value, recorded_value> first;
     bool is_shared = false;
     for (const recorded_event& e : recorded.events) {
-        if (e.type != event_type::invoke || !is_client(e)) continue;
+        if (e.type != event_type::invoke || !e.is_of_client()) continue;
         if (e.key.has_value() || !e.value.has_value() || e.value->is_nil()) return false;
         if (!is_acquire(e.call)) continue;
         is_shared = first.try_emplace(*e.value, e.process).first->second != e.process || is_shared;
@@ -100,7 +106,7 @@ inline bool has_named_locks(const recorded_events& recorded) {
 
 inline key_place key_place_of(const recorded_events& recorded) {
     const auto is_in_front = [](const recorded_event& e) {
-        if (e.type != event_type::invoke || e.key.has_value() || !is_client(e)) return true;
+        if (e.type != event_type::invoke || e.key.has_value() || !e.is_of_client()) return true;
         if (is_transaction(e)) return false;
         const auto parts = e.value.value_or(recorded_value()).elements();
         if (e.call != "cas") return parts.size() == 2;
@@ -116,12 +122,10 @@ inline recorded_call call_of(const recorded_event& e, key_place place) {
     recorded_call c{e.call, e.key.value_or(recorded_value()), e.value};
     if (e.key.has_value() || place == key_place::apart || !e.value.has_value()) return c;
     if (place == key_place::alone) {
-        // What an answer says besides is of no interest.
-        if (e.type == event_type::invoke) c.key = *e.value;
-        return {c.name, c.key, std::nullopt};
+        return e.type == event_type::invoke ? recorded_call{c.name, *e.value, std::nullopt} : c;
     }
     const auto parts = e.value->elements();
-    if (parts.size() < 2) return c;
+    if (parts.size() < 2 || parts.size() > 3) return c;
     c.key = parts[0];
     c.value = parts[1];
     if (parts.size() == 3) c.value = recorded_value::pair_of(parts[1], parts[2]);
@@ -131,9 +135,11 @@ inline recorded_call call_of(const recorded_event& e, key_place place) {
 /// Whether the calls of a lock give fencing tokens and take them.
 inline bool has_tokens(const recorded_events& recorded) {
     const key_place place = key_place_of(recorded);
+    if (place == key_place::alone) return false;
     bool is_granted = false;
     for (const recorded_event& e : recorded.events) {
-        if (!is_client(e) || (e.type != event_type::invoke && e.type != event_type::ok)) continue;
+        if (!e.is_of_client() || (e.type != event_type::invoke && e.type != event_type::ok))
+            continue;
         const recorded_call c = call_of(e, place);
         const bool acquires = is_acquire(c.name);
         const bool is_invoked = e.type == event_type::invoke;
@@ -152,11 +158,11 @@ public:
         : recorded_(&recorded), failed_(failed), place_(key_place_of(recorded)) {}
 
     std::expected<history_of<M>, recorded_error> make() {
-        number_clients();
+        for (const auto& [process, id] : client_numbers(*recorded_)) clients_[process].id = id;
         for (const recorded_event& e : recorded_->events) {
             now_ = std::max(now_ + std::chrono::nanoseconds(1),
                             steady_time(std::chrono::nanoseconds(e.line)));
-            if (!is_client(e)) continue;
+            if (!e.is_of_client()) continue;
             const auto added = add(e, clients_.find(e.process)->second);
             if (!added.has_value())
                 return std::unexpected(recorded_error{added.error(), e.line, e.column});
@@ -178,6 +184,7 @@ private:
         const recorded_event* open = nullptr;  // what it invoked last, until that ends
         steady_time since;
         operation_id operation = 0;
+        bool has_invoked = false;
     };
 
     /// Whether a call is as many dequeues as it takes to empty a queue.
@@ -185,24 +192,21 @@ private:
         return std::is_same_v<typename M::input, recorded_queue::input> && e.call == "drain";
     }
 
-    void number_clients() {
-        client_id next = 0;
-        for (const recorded_event& e : recorded_->events) {
-            client& c = clients_[e.process];
-            const std::int64_t number = e.process.number().value_or(-1);
-            if (number < 0) continue;
-            c.id = static_cast<client_id>(number);
-            next = std::max(next, c.id + 1);
-        }
-        for (auto& [process, c] : clients_)
-            if (process.number().value_or(-1) < 0) c.id = next++;
+    /// Whether a key is clearly the same as one before, or clearly another. A wrong guess would hide stale reads.
+    bool is_clear(const recorded_value& key) {
+        if (keys_.empty()) has_keys_ = !key.is_nil();
+        if constexpr (!keyed_model<M>)
+            if (!keys_.empty() && keys_.begin()->second != key) return false;
+        return has_keys_ != key.is_nil() &&
+               keys_.try_emplace(key.characters(), key).first->second == key;
     }
 
     parsed<void> add(const recorded_event& e, client& c) {
-        const recorded_call said = call_of(e, place_);
+        recorded_call said = call_of(e, place_);
         if (e.type == event_type::invoke) {
             if (c.open != nullptr) return std::unexpected(recorded_errc::already_open);
-            is_anything_invoked_ = true;
+            if (!is_clear(said.key)) return std::unexpected(recorded_errc::unclear_key);
+            is_anything_invoked_ = c.has_invoked = true;
             c.open = &e;
             c.since = now_;
             if (is_drain(e)) return {};
@@ -211,18 +215,21 @@ private:
             c.operation = result_.invoke(c.id, std::move(*in), now_);
             return {};
         }
-        if (c.open != nullptr) return end(e, said, c);
-        // A process that has crashed may say so again.
-        if (e.type == event_type::info) return {};
+        if (c.open != nullptr) return end(e, std::move(said), c);
+        // A process that has crashed may say so again, and any process may log what is no call.
+        if (e.type == event_type::info && (c.has_invoked || !is_one_of(e.call, all_calls)))
+            return {};
         return std::unexpected(recorded_errc::nothing_open);
     }
 
-    parsed<void> end(const recorded_event& e, const recorded_call& said, client& c) {
+    parsed<void> end(const recorded_event& e, recorded_call said, client& c) {
         const recorded_event& invoked = *std::exchange(c.open, nullptr);
-        const bool is_same_object = said.key.is_nil() || said.key == call_of(invoked, place_).key;
+        const recorded_call asked = call_of(invoked, place_);
+        said.repeats_call = said.value == asked.value || e.value == invoked.value;
+        const bool is_same_object = said.key.is_nil() || said.key == asked.key;
         if ((!e.call.empty() && e.call != invoked.call) || !is_same_object)
             return std::unexpected(recorded_errc::wrong_operation);
-        if (is_drain(invoked)) return drain(e, said, c);
+        if (is_drain(invoked)) return drain(e, said, asked.key, c);
         if (e.type == event_type::info) return {};
         const auto& in = result_[c.operation].input;
         if (e.type == event_type::ok) {
@@ -232,7 +239,7 @@ private:
             return {};
         }
         const bool tells = failed_ == failed_calls::were_refused && !e.has_error &&
-                           (!said.has_value() || e.value == invoked.value);
+                           (!said.has_result() || place_ == key_place::alone);
         auto out = tells ? calls_of<M>::refused(in) : std::nullopt;
         if (out.has_value())
             result_.complete(c.operation, std::move(*out), now_);
@@ -243,6 +250,7 @@ private:
 
     parsed<void> drain([[maybe_unused]] const recorded_event& e,
                        [[maybe_unused]] const recorded_call& said,
+                       [[maybe_unused]] const recorded_value& key,
                        [[maybe_unused]] const client& c) {
         if constexpr (std::is_same_v<typename M::input, recorded_queue::input>) {
             if (e.type == event_type::info) return std::unexpected(recorded_errc::unknown_drain);
@@ -251,7 +259,7 @@ private:
             if (!taken.is_nil() && !taken.is_sequence())
                 return std::unexpected(recorded_errc::wrong_value);
             for (recorded_value& x : taken.elements())
-                result_.complete(result_.invoke(c.id, {said.key, {}}, c.since), std::move(x), now_);
+                result_.complete(result_.invoke(c.id, {key, {}}, c.since), std::move(x), now_);
         }
         return {};
     }
@@ -261,18 +269,32 @@ private:
     key_place place_;
     steady_time now_;
     std::map<recorded_value, client> clients_;
+    std::map<std::string, recorded_value> keys_;  // by their characters
     history_of<M> result_;
-    bool is_anything_invoked_ = false;
+    bool is_anything_invoked_ = false, has_keys_ = false;
 };
 
 }  // namespace detail
+
+inline std::map<recorded_value, client_id> client_numbers(const recorded_events& recorded) {
+    std::map<recorded_value, client_id> numbers;
+    client_id next = 0;
+    for (const recorded_event& e : recorded.events) {
+        const std::int64_t number = e.process.number().value_or(-1);
+        numbers[e.process] = static_cast<client_id>(number);
+        if (number >= 0) next = std::max(next, static_cast<client_id>(number) + 1);
+    }
+    for (auto& [process, id] : numbers)
+        if (process.number().value_or(-1) < 0) id = next++;
+    return numbers;
+}
 
 inline recorded_object object_of(const recorded_events& recorded) {
     using enum recorded_object;
     const detail::key_place place = detail::key_place_of(recorded);
     bool is_store = false, is_set_or_counter = false;
     for (const recorded_event& e : recorded.events) {
-        if (!detail::is_client(e)) continue;
+        if (!e.is_of_client()) continue;
         if (detail::is_transaction(e)) return store;
         const std::string_view call = e.call;
         if (call == "write" || call == "cas") return registers;
@@ -288,7 +310,7 @@ inline recorded_object object_of(const recorded_events& recorded) {
     if (!is_set_or_counter) return registers;
     // What a read gives tells a set from a counter.
     for (const recorded_event& e : recorded.events) {
-        if (e.type != event_type::ok || e.call != "read" || !detail::is_client(e)) continue;
+        if (e.type != event_type::ok || e.call != "read" || !e.is_of_client()) continue;
         const auto value = detail::call_of(e, place).value.value_or(recorded_value());
         if (!value.is_nil()) return value.is_sequence() ? set : counter;
     }

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include <coterie/check/counter_model.hpp>
+#include <coterie/check/detail/other_fields.hpp>
 #include <coterie/check/key_value_model.hpp>
 #include <coterie/check/lock_model.hpp>
 #include <coterie/check/mutex_model.hpp>
@@ -45,9 +46,13 @@ struct recorded_call {
     std::string_view name;
     recorded_value key;
     std::optional<recorded_value> value;
+    /// Of a response, whether it has the value of its call.
+    bool repeats_call = false;
 
     /// Whether it says a value other than nil.
     [[nodiscard]] bool has_value() const { return value.has_value() && !value->is_nil(); }
+    /// Whether a response has a value of its own. A model that has no use for that value must refuse it.
+    [[nodiscard]] bool has_result() const { return has_value() && !repeats_call; }
 };
 
 /// The whole number that a call must have.
@@ -139,6 +144,8 @@ struct calls_of<whole_set_model<recorded_value>> {
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         const recorded_value found = c.value.value_or(recorded_value());
+        if (in.kind != whole_set_call::read && c.has_result())
+            return std::unexpected(recorded_errc::wrong_operation);
         if (in.kind != whole_set_call::read || found.is_nil()) return output();
         if (!found.is_sequence()) return std::unexpected(recorded_errc::wrong_value);
         output all = found.elements();
@@ -163,6 +170,8 @@ struct calls_of<queue_model<recorded_value>> {
         return input{queue_call::enqueue, *c.value};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
+        if (in.kind == queue_call::enqueue && c.has_result() && !says_success(c.value->text()))
+            return std::unexpected(recorded_errc::wrong_operation);
         return in.kind == queue_call::dequeue && c.has_value() ? c.value : std::nullopt;
     }
     static std::optional<output> refused(const input& in) {
@@ -191,13 +200,23 @@ struct calls_of<counter_model> {
         return input{counter_call::add, *which > 4 ? negative : *by};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
-        if (in.kind != counter_call::read || !c.has_value()) return std::nullopt;
+        if (in.kind != counter_call::read) {
+            if (c.has_result()) return std::unexpected(recorded_errc::wrong_operation);
+            return std::nullopt;
+        }
         const auto sum = number_of(c);
         if (!sum.has_value()) return std::unexpected(sum.error());
         return *sum;
     }
     static std::optional<output> refused(const input&) { return std::nullopt; }
 };
+
+/// Whether the `ok` of a lock has a value such as false or "denied". A token or a collection only adds details.
+inline bool may_be_refusal(const recorded_call& c) {
+    if (!c.has_result() || says_success(c.value->text())) return false;
+    return c.value->number().value_or(0) <= 0 && !c.value->is_sequence() &&
+           !c.value->text().starts_with('{');
+}
 
 template <>
 struct calls_of<mutex_model> {
@@ -210,7 +229,10 @@ struct calls_of<mutex_model> {
         if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
         return static_cast<mutex_call>(*which % 2);
     }
-    static parsed<output> answered(input, const recorded_call&) { return true; }
+    static parsed<output> answered(input, const recorded_call& c) {
+        if (may_be_refusal(c)) return std::unexpected(recorded_errc::wrong_value);
+        return true;
+    }
     static std::optional<output> refused(input) { return false; }
 };
 
@@ -231,7 +253,10 @@ struct calls_of<lock_model> {
         return input{kind, static_cast<std::uint64_t>(*token)};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
-        if (in.kind != lock_call::acquire) return output{.granted = true};
+        if (in.kind != lock_call::acquire) {
+            if (may_be_refusal(c)) return std::unexpected(recorded_errc::wrong_value);
+            return output{.granted = true};
+        }
         const auto token = number_of(c);
         if (!token.has_value()) return std::unexpected(token.error());
         return output{true, static_cast<std::uint64_t>(*token)};
@@ -248,8 +273,10 @@ struct calls_of<recorded_store> {
     using output = recorded_store::output;
 
     static parsed<input> invoked(const recorded_call& c) {
+        if (!c.has_value() || !c.value->is_sequence())
+            return std::unexpected(recorded_errc::wrong_value);
         input steps;
-        for (const recorded_value& x : c.value.value_or(recorded_value()).elements()) {
+        for (const recorded_value& x : c.value->elements()) {
             const auto parts = x.elements();
             if (parts.size() != 3) return std::unexpected(recorded_errc::wrong_value);
             const auto which = index_of(parts[0].characters(), store_call_names);

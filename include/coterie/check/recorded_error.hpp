@@ -36,6 +36,20 @@ enum class recorded_errc : std::uint8_t {
     no_operations,
     /// A `drain` has no answer, so it is unknown what the queue lost. To do: remove it and what follows.
     unknown_drain,
+    /// A field that is not read may hold an outcome, an argument or a key. To do: rename it to `value` or `key`, or ignore it by name.
+    unknown_field,
+    /// An event has a field twice. To do: remove one of them.
+    duplicate_field,
+    /// A `time` is neither a number nor a time of ISO 8601. To do: record one of these.
+    unreadable_time,
+    /// The times of one process go back. To do: record one run, with a monotonic clock and a process for each client.
+    time_goes_back,
+    /// Times or indices contradict the order of the lines, and an event has no time. To do: give each event a `time`.
+    unknown_order,
+    /// In joined logs, two processes each return and call again at the same time. To do: record finer times.
+    equal_times,
+    /// Only some calls have a key, or one key is written in two ways, as 1 and "1". To do: write all keys in one way.
+    unclear_key,
 };
 
 [[nodiscard]] constexpr const char* describe(recorded_errc code) noexcept {
@@ -53,6 +67,16 @@ enum class recorded_errc : std::uint8_t {
         case recorded_errc::no_operations: return "no client invoked anything until here";
         case recorded_errc::unknown_drain:
             return "nobody knows what this drain took, since it did not end";
+        case recorded_errc::unknown_field:
+            return "this unknown field may hold an outcome, an argument or a key";
+        case recorded_errc::duplicate_field: return "the event has this field twice";
+        case recorded_errc::unreadable_time: return "the time cannot be read";
+        case recorded_errc::time_goes_back: return "the time of the process goes back";
+        case recorded_errc::unknown_order:
+            return "the lines are out of order, and times are missing";
+        case recorded_errc::equal_times:
+            return "the lines are out of order, and equal times leave the order open";
+        case recorded_errc::unclear_key: return "the key is not written like those before it";
     }
     return "unknown error of a recorded history";
 }

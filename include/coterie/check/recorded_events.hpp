@@ -8,7 +8,7 @@
 //   3  :ok  :cas  [1 2]                                                    history.txt
 //   INFO [2026-03-04 05:06:07,108] jepsen worker 3 - jepsen.util 3  :ok  :cas  [1 2]     jepsen.log, of any year
 //
-// recorded.hpp gives the calls their meaning.
+// What may matter to a verdict is read, or is an error. recorded.hpp gives the calls their meaning.
 
 #include <algorithm>
 #include <cstddef>
@@ -20,6 +20,11 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/check/detail/event_order.hpp>
+#include <coterie/check/detail/other_fields.hpp>
+#include <coterie/check/detail/other_lines.hpp>
+#include <coterie/check/detail/plain_text.hpp>
+#include <coterie/check/detail/words.hpp>
 #include <coterie/check/edn_reader.hpp>
 #include <coterie/check/recorded_error.hpp>
 #include <coterie/check/recorded_value.hpp>
@@ -51,23 +56,44 @@ struct recorded_event {
     bool has_error = false;
     /// The `:index` of the event, if it has one.
     std::optional<std::int64_t> index;
+
+    /// Returns whether the event is that of a client, and not of the nemesis.
+    [[nodiscard]] bool is_of_client() const {
+        const std::string_view name = process.text();
+        return name != ":nemesis" && name != "\"nemesis\"" && name != "nemesis";
+    }
 };
 
 /// The events of a recorded history.
 ///
-/// They are in the order of their `:index` if all have a different one, otherwise in the order of the text.
+/// They are in the order of their `:index` if all have a different one, otherwise in the order of the text. Where the
+/// times of the events contradict that order, as in joined logs of several clients, the times decide.
 struct recorded_events {
     std::vector<recorded_event> events;
     /// The number of log lines that are not events: lines of other loggers, stack traces.
     std::size_t skipped_lines = 0;
+    /// The names of the fields that events of clients have and that were not read, in ascending order.
+    // NOLINTNEXTLINE(readability-redundant-member-init): so that g++ takes an initializer without it
+    std::vector<std::string> skipped_fields = {};
+    /// Whether the times of the events have decided their order.
+    bool is_ordered_by_time = false;
 };
 
 /// Reads the events of a text in UTF-8, or in UTF-16 with a byte-order mark.
 ///
-/// Errors: the first fault, with its line. A text without events is an error. Complexity: n log n, for a text of n
-/// bytes. Memory: in proportion to the text.
+/// The fields named in `ignored_fields` are skipped, whatever they hold.
+///
+/// Errors: a fault, with its line. A text without events is an error. So is a line that resembles an event, a field that
+/// may hold an outcome, and an order that stays open. Complexity: n log n, for a text of n bytes. Memory: in proportion to
+/// the text.
 [[nodiscard]] inline std::expected<recorded_events, recorded_error> parse_events(
-    std::string_view text);
+    std::string_view text, const std::vector<std::string>& ignored_fields);
+
+/// Reads the events of a text, and ignores no field by its name.
+[[nodiscard]] inline std::expected<recorded_events, recorded_error> parse_events(
+    std::string_view text) {
+    return parse_events(text, {});
+}
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -84,10 +110,36 @@ inline std::optional<event_type> event_type_of(std::string_view word) {
     return static_cast<event_type>(which - std::begin(types));
 }
 
+/// The name of a call. Those of the models are known in any case, and with spaces around them.
+inline std::string call_named(const recorded_value& value) {
+    const std::string written = value.characters(), plain = plain_name(written);
+    return is_one_of(plain, all_calls) ? plain : written;
+}
+
+/// Reads a number, or a time of ISO 8601.
+inline std::optional<event_time> time_of(const recorded_value& value) {
+    const std::string text = value.characters();
+    if (const auto t = time_of_number(text)) return t;
+    // Another form of date would be lost, and the order with it.
+    const bool has_date = text.size() > 4 && text[4] == '-', has_none = text.find(':') == 2;
+    return has_date || has_none ? time_of_day_in(text) : std::nullopt;
+}
+
+/// What a reader has found, in the order of the text.
+struct found_events {
+    recorded_events all;
+    std::vector<std::optional<event_time>> times;  // of each event
+    std::vector<other_field> fields;
+};
+
 /// Reads events as maps, or as vectors [process type call value], one after another or in a collection.
 class event_map_reader {
 public:
-    explicit event_map_reader(std::string_view text, std::size_t line = 1) : in_(text, line) {}
+    event_map_reader(std::string_view text, std::size_t line,
+                     const std::vector<std::string>& ignored)
+        : in_(text, line) {
+        for (const std::string& name : ignored) ignored_.push_back(plain_name(name));
+    }
 
     /// Whether a text is such events, and not lines.
     static bool knows(std::string_view text) {
@@ -104,9 +156,14 @@ public:
                (next.starts_with('#') && !next.starts_with("# ") && !next.starts_with("##"));
     }
 
-    std::expected<recorded_events, recorded_error> read() {
+    std::expected<found_events, recorded_error> read() {
         while (!in_.error().has_value()) {
             in_.take_left_out();
+            if (in_.rest().starts_with("# ") || in_.rest().starts_with("//")) {
+                ++found_.all.skipped_lines;
+                in_.skip_line();
+                continue;
+            }
             if (in_.take_prefix()) continue;
             const std::string_view next = in_.rest();
             if (next.empty()) break;
@@ -120,9 +177,9 @@ public:
             }
         }
         if (!closers_.empty()) in_.fail(recorded_errc::truncated);
-        if (events_.empty()) in_.fail(recorded_errc::no_events, in_.line(), 0);
+        if (found_.all.events.empty()) in_.fail(recorded_errc::no_events, in_.line(), 0);
         if (const auto wrong = in_.error()) return std::unexpected(*wrong);
-        return recorded_events{std::move(events_)};
+        return std::move(found_);
     }
 
 private:
@@ -143,89 +200,137 @@ private:
                 in_.fail(recorded_errc::too_deep, e.line, e.column);
             return closers_.push_back(closer);
         }
-        static constexpr std::string_view in_order[] = {"process", "type", "f", "value"};
         std::optional<event_type> type;
+        names_.clear();
+        found_.times.emplace_back();
         for (std::size_t i = 0;; ++i) {
             in_.take_left_out();
             if (in_.take({&closer, 1})) break;
-            std::string name(is_map || i >= std::size(in_order) ? "" : in_order[i]);
-            if (is_map) name = recorded_value::read(in_).value_or(recorded_value()).characters();
-            read_field(name, e, type);
+            read_field(is_map ? "" : in_order[std::min(i, std::size(in_order) - 1)], e, type);
             if (in_.error().has_value()) return;
         }
-        if (!type.has_value() || e.process.is_nil()) {
+        // A semicolon between events would make a comment of the rest of the line.
+        const bool hides_next = in_.unread().starts_with(";{") || in_.unread().starts_with("; {");
+        if (!type.has_value() || e.process.is_nil() || hides_next) {
             in_.fail(recorded_errc::not_an_event, e.line, e.column);
             return;
         }
         e.type = *type;
-        events_.push_back(std::move(e));
+        found_.all.events.push_back(std::move(e));
     }
 
-    void read_field(std::string_view name, recorded_event& e, std::optional<event_type>& type) {
-        const bool is_known = name == "process" || name == "type" || name == "f" ||
-                              name == "value" || name == "key" || name == "error" ||
-                              name == "index";
-        if (!is_known) {
-            in_.read(nullptr);
-            return;
+    /// Reads a value, and before it the name of its field unless that is given.
+    void read_field(std::string_view given, recorded_event& e, std::optional<event_type>& type) {
+        const std::size_t line = in_.line(), column = in_.column();
+        const auto refuse = [&](recorded_errc code) { in_.fail(code, line, column); };
+        std::string written(given);
+        if (given.empty()) {
+            const auto key = recorded_value::read(in_).value_or(recorded_value());
+            // The name is a number if a value has commas in it, as in 1,000,000.
+            if (is_digit(key.text()[0])) return refuse(recorded_errc::not_an_event);
+            written = key.characters();
         }
+        const std::string name = plain_name(written);
+        const bool is_ignored = std::find(ignored_.begin(), ignored_.end(), name) != ignored_.end();
+        const bool is_read = is_one_of(name, " process type f value key error index time ") &&
+                             written.find_first_of("-_") == std::string::npos;
+        if (is_ignored || !is_read) {
+            const std::string_view from = in_.rest();
+            if (!in_.read(nullptr)) return;
+            std::string_view value = from.substr(0, from.size() - in_.unread().size());
+            if (value == "nil" || value == "null") return;
+            if (is_ignored) value = {};
+            return found_.fields.push_back(
+                {found_.all.events.size(), std::move(written), value, line, column});
+        }
+        if (std::find(names_.begin(), names_.end(), name) != names_.end())
+            return refuse(recorded_errc::duplicate_field);
+        names_.push_back(name);
         auto value = recorded_value::read(in_);
         if (!value.has_value()) return;
-        if (name == "process")
+        if (name == "process") {
             e.process = std::move(*value);
-        else if (name == "type")
-            type = event_type_of(value->text());
-        else if (name == "f")
-            e.call = value->characters();
-        else if (name == "value")
+        } else if (name == "type") {
+            type = event_type_of(plain_name(value->characters()));
+        } else if (name == "f") {
+            e.call = call_named(*value);
+        } else if (name == "value") {
             e.value = std::move(value);
-        else if (name == "key")
+        } else if (name == "key") {
             e.key = std::move(value);
-        else if (name == "error")
-            e.has_error = !value->is_nil();
-        else
+        } else if (name == "error") {
+            e.has_error = !is_one_of(value->text(), " nil false \"\" ");
+            // In a vector, what follows the value can only be the error of a call that did not succeed.
+            if (!given.empty() && e.has_error && type <= event_type::ok)
+                refuse(recorded_errc::unknown_field);
+        } else if (name == "index") {
             e.index = value->number();
+        } else if (!value->is_nil()) {
+            found_.times.back() = time_of(*value);
+            if (!found_.times.back().has_value()) refuse(recorded_errc::unreadable_time);
+        }
     }
 
+    static constexpr std::string_view in_order[] = {"process", "type", "f", "value", "error"};
+
     edn_reader in_;
-    std::string closers_;  // of the collections around the events
-    std::vector<recorded_event> events_;
+    std::vector<std::string> ignored_;
+    std::vector<std::string> names_;  // of the fields of the current event that were read
+    std::string closers_;             // of the collections around the events
+    found_events found_;
 };
 
 /// Reads events as lines of a log, or of history.txt: process, type, call, value, and perhaps an error.
 class event_line_reader {
 public:
-    std::expected<recorded_events, recorded_error> read(std::string_view text) {
+    explicit event_line_reader(bool reads_times) : reads_times_(reads_times) {}
+
+    /// Returns no events if the text has maps instead; first_map() is then their place.
+    std::expected<found_events, recorded_error> read(std::string_view text) {
         for (std::size_t number = 1; !text.empty(); ++number) {
             std::size_t end = 0;
             while (end < text.size() && !ends_line(text, end)) ++end;
             const bool is_cut = end == text.size();
             const std::string_view line = text.substr(0, end);
+            if (first_map_.empty() && begins_map(line)) first_map_ = text, map_line_ = number;
             text.remove_prefix(is_cut ? end : end + 1);
-            if (const auto wrong = read_line(line, number); wrong.has_value())
-                return std::unexpected(
-                    recorded_error{is_cut ? recorded_errc::truncated : *wrong, number});
+            last_line_ = number;
+            if (!read_line(line, number, is_cut))
+                return std::unexpected(recorded_error{
+                    is_cut ? recorded_errc::truncated : recorded_errc::not_an_event, number});
         }
-        return std::move(all_);
+        // Lines in another format are faults beside events that are lines, and above the first map.
+        const bool has_maps = found_.all.events.empty() && !first_map_.empty();
+        if (foreign_line_ != 0 && (has_maps ? foreign_line_ < map_line_ : true))
+            return std::unexpected(recorded_error{recorded_errc::not_an_event, foreign_line_});
+        if (found_.all.events.empty() && !has_maps)
+            return std::unexpected(recorded_error{recorded_errc::no_events, last_line_});
+        return std::move(found_);
+    }
+
+    /// The text from the first line on that begins with a map, and the number of that line.
+    [[nodiscard]] std::pair<std::string_view, std::size_t> first_map() const {
+        return {first_map_, map_line_};
     }
 
 private:
-    static constexpr std::string_view blanks = " \t\r";
-
-    /// Takes the next word of a line.
-    static std::string_view take_word(std::string_view& line) {
-        line.remove_prefix(std::min(line.find_first_not_of(blanks), line.size()));
-        const std::string_view word = line.substr(0, line.find_first_of(blanks));
-        line.remove_prefix(word.size());
-        return word;
+    static bool begins_map(std::string_view line) {
+        const std::string_view word = take_word(line);
+        return word.starts_with('{') || word.starts_with("[{") || word.starts_with("({") ||
+               word.starts_with("#jepsen") || word == "[" || word == "(";
     }
 
     static bool is_number(std::string_view word) {
-        return !word.empty() && word.find_first_not_of("0123456789") == std::string_view::npos;
+        return !word.empty() && std::all_of(word.begin(), word.end(), is_digit);
     }
 
     static bool is_name(std::string_view word) {
         return word.starts_with(':') || word.starts_with('"');
+    }
+
+    /// Whether a word can be a client such as c1 or worker-2.
+    static bool is_bare_name(std::string_view word) {
+        return word.find_first_of(":,;|#'\"`~@^\\()[]{}") == word.npos && !is_log_level(word);
     }
 
     /// Whether a message can follow this word: the name of a logger, or what sets it off from the message.
@@ -236,138 +341,180 @@ private:
                (dot != 0 && dot < word.size() - 1 && word.find_first_of("{[(\"") == word.npos);
     }
 
-    /// Looks for a process, a type and a call side by side, whatever stands before them.
-    std::optional<recorded_errc> read_line(std::string_view line, std::size_t number) {
+    /// Looks for a process, a type and a call side by side, whatever stands before them. Returns: false for a fault.
+    bool read_line(std::string_view line, std::size_t number, bool is_cut) {
         std::string_view rest = line, before, word = take_word(rest);
-        if (word.empty()) return std::nullopt;
+        if (word.empty()) return true;
+        if (is_comment(line)) return ++found_.all.skipped_lines, true;
         for (; !word.empty(); before = word, word = take_word(rest)) {
-            if (!is_number(word) && !is_name(word)) continue;
             std::string_view after = rest;
             const std::string_view what = take_word(after);
-            if (!is_name(what) && !before.empty()) continue;
             std::string_view after_call = after;
-            const bool has_call = is_name(take_word(after_call));
+            const std::string_view call = take_word(after_call);
             const auto type = event_type_of(what);
+            if (!type.has_value() && !is_name(what)) continue;
             const bool is_message = ends_preamble(before);
-            if (type.has_value() && (is_message || (is_number(word) && has_call)))
+            bool is_event = false;
+            if (is_number(word) || is_name(word)) {
+                is_event = is_name(what) || before.empty()
+                               ? is_message || (is_number(word) && is_name(call))
+                               : names_call(call);
+            } else if (is_message && is_bare_name(word)) {
+                // A bare "info" may be the level of a log.
+                is_event = names_call(call)
+                               ? is_name(what) || before.empty() || what != "info"
+                               : type == event_type::invoke && (before.empty() || is_name(call));
+                if (!type.has_value() && is_name(call) && what != ":f" && is_event) return false;
+            }
+            if (type.has_value() && is_event) {
+                begin_ = line.substr(0, line.size() - rest.size());
+                preamble_ = begin_.substr(0, begin_.size() - word.size());
                 return read_event(word, *type, after, number);
-            if (is_message && is_number(word) && is_name(what)) return recorded_errc::not_an_event;
+            }
+            if (is_message && is_number(word) && is_name(what)) return false;
         }
-        ++all_.skipped_lines;
-        return std::nullopt;
+        return skip(line, number, is_cut);
     }
 
-    std::optional<recorded_errc> read_event(std::string_view process, event_type type,
-                                            std::string_view rest, std::size_t number) {
+    /// Counts a line that is no event. Returns: false if it begins as the last event does.
+    bool skip(std::string_view line, std::size_t number, bool is_cut) {
+        ++found_.all.skipped_lines;
+        // Jepsen's analysis prints maps of operations too, but indented or after a preamble.
+        const bool is_indented = line.starts_with(' ') || line.starts_with('\t');
+        const bool is_map =
+            !is_indented && (begins_map(line) || found_.all.events.empty()) && resembles_map(line);
+        const bool is_foreign =
+            is_map || line.find('\0') != std::string_view::npos || resembles_event(line);
+        if (is_foreign && foreign_line_ == 0) foreign_line_ = number;
+        if (begin_.empty()) return true;
+        if (shaped_ != begin_.data()) shape_ = shape_of(begin_) + ' ', shaped_ = begin_.data();
+        const std::string shape = shape_of(line) + ' ';
+        if (shape.starts_with(shape_)) return false;
+        return !is_cut || (!preamble_.empty() && !shape_.starts_with(shape_of(line)));
+    }
+
+    bool read_event(std::string_view process, event_type type, std::string_view rest,
+                    std::size_t number) {
         recorded_event e;
         e.line = number;
         e.type = type;
         e.process = recorded_value::parse(process).value_or(recorded_value());
         edn_reader in(rest, number);
         const auto call = recorded_value::read(in);
-        if (!call.has_value() || e.process.is_nil()) return recorded_errc::not_an_event;
-        e.call = call->characters();
+        if (!call.has_value() || e.process.is_nil()) return false;
+        e.call = call_named(*call);
         e.value = recorded_value::read(in);
-        // Where the outcome is not ok, the value may be any text of an error.
-        const bool is_strict = type == event_type::invoke || type == event_type::ok;
-        if (is_strict && !e.value.has_value()) return recorded_errc::not_an_event;
-        const std::string_view error = in.rest();
+        const std::string_view tail = in.unread(), error = in.rest();
         e.has_error = !e.value.has_value() || !error.empty();
-        if (is_strict && !error.empty() && *(error.data() - 1) != '\t')
-            return recorded_errc::not_an_event;
-        all_.events.push_back(std::move(e));
-        return std::nullopt;
+        // Where the outcome is not ok, the value may be any text of an error.
+        if (type == event_type::invoke || type == event_type::ok) {
+            if (!e.value.has_value() || (tail.size() > 1 && tail[0] == ';')) return false;
+            // An error follows a tab. A number there is a time or a result.
+            if (!error.empty() && (*(error.data() - 1) != '\t' || is_digit(error[0]))) return false;
+        }
+        found_.all.events.push_back(std::move(e));
+        found_.times.push_back(reads_times_ ? time_in(preamble_) : std::nullopt);
+        return true;
     }
 
-    recorded_events all_;
+    /// A preamble has a time of day anywhere, or a number as its first word.
+    static std::optional<event_time> time_in(std::string_view preamble) {
+        if (const auto t = time_of_day_in(preamble)) return t;
+        return time_of_number(take_word(preamble, " \t[]"));
+    }
+
+    bool reads_times_;
+    found_events found_;
+    std::string_view preamble_, begin_;  // of the last event: without its process, and with it
+    const char* shaped_ = nullptr;       // the begin_ that shape_ is of
+    std::string shape_;
+    std::string_view first_map_;
+    std::size_t map_line_ = 0, foreign_line_ = 0, last_line_ = 1;
 };
 
-/// UTF-16 with a byte-order mark as UTF-8.
-inline std::string utf8_of_utf16(std::string_view text) {
-    const std::size_t high = text.starts_with("\xfe\xff") ? 0 : 1;
-    const auto unit = [&](std::size_t at) {
-        const auto byte = [&](std::size_t i) {
-            return std::uint32_t{static_cast<unsigned char>(text[i])};
-        };
-        return at + 1 < text.size() ? byte(at + high) << 8 | byte(at + 1 - high) : 0;
-    };
-    std::string all;
-    for (std::size_t at = 2; at + 1 < text.size(); at += 2) {
-        std::uint32_t code = unit(at);
-        if (code >= 0xd800 && code < 0xdc00) {
-            at += 2;
-            code = 0x10000 + ((code - 0xd800) << 10) + ((unit(at) - 0xdc00) & 0x3ff);
-        }
-        append_utf8(all, code);
-    }
-    return all;
-}
-
-/// Leaves out what a terminal or a browser puts into a text: colours, and blanks that do not break.
-inline std::string without_markup(std::string_view text) {
-    std::string all;
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        if (text.substr(i).starts_with("\x1b[")) {
-            i = text.find_first_not_of("0123456789;", i + 2);  // a letter ends it
-            if (i == std::string_view::npos) break;
-        } else if (text.substr(i).starts_with("\xc2\xa0")) {
-            all.push_back(' ');
-            ++i;
-        } else {
-            all.push_back(text[i]);
-        }
-    }
-    return all;
-}
-
 /// Reads a text as maps if it begins so, else as lines; or else as maps below a title, or in a fence of Markdown.
-inline std::expected<recorded_events, recorded_error> events_of(std::string_view text) {
-    if (event_map_reader::knows(text)) return event_map_reader(text).read();
-    auto all = event_line_reader().read(text);
-    if (!all.has_value() || !all->events.empty()) return all;
-    const auto begins_map = [&](std::size_t at) {
-        const std::string_view rest = text.substr(at, 2);
-        return rest.starts_with('{') || rest == "[{" || rest == "({";
-    };
-    std::size_t at = 0, line = 1;
-    while (at < text.size() && !begins_map(at)) {
-        while (at < text.size() && !ends_line(text, at)) ++at;
-        if (++at < text.size()) ++line;
-    }
-    if (at >= text.size()) return std::unexpected(recorded_error{recorded_errc::no_events, line});
-    all = event_map_reader(text.substr(at), line).read();
-    if (all.has_value()) all->skipped_lines = line - 1;
-    return all;
+inline std::expected<found_events, recorded_error> events_of(
+    std::string_view text, const std::vector<std::string>& ignored) {
+    if (event_map_reader::knows(text)) return event_map_reader(text, 1, ignored).read();
+    event_line_reader lines(std::find(ignored.begin(), ignored.end(), "time") == ignored.end());
+    auto found = lines.read(text);
+    if (!found.has_value() || !found->all.events.empty()) return found;
+    const auto [maps, line] = lines.first_map();
+    found = event_map_reader(maps, line, ignored).read();
+    if (found.has_value()) found->all.skipped_lines += line - 1;
+    return found;
 }
 
-/// Puts events in the order of their indices, if all have one that differs.
-inline void sort_by_index(std::vector<recorded_event>& events) {
-    const auto is_before = [](const recorded_event& a, const recorded_event& b) {
-        return a.index < b.index;
-    };
-    std::vector<std::int64_t> indices;
-    for (const recorded_event& e : events) {
-        if (!e.index.has_value()) return;
-        indices.push_back(*e.index);
+/// Takes the times from a field such as `timestamp`, if no event has a `time` and all events of clients have that field.
+/// The fields that were used lose their names.
+inline void take_other_times(found_events& found) {
+    const auto has_time = [](const auto& t) { return t.has_value(); };
+    if (found.fields.empty() || std::any_of(found.times.begin(), found.times.end(), has_time))
+        return;
+    auto times = found.times;
+    std::vector<other_field*> used;
+    for (other_field& f : found.fields) {
+        const bool is_call = found.all.events[f.event].type == event_type::invoke;
+        if (times[f.event].has_value() || !names_time(plain_name(f.name), is_call)) continue;
+        times[f.event] = time_of(recorded_value::parse(f.value).value_or(recorded_value()));
+        if (times[f.event].has_value()) used.push_back(&f);
     }
-    if (std::is_sorted(indices.begin(), indices.end())) return;
-    std::sort(indices.begin(), indices.end());
-    if (std::adjacent_find(indices.begin(), indices.end()) == indices.end())
-        std::sort(events.begin(), events.end(), is_before);
+    for (std::size_t i = 0; i < times.size(); ++i)
+        if (!times[i].has_value() && found.all.events[i].is_of_client()) return;
+    found.times = std::move(times);
+    for (other_field* const f : used) f->name.clear();
+}
+
+/// Lists the fields that are skipped. Returns: the error of one that cannot be. An ignored field has no value here.
+inline std::optional<recorded_error> skip_other_fields(found_events& found) {
+    field_check fields;
+    std::vector<std::string>& names = found.all.skipped_fields;
+    for (const other_field& f : found.fields) {
+        const recorded_event& e = found.all.events[f.event];
+        if (!e.is_of_client() || f.name.empty()) continue;
+        names.push_back(f.name);
+        if (f.value.empty()) continue;
+        const std::string_view value = e.value ? std::string_view(e.value->text()) : "nil";
+        if (e.type == event_type::invoke) fields.add_of_call(f, value, e.key.has_value());
+        if (e.type == event_type::ok)
+            fields.add_of_ok(f, e.call, value, recorded_value::parse(f.value) == e.value);
+    }
+    std::sort(names.begin(), names.end());
+    names.erase(std::unique(names.begin(), names.end()), names.end());
+    return fields.error();
+}
+
+inline std::expected<recorded_events, recorded_error> in_order(found_events found) {
+    std::vector<recorded_event>& events = found.all.events;
+    std::vector<event_place> places;
+    places.reserve(events.size());
+    for (const recorded_event& e : events) {
+        const std::size_t i = places.size();
+        places.push_back({i, {}, e.type == event_type::invoke, e.index, {}, e.line, e.column});
+        if (e.is_of_client()) places[i].process = e.process.text(), places[i].time = found.times[i];
+    }
+    const auto by_time = event_order(places).sort();
+    if (!by_time.has_value()) return std::unexpected(by_time.error());
+    std::vector<recorded_event> sorted;
+    sorted.reserve(events.size());
+    for (const event_place& p : places) sorted.push_back(std::move(events[p.event]));
+    events = std::move(sorted);
+    found.all.is_ordered_by_time = *by_time;
+    return std::move(found.all);
 }
 
 }  // namespace detail
 
-inline std::expected<recorded_events, recorded_error> parse_events(std::string_view text) {
-    std::string changed, plain;
-    if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
-        text = changed = detail::utf8_of_utf16(text);
-    if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
-    if (text.find("\x1b[") != text.npos || text.find("\xc2\xa0") != text.npos)
-        text = plain = detail::without_markup(text);
-    auto all = detail::events_of(text);
-    if (all.has_value()) detail::sort_by_index(all->events);
-    return all;
+inline std::expected<recorded_events, recorded_error> parse_events(
+    std::string_view text, const std::vector<std::string>& ignored_fields) {
+    const bool is_utf16 = text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
+    const std::string plain = is_utf16 ? detail::without_markup(detail::utf8_of_utf16(text))
+                                       : detail::without_markup(text);
+    auto found = detail::events_of(plain, ignored_fields);
+    if (!found.has_value()) return std::unexpected(found.error());
+    detail::take_other_times(*found);
+    if (const auto wrong = detail::skip_other_fields(*found)) return std::unexpected(*wrong);
+    return detail::in_order(std::move(*found));
 }
 
 }  // namespace coterie::inline v0::check

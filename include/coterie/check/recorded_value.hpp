@@ -25,7 +25,7 @@ namespace coterie::inline v0::check {
 
 /// A value of a recorded history: a number, a text, a name or a collection.
 ///
-/// Lists count as vectors. Tags such as `#inst` and metadata are left out. Values are ordered by length, then by
+/// Lists count as vectors, and 1.0 counts as 1. Tags such as `#inst` and metadata are left out. Values are ordered by length, then by
 /// characters, which is the order of numbers that are not negative.
 class recorded_value {
 public:

@@ -8,11 +8,19 @@
 #include <string>
 #include <type_traits>
 
+#include <coterie/core/printable.hpp>
+
 namespace coterie::inline v0::check::detail {
 
 /// A number in decimal, a string in quotes, what has to_string(x) or x.to_string() by that, nothing as "nil".
+/// Control characters and invalid UTF-8 are escaped, because reports go to terminals.
 template <class T>
 std::string text_of(const T& x) {
+    [[maybe_unused]] const auto printable = [](const std::string& text) {
+        std::string all;
+        append_printable(all, text);
+        return all;
+    };
     if constexpr (std::is_same_v<T, bool>) {
         return x ? "true" : "false";
     } else if constexpr (std::is_enum_v<T>) {
@@ -20,13 +28,13 @@ std::string text_of(const T& x) {
     } else if constexpr (std::is_arithmetic_v<T>) {
         return std::to_string(x);
     } else if constexpr (std::convertible_to<const T&, std::string>) {
-        return '"' + std::string(x) + '"';
+        return '"' + printable(x) + '"';
     } else if constexpr (requires { x.to_string(); }) {
-        return x.to_string();
+        return printable(x.to_string());
     } else if constexpr (requires {
                              { to_string(x) } -> std::convertible_to<std::string>;
                          }) {
-        return to_string(x);
+        return printable(to_string(x));
     } else {
         return "?";
     }
