@@ -9,6 +9,7 @@
 
 #include <coterie/adapt/http_threads.hpp>
 #include <coterie/adapt/http_transport.hpp>
+#include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/session.hpp>
 #include <coterie/core/callback.hpp>

@@ -5,7 +5,6 @@
 #include <future>
 #include <string>
 
-#include <arpa/inet.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>

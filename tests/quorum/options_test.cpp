@@ -4,7 +4,7 @@
 #include <limits>
 #include <string>
 
-#include <coterie/quorum/builders.hpp>
+#include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/optimize.hpp>
 #include <coterie/quorum/quorum_system.hpp>
 #include <coterie/quorum/strategy.hpp>

@@ -12,9 +12,9 @@
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
-#include <coterie/replication/range_reconciler.hpp>
 #include <coterie/replication/reconcile_options.hpp>
 #include <coterie/replication/replicated_map.hpp>
+#include <coterie/replication/store_event.hpp>
 
 #include "replication/reconciled.hpp"
 #include "replication/shipping_cluster.hpp"

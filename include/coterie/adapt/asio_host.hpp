@@ -48,7 +48,6 @@
 #include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/adapt/asio_stream_links.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
-#include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/message_queue.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/posix_files.hpp>

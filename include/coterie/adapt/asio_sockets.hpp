@@ -3,7 +3,6 @@
 
 // Sockets on one strand, and addresses as texts: "10.0.0.7:7101", "[::1]:7101", "db-3.example.com:7101".
 
-#include <cstddef>
 #include <expected>
 #include <memory>
 #include <optional>

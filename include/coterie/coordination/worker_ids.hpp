@@ -47,7 +47,7 @@ struct worker_options {
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         // Both times are added to the wall time.
-        constexpr std::chrono::years most(100);
+        constexpr std::chrono::hours most(24 * 365 * 100);
         if (count == 0) return "count: expected more than 0";
         if (max_clock_error.count() < 0 || max_clock_error > most)
             return "max_clock_error: expected 0 to 100 years";

@@ -11,7 +11,7 @@ namespace coterie::inline v0::detail {
 template <class Options>
 [[nodiscard]] constexpr Options& checked(Options& options) {
     COTERIE_DETAIL_REQUIRE_VALID(options);
-    return options;
+    return options;  // NOLINT(bugprone-return-const-ref-from-parameter): callers pass lvalues
 }
 
 }  // namespace coterie::inline v0::detail
