@@ -5,7 +5,6 @@
 // of a host, and a lost part costs one part. Splitting bytes, and not the value, works for every type and for a
 // single large element, and the receiver merges the delta atomically.
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -28,7 +27,8 @@ public:
 
     /// Returns the part that begins at `offset`. Requires: offset < size().
     [[nodiscard]] anti_entropy_part next(std::size_t offset, std::size_t most) {
-        const auto some = std::span(bytes_).subspan(offset, std::min(most, size() - offset));
+        auto some = std::span(bytes_).subspan(offset);
+        if (some.size() > most) some = some.first(most);
         return {false, ++number_, size(), offset, {some.begin(), some.end()}};
     }
     [[nodiscard]] anti_entropy_part probe() const { return {.number = number_, .size = size()}; }
