@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <vector>
 
 #include <coterie/check/history.hpp>
 #include <coterie/check/linearizable.hpp>

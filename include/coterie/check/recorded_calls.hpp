@@ -53,6 +53,9 @@ struct recorded_call {
     [[nodiscard]] bool has_value() const { return value.has_value() && !value->is_nil(); }
     /// Whether a response has a value of its own. A model that has no use for that value must refuse it.
     [[nodiscard]] bool has_result() const { return has_value() && !repeats_call; }
+    [[nodiscard]] bool reports_success() const {
+        return value.has_value() && says_success(value->text());
+    }
 };
 
 /// The whole number that a call must have.
@@ -170,7 +173,7 @@ struct calls_of<queue_model<recorded_value>> {
         return input{queue_call::enqueue, *c.value};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
-        if (in.kind == queue_call::enqueue && c.has_result() && !says_success(c.value->text()))
+        if (in.kind == queue_call::enqueue && c.has_result() && !c.reports_success())
             return std::unexpected(recorded_errc::wrong_operation);
         return in.kind == queue_call::dequeue && c.has_value() ? c.value : std::nullopt;
     }
@@ -213,9 +216,9 @@ struct calls_of<counter_model> {
 
 /// Whether the `ok` of a lock has a value such as false or "denied". A token or a collection only adds details.
 inline bool may_be_refusal(const recorded_call& c) {
-    if (!c.has_result() || says_success(c.value->text())) return false;
-    return c.value->number().value_or(0) <= 0 && !c.value->is_sequence() &&
-           !c.value->text().starts_with('{');
+    if (!c.has_result() || c.reports_success()) return false;
+    const recorded_value x = c.value.value_or(recorded_value());
+    return x.number().value_or(0) <= 0 && !x.is_sequence() && !x.text().starts_with('{');
 }
 
 template <>
@@ -273,7 +276,7 @@ struct calls_of<recorded_store> {
     using output = recorded_store::output;
 
     static parsed<input> invoked(const recorded_call& c) {
-        if (!c.has_value() || !c.value->is_sequence())
+        if (!c.value.has_value() || !c.value->is_sequence())
             return std::unexpected(recorded_errc::wrong_value);
         input steps;
         for (const recorded_value& x : c.value->elements()) {

@@ -5,7 +5,6 @@
 // resembles an event is an error: without a response, an operation has an unknown outcome and is never wrong.
 
 #include <algorithm>
-#include <cstddef>
 #include <string>
 #include <string_view>
 

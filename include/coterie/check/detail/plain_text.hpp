@@ -36,6 +36,11 @@ inline std::string utf8_of_utf16(std::string_view text) {
 
 /// Removes colours and byte-order marks, and makes Unicode spaces plain. Strings in quotes are values, and stay as they are.
 inline std::string without_markup(std::string_view text) {
+    // Most texts have none of these, and a search for their first bytes is fast.
+    bool may_have_any = false;
+    for (const char* first : {"\x1b[", "\xc2\xa0", "\xe2\x80", "\xe2\x81", "\xe3\x80", "\xef\xbb"})
+        may_have_any = may_have_any || text.find(first) != std::string_view::npos;
+    if (!may_have_any) return std::string(text);
     std::string all;
     all.reserve(text.size());
     bool is_quoted = false, is_escaped = false;

@@ -40,10 +40,12 @@ struct stand_in<M> : M {
             const std::size_t key = keys_.of(x.key);
             const value* const written = s.find(key);
             const value& found = written != nullptr ? *written : this->at_first;
-            if (x.kind != call::read)
+            if (x.kind != call::read) {
                 s.assign(key, x.kind == call::write ? x.value : found.appended(x.value));
-            else if (out != nullptr && (reads == out->size() || (*out)[reads++] != found))
-                return false;
+                continue;
+            }
+            if (out != nullptr && (reads == out->size() || (*out)[reads] != found)) return false;
+            ++reads;
         }
         return true;
     }
