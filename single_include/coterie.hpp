@@ -87,6 +87,19 @@
 
 #define COTERIE_ASSERT(...) \
     ((__VA_ARGS__) ? void() : ::coterie::detail::assert_failed(#__VA_ARGS__, __FILE__, __LINE__))
+
+#define COTERIE_DETAIL_REQUIRE_VALID(options) \
+    ((options).find_bad() == nullptr          \
+         ? void()                             \
+         : ::coterie::detail::assert_failed((options).find_bad(), __FILE__, __LINE__))
+#elif !defined(COTERIE_DETAIL_REQUIRE_VALID)
+
+#define COTERIE_DETAIL_REQUIRE_VALID(options)                                             \
+    do {                                                                                  \
+        if (const char* const bad_option = (options).find_bad())                          \
+            ::coterie::detail::print_broken_precondition(bad_option, __FILE__, __LINE__); \
+        COTERIE_ASSERT((options).find_bad() == nullptr);                                  \
+    } while (false)
 #endif
 
 namespace coterie::inline v0 {
@@ -465,6 +478,11 @@ struct kernel_clock_options {
     kernel_clock_rule rule = kernel_clock_rule::sync_flag;
 
     std::chrono::nanoseconds additional_error{0};
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (additional_error.count() < 0) return "additional_error: expected 0 or more";
+        return nullptr;
+    }
 };
 
 class kernel_clock_error {
@@ -473,7 +491,7 @@ public:
 
     explicit constexpr kernel_clock_error(const kernel_clock_options& options) noexcept
         : options_(options) {
-        COTERIE_ASSERT(options.additional_error.count() >= 0);
+        COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
     [[nodiscard]] clock_error_bound read() const noexcept;
@@ -527,6 +545,11 @@ struct clock_interval {
 struct bounded_clock_options {
 
     std::chrono::nanoseconds cache_for = std::chrono::milliseconds(100);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (cache_for.count() < 0) return "cache_for: expected 0 or more";
+        return nullptr;
+    }
 };
 
 template <wall_clock Clock = system_clock, clock_error_source Source = kernel_clock_error,
@@ -542,7 +565,7 @@ public:
           clock_(std::forward<Clock>(clock)),
           source_(std::forward<Source>(source)),
           steady_(std::forward<SteadyClock>(steady)) {
-        COTERIE_ASSERT(options.cache_for.count() >= 0);
+        COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
     [[nodiscard]] constexpr clock_interval now();
@@ -2016,6 +2039,8 @@ template <replica_name Replica = replica_id>
 class version_vector {
 public:
 
+    static constexpr bool is_totally_ordered = false;
+
     [[nodiscard]] std::uint64_t at(const Replica& r) const { return seen_.at(r); }
 
     [[nodiscard]] bool contains(const dot<Replica>& d) const {
@@ -2082,6 +2107,9 @@ struct dot_range {
 template <replica_name Replica = replica_id>
 class causal_context {
 public:
+
+    static constexpr bool is_totally_ordered = false;
+
     using range = dot_range<Replica>;
 
     [[nodiscard]] bool contains(const dot<Replica>& d) const {
@@ -2381,6 +2409,8 @@ namespace coterie::inline v0::causality {
 template <std::regular Value, replica_name Replica = replica_id>
 class dotted_version_vector_set {
 public:
+
+    static constexpr bool is_totally_ordered = false;
 
     using context_type = version_vector<Replica>;
 
@@ -2748,10 +2778,7 @@ public:
     constexpr hybrid_rules(std::chrono::milliseconds max_offset,
                            std::chrono::milliseconds mark_ahead) noexcept
         : max_offset_(static_cast<std::uint64_t>(max_offset.count())),
-          mark_ahead_(static_cast<std::uint64_t>(mark_ahead.count())) {
-        COTERIE_ASSERT(max_offset.count() >= 0);
-        COTERIE_ASSERT(mark_ahead.count() >= 0);
-    }
+          mark_ahead_(static_cast<std::uint64_t>(mark_ahead.count())) {}
 
     template <class Duration>
     static constexpr bool goes_on(std::uint64_t word,
@@ -2866,6 +2893,17 @@ inline constexpr bool keeps_mark = !std::is_same_v<std::remove_cvref_t<Mark>, no
 
 }
 
+// <coterie/core/detail/checked.hpp>
+namespace coterie::inline v0::detail {
+
+template <class Options>
+[[nodiscard]] constexpr Options& checked(Options& options) {
+    COTERIE_DETAIL_REQUIRE_VALID(options);
+    return options;
+}
+
+}
+
 // <coterie/core/sharing.hpp>
 namespace coterie::inline v0::detail {
 
@@ -2973,6 +3011,12 @@ struct hybrid_clock_options {
     std::chrono::milliseconds max_offset = std::chrono::milliseconds(500);
 
     std::chrono::milliseconds mark_ahead = std::chrono::milliseconds(500);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (max_offset.count() < 0) return "max_offset: expected 0 or more";
+        if (mark_ahead.count() < 0) return "mark_ahead: expected 0 or more";
+        return nullptr;
+    }
 };
 
 template <wall_clock Clock = system_clock, high_water_mark Mark = no_mark>
@@ -2981,7 +3025,7 @@ public:
 
     explicit constexpr hybrid_logical_clock(const hybrid_clock_options& options = {},
                                             Clock clock = Clock(), Mark mark = Mark())
-        : rules_(options.max_offset, options.mark_ahead),
+        : rules_(coterie::detail::checked(options).max_offset, options.mark_ahead),
           clock_(std::forward<Clock>(clock)),
           mark_(std::forward<Mark>(mark)) {
         [[maybe_unused]] const auto begun = resume();
@@ -3053,7 +3097,7 @@ public:
 
     explicit atomic_hybrid_logical_clock(const hybrid_clock_options& options = {},
                                          Clock clock = Clock(), Mark mark = Mark())
-        : rules_(options.max_offset, options.mark_ahead),
+        : rules_(coterie::detail::checked(options).max_offset, options.mark_ahead),
           clock_(std::forward<Clock>(clock)),
           mark_(std::forward<Mark>(mark)) {
         [[maybe_unused]] const auto begun = resume();
@@ -3246,11 +3290,17 @@ public:
     explicit constexpr lamport_clock(std::uint64_t time) noexcept : time_(time) {}
 
     [[nodiscard]] constexpr std::expected<std::uint64_t, clock_errc> tick() noexcept {
-        return receive(0);
+        return receive(std::uint64_t{0});
     }
 
     [[nodiscard]] constexpr std::expected<std::uint64_t, clock_errc> receive(
         std::uint64_t remote, std::uint64_t max_ahead = detail::any_lamport_time) noexcept;
+
+    template <std::signed_integral Time>
+    [[nodiscard]] constexpr std::expected<std::uint64_t, clock_errc> receive(
+        Time remote, std::uint64_t max_ahead = detail::any_lamport_time) noexcept {
+        return receive(static_cast<std::uint64_t>(remote < 0 ? 0 : remote), max_ahead);
+    }
 
     [[nodiscard]] constexpr std::uint64_t time() const noexcept { return time_; }
 
@@ -3272,10 +3322,17 @@ public:
     basic_atomic_lamport_clock(const basic_atomic_lamport_clock&) = delete;
     basic_atomic_lamport_clock& operator=(const basic_atomic_lamport_clock&) = delete;
 
-    [[nodiscard]] std::expected<std::uint64_t, clock_errc> tick() noexcept { return receive(0); }
+    [[nodiscard]] std::expected<std::uint64_t, clock_errc> tick() noexcept {
+        return receive(std::uint64_t{0});
+    }
 
     [[nodiscard]] std::expected<std::uint64_t, clock_errc> receive(
         std::uint64_t remote, std::uint64_t max_ahead = any_lamport_time) noexcept;
+    template <std::signed_integral Time>
+    [[nodiscard]] std::expected<std::uint64_t, clock_errc> receive(
+        Time remote, std::uint64_t max_ahead = any_lamport_time) noexcept {
+        return receive(static_cast<std::uint64_t>(remote < 0 ? 0 : remote), max_ahead);
+    }
 
     [[nodiscard]] std::uint64_t time() const noexcept {
         return time_.load(std::memory_order_acquire);
@@ -3474,6 +3531,9 @@ namespace coterie::inline v0::causality {
 template <replica_name Replica = replica_id>
 class vector_clock {
 public:
+
+    static constexpr bool is_totally_ordered = false;
+
     vector_clock() = default;
     explicit vector_clock(version_vector<Replica> events) : events_(std::move(events)) {}
 
@@ -5170,6 +5230,8 @@ enum class record_log_errc : std::uint8_t {
     record_too_large,
 
     too_much_collected,
+
+    bad_option,
 };
 
 [[nodiscard]] constexpr const char* describe(record_log_errc code) noexcept {
@@ -5185,6 +5247,7 @@ enum class record_log_errc : std::uint8_t {
         case record_log_errc::record_too_large: return "the record is too large";
         case record_log_errc::too_much_collected:
             return "too many bytes are collected, call write()";
+        case record_log_errc::bad_option: return "bad option";
     }
     return "unknown record log error";
 }
@@ -5201,6 +5264,8 @@ struct record_log_error {
 
     file_errc cause = file_errc::io_error;
 
+    std::string_view option{};
+
     template <class Out>
     constexpr void append_to(Out& out) const {
         out.append(file);
@@ -5210,6 +5275,9 @@ struct record_log_error {
         }
         if (!file.empty()) out.append(": ");
         out.append(code == record_log_errc::files_failed ? describe(cause) : describe(code));
+        if (option.empty()) return;
+        out.append(": ");
+        out.append(option);
     }
 
     friend bool operator==(const record_log_error&, const record_log_error&) = default;
@@ -5447,32 +5515,6 @@ template <versioned T>
 
 }
 
-// <coterie/crdt/error.hpp>
-namespace coterie::inline v0::crdt {
-
-enum class crdt_errc : std::uint8_t {
-
-    dots_exhausted,
-
-    counter_overflow,
-
-    not_enough_quota,
-
-    reused_dot,
-};
-
-[[nodiscard]] constexpr const char* describe(crdt_errc code) noexcept {
-    switch (code) {
-        case crdt_errc::dots_exhausted: return "dots of the replica are exhausted";
-        case crdt_errc::counter_overflow: return "counter would overflow";
-        case crdt_errc::not_enough_quota: return "replica has not enough quota";
-        case crdt_errc::reused_dot: return "one dot names two different things";
-    }
-    return "unknown crdt error";
-}
-
-}
-
 // <coterie/crdt/lattice.hpp>
 namespace coterie::inline v0::crdt {
 
@@ -5499,6 +5541,342 @@ concept lendable = requires { requires Value::is_lendable; };
 
 }
 
+// <coterie/crdt/anti_entropy_message.hpp>
+namespace coterie::inline v0::crdt {
+
+struct anti_entropy_part {
+    bool is_acknowledgement = false;
+    std::uint64_t number = 0;
+    std::uint64_t size = 0;
+
+    std::uint64_t offset = 0;
+    std::vector<std::byte> bytes{};
+
+    friend bool operator==(const anti_entropy_part&, const anti_entropy_part&) = default;
+};
+
+template <delta_lattice State>
+struct anti_entropy_message {
+    std::uint64_t session = 0;
+
+    std::uint64_t up_to = 0;
+
+    std::optional<State> delta = std::nullopt;
+
+    std::uint64_t since = 0;
+    std::uint64_t receiver = 0;
+
+    std::optional<anti_entropy_part> part = std::nullopt;
+
+    friend bool operator==(const anti_entropy_message&, const anti_entropy_message&) = default;
+};
+
+}
+
+template <coterie::crdt::delta_lattice State>
+    requires coterie::encodable<State>
+struct coterie::codec<coterie::crdt::anti_entropy_message<State>> {
+    using message = crdt::anti_entropy_message<State>;
+
+    static void encode(writer& w, const message& m) {
+        const std::size_t begin = w.size();
+        for (const std::uint64_t number : {m.session, m.receiver, m.since, m.up_to})
+            w.varint(number);
+        if (m.part.has_value()) {
+            w.fixed(m.part->is_acknowledgement ? acknowledgement_kind : part_kind);
+            for (const std::uint64_t number : {m.part->number, m.part->size, m.part->offset})
+                w.varint(number);
+            w.bytes(m.part->bytes);
+        } else {
+            encode_to(w, m.delta);
+        }
+        w.fixed(crc32c(w.written_since(begin)));
+    }
+    static std::expected<message, decode_error> decode(reader& r) {
+        const std::size_t begin = r.offset();
+        message m;
+        for (std::uint64_t* number : {&m.session, &m.receiver, &m.since, &m.up_to})
+            *number = r.varint();
+        const auto kind = r.fixed<std::uint8_t>();
+        if (kind == delta_kind) {
+            m.delta = r.value<State>();
+        } else if (kind == part_kind || kind == acknowledgement_kind) {
+            crdt::anti_entropy_part part{.is_acknowledgement = kind == acknowledgement_kind};
+            for (std::uint64_t* number : {&part.number, &part.size, &part.offset})
+                *number = r.varint();
+            const auto bytes = r.bytes();
+            if (r.count_memory(bytes.size(), 1)) part.bytes.assign(bytes.begin(), bytes.end());
+            m.part = std::move(part);
+        } else if (kind != answer_kind) {
+            r.fail(decode_errc::invalid_value);
+        }
+        const std::uint32_t sum = crc32c(r.read_since(begin));
+        if (r.fixed<std::uint32_t>() != sum) r.fail(decode_errc::damaged);
+        return r.result(std::move(m));
+    }
+
+private:
+
+    static constexpr std::uint8_t answer_kind = 0, delta_kind = 1, part_kind = 2,
+                                  acknowledgement_kind = 3;
+};
+
+// <coterie/crdt/error.hpp>
+namespace coterie::inline v0::crdt {
+
+enum class crdt_errc : std::uint8_t {
+
+    dots_exhausted,
+
+    counter_overflow,
+
+    not_enough_quota,
+
+    reused_dot,
+
+    invalid_amount,
+
+    foreign_value,
+
+    update_in_progress,
+};
+
+[[nodiscard]] constexpr const char* describe(crdt_errc code) noexcept {
+    switch (code) {
+        case crdt_errc::dots_exhausted: return "dots of the replica are exhausted";
+        case crdt_errc::counter_overflow: return "counter would overflow";
+        case crdt_errc::not_enough_quota: return "replica has not enough quota";
+        case crdt_errc::reused_dot: return "one dot names two different things";
+        case crdt_errc::invalid_amount: return "amount is negative, fractional or too large";
+        case crdt_errc::foreign_value: return "value is not from this key of this map";
+        case crdt_errc::update_in_progress: return "changed from inside its own update";
+    }
+    return "unknown crdt error";
+}
+
+}
+
+// <coterie/crdt/detail/change_function.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+template <class Value>
+using change_result = std::expected<std::optional<Value>, crdt_errc>;
+
+template <class Result>
+inline constexpr bool is_expected = false;
+template <class T, class Error>
+inline constexpr bool is_expected<std::expected<T, Error>> = true;
+
+template <class Value, class F>
+change_result<Value> call_change(F& f, Value& value) {
+    using result = std::invoke_result_t<F&, Value&>;
+    using plain = std::remove_cvref_t<result>;
+    if constexpr (std::convertible_to<result, std::expected<Value, crdt_errc>>) {
+        std::expected<Value, crdt_errc> returned = f(value);
+        if (!returned.has_value()) return std::unexpected(returned.error());
+        return std::optional<Value>(std::move(*returned));
+    } else if constexpr (is_expected<plain>) {
+        static_assert(std::same_as<typename plain::error_type, crdt_errc>,
+                      "the function of an update reports a failure as a crdt_errc");
+        const plain returned = f(value);
+        if (!returned.has_value()) return std::unexpected(returned.error());
+        return {};
+    } else if constexpr (std::same_as<plain, crdt_errc>) {
+        return std::unexpected(f(value));
+    } else {
+        (void)f(value);
+        return {};
+    }
+}
+
+}
+
+// <coterie/crdt/detail/journal.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+template <class Value>
+struct journal {
+    Value delta;
+
+    std::optional<Value> before;
+};
+
+template <class Derived>
+class journaled {
+public:
+    journaled& operator=(const journaled& other) {
+        if (this != &other) keep_whole();
+        return *this;
+    }
+    journaled& operator=(journaled&& other) noexcept {
+        keep_whole();
+        other.keep_whole();
+        return *this;
+    }
+    ~journaled() = default;
+
+    friend bool operator==(const journaled&, const journaled&) noexcept { return true; }
+
+private:
+    friend Derived;
+    template <class Value>
+    friend class journaling;
+
+    journaled() = default;
+    journaled(const journaled&  ) noexcept {}
+    journaled(journaled&& other) noexcept { other.keep_whole(); }
+
+    void record(const Derived& delta) {
+        if (journal_ != nullptr) journal_->delta.merge(delta);
+    }
+
+    void record_merge(const Derived& other) {
+        if (journal_ != nullptr) record(other.delta_since(static_cast<const Derived&>(*this)));
+    }
+    void keep_whole() {
+        if (journal_ != nullptr && !journal_->before.has_value())
+            journal_->before.emplace(static_cast<const Derived&>(*this));
+    }
+
+    journal<Derived>* journal_ = nullptr;
+};
+
+template <class Value>
+class journaling {
+public:
+    explicit journaling(Value& value) : value_(&value) { value.journal_ = &journal_; }
+    journaling(const journaling&) = delete;
+    journaling& operator=(const journaling&) = delete;
+    ~journaling() {
+        value_->journal_ = nullptr;
+        if (journal_.before.has_value()) *value_ = std::move(*journal_.before);
+    }
+
+    [[nodiscard]] Value finish() {
+        value_->journal_ = nullptr;
+        if (journal_.before.has_value()) {
+            journal_.delta.merge(value_->delta_since(*journal_.before));
+            journal_.before->merge(journal_.delta);
+        }
+        return std::move(journal_.delta);
+    }
+
+private:
+    Value* value_;
+    journal<Value> journal_;
+};
+
+}
+
+// <coterie/crdt/detail/apply_change.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+template <class Value>
+concept has_journal = std::derived_from<Value, journaled<Value>>;
+
+template <class Value>
+struct rollback {
+    explicit rollback(Value& v) : value(&v), before(v) {}
+    rollback(const rollback&) = delete;
+    rollback& operator=(const rollback&) = delete;
+    ~rollback() {
+        if (value != nullptr) *value = std::move(before);
+    }
+    Value* value;
+    Value before;
+};
+
+template <delta_lattice Value, class F>
+std::expected<Value, crdt_errc> apply_change(Value& value, F& f) {
+    const auto call = [&]() -> std::expected<void, crdt_errc> {
+        const auto returned = call_change(f, value);
+        if (!returned.has_value()) return std::unexpected(returned.error());
+        if (returned->has_value()) value.merge(**returned);
+        return {};
+    };
+    if constexpr (lendable<Value>) {
+        lending<Value> work(value);
+        auto delta = work.call(f);
+        if (delta.has_value()) work.keep();
+        return delta;
+    } else if constexpr (has_journal<Value>) {
+        journaling<Value> work(value);
+        if (const auto done = call(); !done.has_value()) return std::unexpected(done.error());
+        return work.finish();
+    } else {
+        rollback<Value> work(value);
+        if (const auto done = call(); !done.has_value()) return std::unexpected(done.error());
+
+        if (!(work.before <= value)) value.merge(work.before);
+        Value delta = value.delta_since(work.before);
+        work.value = nullptr;
+        return delta;
+    }
+}
+
+}
+
+// <coterie/crdt/detail/part_transfer.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+class outgoing_parts {
+public:
+    outgoing_parts(std::uint64_t since, std::vector<std::byte> bytes) noexcept
+        : bytes_(std::move(bytes)), since_(since) {}
+
+    [[nodiscard]] std::uint64_t since() const noexcept { return since_; }
+    [[nodiscard]] std::size_t size() const noexcept { return bytes_.size(); }
+
+    [[nodiscard]] anti_entropy_part next(std::size_t offset, std::size_t most) {
+        auto some = std::span(bytes_).subspan(offset);
+        if (some.size() > most) some = some.first(most);
+        return {false, ++number_, size(), offset, {some.begin(), some.end()}};
+    }
+    [[nodiscard]] anti_entropy_part probe() const { return {.number = number_, .size = size()}; }
+
+    [[nodiscard]] bool is_current(const anti_entropy_part& acknowledgement) const noexcept {
+        return acknowledgement.number == number_;
+    }
+
+private:
+    std::vector<std::byte> bytes_;
+    std::uint64_t since_;
+    std::uint64_t number_ = 0;
+};
+
+class incoming_parts {
+public:
+
+    bool take(std::uint64_t up_to, const anti_entropy_part& part) {
+        if (up_to > up_to_) {
+            *this = incoming_parts();
+            up_to_ = up_to;
+            size_ = part.size;
+        }
+        const bool is_next = up_to == up_to_ && part.offset == arrived_ && !part.bytes.empty() &&
+                             part.bytes.size() <= size_ - arrived_;
+        if (!is_next) return false;
+        bytes_.insert(bytes_.end(), part.bytes.begin(), part.bytes.end());
+        arrived_ += part.bytes.size();
+        return arrived_ == size_;
+    }
+
+    [[nodiscard]] std::vector<std::byte> release() noexcept { return std::exchange(bytes_, {}); }
+
+    [[nodiscard]] anti_entropy_part acknowledge(std::uint64_t up_to,
+                                                const anti_entropy_part& part) const {
+        return {true, part.number, part.size, up_to == up_to_ ? arrived_ : part.size};
+    }
+
+private:
+    std::vector<std::byte> bytes_;
+    std::uint64_t up_to_ = 0;
+    std::uint64_t size_ = 0;
+    std::uint64_t arrived_ = 0;
+};
+
+}
+
 // <coterie/crdt/anti_entropy.hpp>
 namespace coterie::inline v0::crdt {
 
@@ -5511,6 +5889,10 @@ enum class anti_entropy_errc : std::uint8_t {
     ends_too_early,
 
     reused_dot,
+
+    too_large,
+
+    undecodable_parts,
 };
 
 [[nodiscard]] constexpr const char* describe(anti_entropy_errc code) noexcept {
@@ -5519,6 +5901,8 @@ enum class anti_entropy_errc : std::uint8_t {
         case anti_entropy_errc::never_sent: return "acknowledgement of a delta that was never sent";
         case anti_entropy_errc::ends_too_early: return "delta ends before it begins";
         case anti_entropy_errc::reused_dot: return "one dot names two different things";
+        case anti_entropy_errc::too_large: return "state is larger than max_state_bytes";
+        case anti_entropy_errc::undecodable_parts: return "parts of a delta do not decode";
     }
     return "unknown anti-entropy error";
 }
@@ -5530,6 +5914,18 @@ struct anti_entropy_options {
     std::chrono::nanoseconds interval = std::chrono::milliseconds(100);
 
     std::size_t max_deltas = 1024;
+
+    std::size_t max_part_bytes = std::size_t{1} << 20;
+
+    std::size_t max_state_bytes = std::size_t{1} << 30;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (interval.count() <= 0) return "interval: expected more than 0";
+        if (max_deltas == 0) return "max_deltas: expected more than 0";
+        if (max_part_bytes == 0) return "max_part_bytes: expected more than 0";
+        if (max_state_bytes == 0) return "max_state_bytes: expected more than 0";
+        return nullptr;
+    }
 };
 
 struct anti_entropy_status {
@@ -5545,24 +5941,12 @@ struct anti_entropy_status {
     std::uint64_t refused_never_sent = 0;
     std::uint64_t refused_ends_too_early = 0;
     std::uint64_t refused_reused_dot = 0;
+    std::uint64_t parts_sent = 0;
+    std::uint64_t refused_parts = 0;
 
     void append_to(std::string& out) const;
 
     friend bool operator==(const anti_entropy_status&, const anti_entropy_status&) = default;
-};
-
-template <delta_lattice State>
-struct anti_entropy_message {
-    std::uint64_t session = 0;
-
-    std::uint64_t up_to = 0;
-
-    std::optional<State> delta = std::nullopt;
-
-    std::uint64_t since = 0;
-    std::uint64_t receiver = 0;
-
-    friend bool operator==(const anti_entropy_message&, const anti_entropy_message&) = default;
 };
 
 template <delta_lattice State, std::regular Address>
@@ -5584,8 +5968,7 @@ public:
     anti_entropy(std::uint64_t session, std::vector<Address> peers, State state = State(),
                  const anti_entropy_options& options = {})
         : session_(session), options_(options), state_(std::move(state)) {
-        COTERIE_ASSERT(options.interval.count() > 0);
-        COTERIE_ASSERT(options.max_deltas > 0);
+        COTERIE_DETAIL_REQUIRE_VALID(options);
         for (auto& p : peers) add_peer(std::move(p));
     }
     COTERIE_DETAIL_DEPRECATED("pass the session first")
@@ -5595,13 +5978,27 @@ public:
 
     [[nodiscard]] const State& state() const noexcept { return state_; }
 
+    [[nodiscard]] causality::replica_id own_id(std::uint64_t node) const noexcept {
+        return {.id = node, .incarnation = session_};
+    }
+
     template <class F>
     std::expected<void, crdt_errc> update(steady_time now, F&& f) {
+        if (is_updating_) return std::unexpected(crdt_errc::update_in_progress);
         attempt work(*this, now);
-        std::expected<State, crdt_errc> delta = f(state_);
+        auto delta = detail::apply_change(state_, f);
         if (!delta.has_value()) return std::unexpected(delta.error());
-        work.succeed(*delta);
         buffer(std::move(*delta), std::nullopt);
+        work.succeed();
+        wake(now);
+        return {};
+    }
+
+    std::expected<void, crdt_errc> merge(steady_time now, State delta) {
+        if (is_updating_) return std::unexpected(crdt_errc::update_in_progress);
+        if (has_reused_dot(delta)) return std::unexpected(crdt_errc::reused_dot);
+        state_.merge(delta);
+        buffer(std::move(delta), std::nullopt);
         wake(now);
         return {};
     }
@@ -5658,6 +6055,10 @@ private:
         std::vector<early_delta> early{};
         std::optional<std::uint64_t> session = std::nullopt;
 
+        std::optional<detail::outgoing_parts> outgoing = std::nullopt;
+        detail::incoming_parts incoming{};
+        bool reads_parts = false;
+
         [[nodiscard]] bool lacks_state() const noexcept { return confirmed < state_from; }
         [[nodiscard]] bool is_state_sent() const noexcept { return sent >= state_from; }
         [[nodiscard]] bool is_answer_due() const noexcept { return confirmed < sent; }
@@ -5698,18 +6099,30 @@ private:
     }
 
     void buffer(State delta, std::optional<Address> from) {
-        if (deltas_.size() == options_.max_deltas) {
-            const std::uint64_t lost = deltas_.front().number;
-            deltas_.erase(deltas_.begin());
-            forgotten_ = lost;
+        deltas_.push_back({next_++, std::move(delta), std::move(from)});
+        if (deltas_.size() > options_.max_deltas) shorten_buffer();
+        forget_acknowledged();
+    }
+
+    void shorten_buffer() {
+        const std::uint64_t oldest = deltas_[0].number;
+        bool is_awaited = false;
+        for (const peer& p : peers_)
+            is_awaited = is_awaited || (p.outgoing.has_value() && p.offered <= oldest);
+        if (is_awaited) {
+
+            deltas_[0].delta.merge(deltas_[1].delta);
+            deltas_[1].delta = std::move(deltas_[0].delta);
+            if (deltas_[1].from != deltas_[0].from) deltas_[1].from.reset();
+        } else {
+            forgotten_ = oldest;
 
             for (peer& p : peers_) {
-                const bool is_too_far_behind = p.offered <= lost || p.heard <= lost;
+                const bool is_too_far_behind = p.offered <= oldest || p.heard <= oldest;
                 if (p.is_state_sent() && is_too_far_behind) p.state_from = p.sent + 1;
             }
         }
-        deltas_.push_back({next_++, std::move(delta), std::move(from)});
-        forget_acknowledged();
+        deltas_.erase(deltas_.begin());
     }
 
     void forget_acknowledged() {
@@ -5730,6 +6143,9 @@ private:
         if (!is_another) return;
         p.received = 0;
         p.early.clear();
+        p.outgoing.reset();
+        p.incoming = {};
+        p.reads_parts = false;
         p.lose_state();
         wake(now);
     }
@@ -5739,7 +6155,15 @@ private:
     void take_in(peer& from, std::uint64_t up_to, const State& delta, steady_time now, output& out);
     static void keep_early(peer& from, const message& m, std::size_t most);
 
-    void send(peer& p, State delta, std::uint64_t since, steady_time now, output& out);
+    std::expected<void, error> on_part(peer& from, const message& m, steady_time now, output& out);
+    void on_acknowledged_part(peer& p, const message& m, steady_time now, output& out);
+
+    template <class Delta>
+    void send(peer& p, Delta&& delta, std::uint64_t since, steady_time now, output& out);
+    [[nodiscard]] bool must_go_in_parts(peer& p, const State& delta, std::uint64_t since,
+                                        output& out);
+    void send_part(peer& p, anti_entropy_part part, std::uint64_t since, output& out);
+    void ask(peer& p, output& out);
     void send_news(peer& p, steady_time now, output& out);
     void repeat(peer& p, steady_time now, output& out);
     [[nodiscard]] std::optional<State> join_from(std::uint64_t first, const peer& p) const;
@@ -5767,47 +6191,29 @@ private:
     std::uint64_t forgotten_ = 0;
     std::optional<steady_time> due_;
     anti_entropy_status counts_;
+    bool is_updating_ = false;
 };
 
 template <delta_lattice State, std::regular Address>
 class anti_entropy<State, Address>::attempt {
 public:
-    attempt(anti_entropy& replica, steady_time now)
-        : replica_(&replica), now_(now), before_(replica.state_) {}
+    attempt(anti_entropy& replica, steady_time now) : replica_(&replica), now_(now) {
+        replica.is_updating_ = true;
+    }
     attempt(const attempt&) = delete;
     attempt& operator=(const attempt&) = delete;
     ~attempt() {
-        if (has_succeeded_) return;
-        if constexpr (is_copied) {
-            replica_->state_ = std::move(before_);
-        } else if constexpr (!detail::lendable<State>) {
-            for (peer& p : replica_->peers_) p.lose_state();
-            replica_->wake(now_);
-        }
+        replica_->is_updating_ = false;
+        if (has_succeeded_ || !detail::has_journal<State>) return;
+        for (peer& p : replica_->peers_) p.lose_state();
+        replica_->wake(now_);
     }
 
-    void succeed(State& delta) {
-        if constexpr (detail::lendable<State>) {
-            before_.reconcile(delta);
-            before_.keep();
-        }
-        has_succeeded_ = true;
-    }
+    void succeed() noexcept { has_succeeded_ = true; }
 
 private:
-    struct nothing_kept {
-        explicit nothing_kept(State&  ) noexcept {}
-    };
-    static constexpr bool is_copied = requires { requires State::is_cheap_to_copy; };
-    using kept =
-        std::conditional_t<is_copied, State,
-                           typename std::conditional_t<detail::lendable<State>,
-                                                       std::type_identity<detail::lending<State>>,
-                                                       std::type_identity<nothing_kept>>::type>;
-
     anti_entropy* replica_;
     steady_time now_;
-    kept before_;
     bool has_succeeded_ = false;
 };
 
@@ -5823,6 +6229,8 @@ inline void anti_entropy_status::append_to(std::string& out) const {
     append_field(out, "refused_never_sent", refused_never_sent);
     append_field(out, "refused_ends_too_early", refused_ends_too_early);
     append_field(out, "refused_reused_dot", refused_reused_dot);
+    if (parts_sent != 0) append_field(out, "parts_sent", parts_sent);
+    if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
 }
 
 template <delta_lattice State, std::regular Address>
@@ -5844,6 +6252,8 @@ std::unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error ca
         case error::never_sent: ++counts_.refused_never_sent; break;
         case error::ends_too_early: ++counts_.refused_ends_too_early; break;
         case error::reused_dot: ++counts_.refused_reused_dot; break;
+        case error::too_large:
+        case error::undecodable_parts: ++counts_.refused_parts; break;
     }
     return std::unexpected(cause);
 }
@@ -5861,7 +6271,10 @@ template <delta_lattice State, std::regular Address>
 std::optional<anti_entropy_errc> anti_entropy<State, Address>::fault_of(const peer* sender,
                                                                         const message& m) const {
     if (sender == nullptr) return error::unknown_peer;
-    if (!m.delta.has_value()) {
+    if (m.part.has_value() && !m.part->is_acknowledgement) {
+        if (m.up_to < m.since) return error::ends_too_early;
+        if (m.part->size > options_.max_state_bytes) return error::too_large;
+    } else if (!m.delta.has_value()) {
         const bool is_of_earlier_life = m.session != session_;
         if (!is_of_earlier_life && (m.up_to > sender->sent || m.since > sender->sent))
             return error::never_sent;
@@ -5880,12 +6293,62 @@ std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive(con
                                                                              output& out) {
     peer* const sender = find(from);
     if (const auto fault = fault_of(sender, m)) return refuse(*fault);
+    if (m.part.has_value() && !m.part->is_acknowledgement) return on_part(*sender, m, now, out);
     if (m.delta.has_value()) {
         on_delta(*sender, m, now, out);
     } else if (m.session == session_) {
-        on_answer(*sender, m, now, out);
+        const bool was_in_transfer = sender->outgoing.has_value();
+        if (m.part.has_value()) {
+            on_acknowledged_part(*sender, m, now, out);
+        } else {
+            on_answer(*sender, m, now, out);
+        }
+
+        if (was_in_transfer && !sender->outgoing.has_value()) {
+            wake(now);
+            tick(now, out);
+        }
     }
     return {};
+}
+
+template <delta_lattice State, std::regular Address>
+std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::on_part(peer& from,
+                                                                             const message& m,
+                                                                             steady_time now,
+                                                                             output& out) {
+    if constexpr (encodable<State>) {
+        hear_of(from, m.session, now);
+        from.reads_parts = true;
+        if (from.incoming.take(m.up_to, *m.part)) {
+
+            constexpr auto any = ~std::size_t{0};
+            auto delta = decode<State>(from.incoming.release(),
+                                       {.max_bytes = any, .max_elements = any, .max_memory = any});
+            if (!delta.has_value()) return refuse(error::undecodable_parts);
+            if (has_reused_dot(*delta)) return refuse(error::reused_dot);
+            on_delta(from, {m.session, m.up_to, std::move(*delta), m.since}, now, out);
+        }
+        out.messages.push_back({.to = from.at,
+                                .message = {m.session, m.up_to, std::nullopt, m.since, session_,
+                                            from.incoming.acknowledge(m.up_to, *m.part)}});
+        return {};
+    } else {
+        return refuse(error::undecodable_parts);
+    }
+}
+
+template <delta_lattice State, std::regular Address>
+void anti_entropy<State, Address>::on_acknowledged_part(peer& p, const message& m, steady_time now,
+                                                        output& out) {
+    hear_of(p, m.receiver, now);
+    p.reads_parts = true;
+    p.heard = next_;
+    if (!p.outgoing.has_value() || m.up_to != p.sent || !p.outgoing->is_current(*m.part)) return;
+    if (m.part->offset >= p.outgoing->size()) return p.outgoing.reset();
+    p.ask_at = after_interval(now);
+    const auto offset = static_cast<std::size_t>(m.part->offset);
+    send_part(p, p.outgoing->next(offset, options_.max_part_bytes), p.outgoing->since(), out);
 }
 
 template <delta_lattice State, std::regular Address>
@@ -5941,6 +6404,11 @@ void anti_entropy<State, Address>::on_answer(peer& p, const message& m, steady_t
                                              output& out) {
     hear_of(p, m.receiver, now);
     p.heard = next_;
+    if (p.outgoing.has_value()) {
+
+        if (m.up_to < p.sent) return;
+        p.outgoing.reset();
+    }
     if (p.confirmed < m.up_to) {
         p.confirmed = m.up_to;
         p.ask_at = after_interval(now);
@@ -5972,33 +6440,76 @@ void anti_entropy<State, Address>::tick(steady_time now, output& out) {
     due_.reset();
     for (peer& p : peers_) {
         const bool is_state_due = !p.is_state_sent() && !p.is_answer_due();
-        if (p.must_repeat(now) || is_state_due) {
-            repeat(p, now, out);
-        } else if (p.is_state_sent()) {
-            send_news(p, now, out);
-        }
-        if (!p.is_answer_due()) continue;
-        if (now >= p.ask_at && !p.has_lost()) {
-            p.ask_at = after_interval(now);
-
-            for (int copies = bernoulli(random_, 0.25) ? 2 : 1; copies > 0; --copies) {
-                ++counts_.questions_sent;
-                out.messages.push_back(
-                    {.to = p.at, .message = {session_, p.sent, State(), p.sent}, .via = p.via()});
+        if (!p.outgoing.has_value()) {
+            if (p.must_repeat(now) || is_state_due) {
+                repeat(p, now, out);
+            } else if (p.is_state_sent()) {
+                send_news(p, now, out);
             }
         }
-        wake(p.has_lost() ? p.repeat_at : p.ask_at);
+        if (!p.is_answer_due()) continue;
+        const bool is_repeated_next = p.has_lost() && !p.outgoing.has_value();
+        if (now >= p.ask_at && !is_repeated_next) {
+            p.ask_at = after_interval(now);
+            ask(p, out);
+        }
+        wake(is_repeated_next ? p.repeat_at : p.ask_at);
     }
     forget_acknowledged();
 }
 
 template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::send(peer& p, State delta, std::uint64_t since, steady_time now,
-                                        output& out) {
+void anti_entropy<State, Address>::ask(peer& p, output& out) {
+
+    for (int copies = bernoulli(random_, 0.25) ? 2 : 1; copies > 0; --copies) {
+        ++counts_.questions_sent;
+        if (p.outgoing.has_value()) {
+            send_part(p, p.outgoing->probe(), p.outgoing->since(), out);
+        } else {
+            out.messages.push_back(
+                {.to = p.at, .message = {session_, p.sent, State(), p.sent}, .via = p.via()});
+        }
+    }
+}
+
+template <delta_lattice State, std::regular Address>
+template <class Delta>
+void anti_entropy<State, Address>::send(peer& p, Delta&& delta, std::uint64_t since,
+                                        steady_time now, output& out) {
     if (!p.is_answer_due()) p.ask_at = after_interval(now);
     p.offered = p.sent = next_;
-    out.messages.push_back(
-        {.to = p.at, .message = {session_, next_, std::move(delta), since}, .via = p.via()});
+    if (must_go_in_parts(p, delta, since, out)) return;
+    out.messages.push_back({.to = p.at,
+                            .message = {session_, next_, std::forward<Delta>(delta), since},
+                            .via = p.via()});
+}
+
+template <delta_lattice State, std::regular Address>
+bool anti_entropy<State, Address>::must_go_in_parts(peer& p, const State& delta,
+                                                    std::uint64_t since, output& out) {
+    if constexpr (encodable<State>) {
+        std::vector<std::byte> bytes = encode(delta);
+        if (bytes.size() <= options_.max_part_bytes) return false;
+        if (p.reads_parts) {
+            p.outgoing.emplace(since, std::move(bytes));
+            send_part(p, p.outgoing->next(0, options_.max_part_bytes), since, out);
+            return true;
+        }
+
+        send_part(p, {}, since, out);
+        return bytes.size() / 16 >= options_.max_part_bytes;
+    } else {
+        return false;
+    }
+}
+
+template <delta_lattice State, std::regular Address>
+void anti_entropy<State, Address>::send_part(peer& p, anti_entropy_part part, std::uint64_t since,
+                                             output& out) {
+    counts_.parts_sent += part.bytes.empty() ? 0U : 1U;
+    out.messages.push_back({.to = p.at,
+                            .message = {session_, p.sent, std::nullopt, since, 0, std::move(part)},
+                            .via = channel::stream});
 }
 
 template <delta_lattice State, std::regular Address>
@@ -6048,29 +6559,57 @@ std::optional<State> anti_entropy<State, Address>::join_from(std::uint64_t first
 
 }
 
-template <coterie::crdt::delta_lattice State>
-    requires coterie::encodable<State>
-struct coterie::codec<coterie::crdt::anti_entropy_message<State>> {
-    using message = crdt::anti_entropy_message<State>;
+// <coterie/crdt/detail/amount.hpp>
+namespace coterie::inline v0::crdt::detail {
 
-    static void encode(writer& w, const message& m) {
-        const std::size_t begin = w.size();
-        for (const std::uint64_t number : {m.session, m.receiver, m.since, m.up_to})
-            w.varint(number);
-        encode_to(w, m.delta);
-        w.fixed(crc32c(w.written_since(begin)));
+class amount {
+public:
+    constexpr amount() = default;
+
+    template <std::convertible_to<std::uint64_t> N>
+        requires(!std::is_class_v<N>)
+    constexpr amount(N n) noexcept
+        : is_negative_(+n < decltype(+n){}) {
+        if constexpr (std::floating_point<N>) {
+            const N size = is_negative_ ? -n : n;
+            if (size < static_cast<N>(0x1p64)) magnitude_ = static_cast<std::uint64_t>(size);
+            is_exact_ = static_cast<N>(magnitude_) == size;
+        } else {
+            magnitude_ = static_cast<std::uint64_t>(n);
+            if (is_negative_) magnitude_ = 0 - magnitude_;
+            if constexpr (sizeof(N) > sizeof(std::uint64_t))
+                is_exact_ = (is_negative_ ? -static_cast<N>(magnitude_) : magnitude_) == n;
+        }
     }
-    static std::expected<message, decode_error> decode(reader& r) {
-        const std::size_t begin = r.offset();
-        message m;
-        for (std::uint64_t* number : {&m.session, &m.receiver, &m.since, &m.up_to})
-            *number = r.varint();
-        m.delta = r.value<std::optional<State>>();
-        const std::uint32_t sum = crc32c(r.read_since(begin));
-        if (r.fixed<std::uint32_t>() != sum) r.fail(decode_errc::damaged);
-        return r.result(std::move(m));
+
+    template <std::convertible_to<std::uint64_t> N>
+        requires std::is_class_v<std::remove_cvref_t<N>>
+
+    constexpr amount(N&& n) : amount(number_in(std::forward<N>(n))) {}
+
+    [[nodiscard]] constexpr bool is_exact() const noexcept { return is_exact_; }
+    [[nodiscard]] constexpr bool is_negative() const noexcept { return is_negative_; }
+
+    [[nodiscard]] constexpr bool is_count() const noexcept { return is_exact_ && !is_negative_; }
+    [[nodiscard]] constexpr std::uint64_t magnitude() const noexcept { return magnitude_; }
+
+private:
+    template <class N>
+    static constexpr auto number_in(N&& n) {
+
+        if constexpr (requires { requires std::is_arithmetic_v<decltype(+std::forward<N>(n))>; }) {
+            return +std::forward<N>(n);
+        } else {
+            return static_cast<std::uint64_t>(std::forward<N>(n));
+        }
     }
+
+    std::uint64_t magnitude_ = 0;
+    bool is_negative_ = false;
+    bool is_exact_ = true;
 };
+
+}
 
 // <coterie/crdt/exact_sum.hpp>
 namespace coterie::inline v0::crdt::detail {
@@ -6177,14 +6716,20 @@ public:
 
     static constexpr bool is_removable = false;
 
-    std::expected<bounded_counter, crdt_errc> increment(const Replica& r, std::uint64_t n = 1) {
+    std::expected<bounded_counter, crdt_errc> increment(const Replica& r,
+                                                        detail::amount amount = 1) {
+        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+        const std::uint64_t n = amount.magnitude();
         if (n > ~std::uint64_t{0} - put_in().saturated()) {
             return std::unexpected(crdt_errc::counter_overflow);
         }
         return move(r, r, n);
     }
 
-    std::expected<bounded_counter, crdt_errc> decrement(const Replica& r, std::uint64_t n = 1) {
+    std::expected<bounded_counter, crdt_errc> decrement(const Replica& r,
+                                                        detail::amount amount = 1) {
+        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+        const std::uint64_t n = amount.magnitude();
         if (n > quota(r)) return std::unexpected(crdt_errc::not_enough_quota);
         const std::uint64_t before = taken_.at(r);
         if (n > ~std::uint64_t{0} - before) return std::unexpected(crdt_errc::counter_overflow);
@@ -6195,7 +6740,9 @@ public:
     }
 
     std::expected<bounded_counter, crdt_errc> transfer(const Replica& from, const Replica& to,
-                                                       std::uint64_t n) {
+                                                       detail::amount amount) {
+        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+        const std::uint64_t n = amount.magnitude();
         if (n > quota(from)) return std::unexpected(crdt_errc::not_enough_quota);
         if (from == to) return bounded_counter();
         return move(from, to, n);
@@ -6316,6 +6863,235 @@ struct coterie::codec<coterie::crdt::detail::quota_move<Replica>> {
     }
 };
 
+// <coterie/crdt/detail/type_signature.hpp>
+namespace coterie::inline v0::causality {
+
+class hybrid_timestamp;
+template <class Replica>
+struct lamport_timestamp;
+template <replica_name Replica>
+class version_vector;
+template <replica_name Replica>
+class vector_clock;
+template <replica_name Replica>
+class retired_replicas;
+template <replica_name Replica>
+class causal_context;
+template <std::regular Value, replica_name Replica>
+class dotted_version_vector_set;
+
+}
+
+namespace coterie::inline v0::crdt::detail {
+
+enum class type_tag : std::uint8_t {
+    opaque = 96,
+    named = 97,
+    nothing = 98,
+    boolean = 99,
+    byte = 100,
+    signed_byte = 101,
+    varint = 102,
+    svarint = 103,
+    fixed_unsigned = 104,
+    binary32 = 105,
+    binary64 = 106,
+    fixed_bytes = 107,
+    replica_id = 108,
+    hybrid_timestamp = 109,
+    list = 110,
+    optional = 111,
+    array = 112,
+    pair = 113,
+    counter_table = 114,
+    causal_context = 115,
+    dotted_version_vector_set = 116,
+};
+
+static_assert(!is_assigned(wire_type{std::to_underlying(type_tag::opaque)}));
+
+constexpr std::size_t child_count(wire_type type) noexcept {
+    using enum wire_type;
+    switch (type) {
+        case g_counter:
+        case pn_counter:
+        case bounded_counter:
+        case g_set:
+        case two_phase_set:
+        case max_register:
+        case min_register:
+        case ew_flag:
+        case dw_flag: return 1;
+        case or_set:
+        case rw_set:
+        case mv_register: return 2;
+        case lww_register:
+        case or_map: return 3;
+        case lww_map: return 4;
+    }
+    return 1;
+}
+
+struct type_node {
+    type_tag tag;
+    std::uint64_t number = 0;
+
+    [[nodiscard]] constexpr bool has_number() const noexcept {
+        using enum type_tag;
+        return tag == named || tag == fixed_unsigned || tag == fixed_bytes || tag == array;
+    }
+    [[nodiscard]] constexpr bool is_crdt() const noexcept {
+        return is_assigned(wire_type{std::to_underlying(tag)});
+    }
+    [[nodiscard]] constexpr std::size_t children() const noexcept {
+        if (is_crdt()) return child_count(wire_type{std::to_underlying(tag)});
+        if (tag == type_tag::pair || tag == type_tag::dotted_version_vector_set) return 2;
+        return tag >= type_tag::list ? 1 : 0;
+    }
+
+    void write(writer& w) const {
+        w.fixed(std::to_underlying(tag));
+        if (has_number()) w.varint(number);
+    }
+    static type_node read(reader& r) noexcept {
+        type_node node{type_tag{r.fixed<std::uint8_t>()}};
+        const bool is_known =
+            node.tag >= type_tag::opaque && node.tag <= type_tag::dotted_version_vector_set;
+        if (!is_known && !node.is_crdt()) (void)r.fail(decode_errc::invalid_value);
+        if (node.has_number()) node.number = r.varint();
+        return node;
+    }
+
+    friend constexpr bool operator==(const type_node&, const type_node&) = default;
+};
+
+template <class T>
+struct signature;
+
+template <type_node Node, class... Children>
+struct signature_of {
+    static void write(writer& w) {
+        Node.write(w);
+        (signature<Children>::write(w), ...);
+    }
+};
+
+template <type_tag Tag, class... Children>
+using tagged = signature_of<type_node{Tag}, Children...>;
+
+template <class T>
+type_node leaf_of() {
+    using enum type_tag;
+    if constexpr (coterie::detail::wire_integer<T>) {
+        if (sizeof(T) == 1) return {std::signed_integral<T> ? signed_byte : byte};
+        return {std::signed_integral<T> ? svarint : varint};
+    } else if constexpr (std::same_as<T, float> || std::same_as<T, double>) {
+        return {std::same_as<T, float> ? binary32 : binary64};
+    } else if constexpr (coterie::detail::byte_array_value<T> && requires { codec<T>::size; }) {
+        return {fixed_bytes, codec<T>::size};
+    } else if constexpr (requires { codec<T>::name_on_wire; }) {
+        const std::string_view name = codec<T>::name_on_wire;
+        return {named, crc32c(std::as_bytes(std::span(name)))};
+    } else {
+        return {opaque};
+    }
+}
+
+template <wire_type Type, class L>
+struct crdt_arguments {};
+template <wire_type Type, template <class...> class Crdt, class First, class... Rest>
+    requires(Type < user_wire_type<128> && child_count(Type) == 1 + sizeof...(Rest))
+struct crdt_arguments<Type, Crdt<First, Rest...>> {
+    static void write(writer& w) {
+
+        if constexpr (Type == wire_type::or_set && coterie::detail::wire_integer<First> &&
+                      std::unsigned_integral<First> && sizeof(First) > 1) {
+            type_node{type_tag::fixed_unsigned, sizeof(First)}.write(w);
+        } else {
+            signature<First>::write(w);
+        }
+        (signature<Rest>::write(w), ...);
+    }
+};
+
+template <class L>
+void write_crdt_signature(writer& w) {
+    constexpr wire_type type = L::type_on_wire;
+    w.fixed(std::to_underlying(type));
+    if constexpr (requires { crdt_arguments<type, L>::write(w); }) {
+        crdt_arguments<type, L>::write(w);
+    } else {
+        for (std::size_t i = 0; i < child_count(type); ++i) leaf_of<L>().write(w);
+    }
+}
+
+template <class T>
+struct signature {
+    static void write(writer& w) {
+        if constexpr (requires { requires is_assigned(T::type_on_wire); }) {
+            write_crdt_signature<T>(w);
+        } else {
+            leaf_of<T>().write(w);
+        }
+    }
+};
+
+template <>
+struct signature<nothing> : tagged<type_tag::nothing> {};
+template <>
+struct signature<bool> : tagged<type_tag::boolean> {};
+template <>
+struct signature<std::string> : tagged<type_tag::list, std::uint8_t> {};
+template <class T>
+struct signature<std::vector<T>> : tagged<type_tag::list, T> {};
+template <class T>
+struct signature<std::optional<T>> : tagged<type_tag::optional, T> {};
+template <class A, class B>
+struct signature<std::pair<A, B>> : tagged<type_tag::pair, A, B> {};
+template <class T, std::size_t N>
+struct signature<std::array<T, N>> : signature_of<type_node{type_tag::array, N}, T> {};
+template <class T>
+struct signature<std::array<T, 2>> : tagged<type_tag::pair, T, T> {};
+
+template <>
+struct signature<causality::replica_id> : tagged<type_tag::replica_id> {};
+template <>
+struct signature<causality::hybrid_timestamp> : tagged<type_tag::hybrid_timestamp> {};
+template <class R>
+struct signature<causality::lamport_timestamp<R>> : tagged<type_tag::pair, std::uint64_t, R> {};
+template <class R>
+struct signature<causality::version_vector<R>> : tagged<type_tag::counter_table, R> {};
+template <class R>
+struct signature<causality::vector_clock<R>> : tagged<type_tag::counter_table, R> {};
+template <class R>
+struct signature<causality::retired_replicas<R>> : tagged<type_tag::counter_table, R> {};
+template <class R>
+struct signature<causality::causal_context<R>> : tagged<type_tag::causal_context, R> {};
+template <class T, class R>
+struct signature<causality::dotted_version_vector_set<T, R>>
+    : tagged<type_tag::dotted_version_vector_set, T, R> {};
+
+inline void skip_signatures(reader& r, std::size_t trees) noexcept {
+    for (; trees > 0 && r.ok(); --trees) trees += type_node::read(r).children();
+}
+
+inline void check_signature(reader& r, std::span<const std::byte> expected) noexcept {
+    reader own(expected);
+    if (r.fixed<std::uint8_t>() != own.fixed<std::uint8_t>())
+        (void)r.fail(decode_errc::invalid_value);
+    while (own.remaining() > 0 && r.ok()) {
+        const type_node wanted = type_node::read(own), found = type_node::read(r);
+        if (wanted.tag == type_tag::opaque || found.tag == type_tag::opaque) {
+            skip_signatures(own, wanted.children());
+            skip_signatures(r, found.children());
+        } else if (wanted != found) {
+            (void)r.fail(decode_errc::invalid_value);
+        }
+    }
+}
+
+}
+
 // <coterie/crdt/envelope.hpp>
 namespace coterie::inline v0::crdt {
 
@@ -6329,8 +7105,14 @@ template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal(const L& value);
 
 template <sealable L>
+[[nodiscard]] std::vector<std::byte> seal_without_signature(const L& value);
+
+template <sealable L>
+[[nodiscard]] std::expected<L, decode_error> open(std::span<const std::byte> bytes);
+
+template <sealable L>
 [[nodiscard]] std::expected<L, decode_error> open(std::span<const std::byte> bytes,
-                                                  const decode_limits& limits = {});
+                                                  const decode_limits& limits);
 
 namespace detail {
 
@@ -6341,23 +7123,54 @@ inline constexpr std::size_t checksum_size = 4;
 template <class L>
 concept has_later_envelope = requires { codec<L>::envelope_version; };
 
+inline constexpr std::uint8_t version_with_signature = 3;
+
 template <class L>
-inline constexpr std::uint8_t envelope_version = 1;
+inline constexpr std::uint8_t version_without_signature = 1;
 template <has_later_envelope L>
-inline constexpr std::uint8_t envelope_version<L> = codec<L>::envelope_version;
+inline constexpr std::uint8_t version_without_signature<L> = codec<L>::envelope_version;
+
+template <class L>
+std::vector<std::byte> seal_as(std::uint8_t version, const L& value) {
+    std::vector<std::byte> bytes;
+    writer w(bytes);
+    w.raw(envelope_magic);
+    w.version(version);
+    if (version == version_with_signature) {
+        write_crdt_signature<L>(w);
+    } else {
+        w.fixed(static_cast<std::uint8_t>(L::type_on_wire));
+    }
+    encode_to(w, value);
+    w.fixed(crc32c(bytes));
+    return bytes;
+}
+
+constexpr decode_limits limits_for_input(std::size_t size) noexcept {
+    constexpr std::size_t memory_per_byte = 128, most = ~std::size_t{0};
+    const std::size_t memory = size > most / memory_per_byte ? most : size * memory_per_byte;
+    decode_limits limits;
+    if (size > limits.max_bytes) limits.max_bytes = size;
+    if (size > limits.max_elements) limits.max_elements = size;
+    if (memory > limits.max_memory) limits.max_memory = memory;
+    return limits;
+}
 
 }
 
 template <sealable L>
 std::vector<std::byte> seal(const L& value) {
-    std::vector<std::byte> bytes;
-    writer w(bytes);
-    w.raw(detail::envelope_magic);
-    w.version(detail::envelope_version<L>);
-    w.fixed(static_cast<std::uint8_t>(L::type_on_wire));
-    encode_to(w, value);
-    w.fixed(crc32c(bytes));
-    return bytes;
+    return detail::seal_as(detail::version_with_signature, value);
+}
+
+template <sealable L>
+std::vector<std::byte> seal_without_signature(const L& value) {
+    return detail::seal_as(detail::version_without_signature<L>, value);
+}
+
+template <sealable L>
+std::expected<L, decode_error> open(std::span<const std::byte> bytes) {
+    return crdt::open<L>(bytes, detail::limits_for_input(bytes.size()));
 }
 
 template <sealable L>
@@ -6376,16 +7189,172 @@ std::expected<L, decode_error> open(std::span<const std::byte> bytes, const deco
         if (r.fixed<std::uint8_t>() != std::to_integer<std::uint8_t>(wanted))
             r.fail(decode_errc::invalid_value);
     }
-    const std::uint8_t version = r.version(detail::envelope_version<L>);
-    if (version == 0) r.fail(decode_errc::unsupported_version);
-    if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
+    const std::uint8_t version = r.version(detail::version_with_signature);
+    if (version == detail::version_with_signature) {
+        std::vector<std::byte> signature;
+        writer w(signature);
+        detail::write_crdt_signature<L>(w);
+        detail::check_signature(r, signature);
+    } else if (version == 0 || version > detail::version_without_signature<L>) {
+        r.fail(decode_errc::unsupported_version);
+    } else if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
         r.fail(decode_errc::invalid_value);
     }
     if constexpr (detail::has_later_envelope<L>) {
         if (r.ok() && codec<L>::has_version(r) != (version > 1))
-            return std::unexpected(decode_error{decode_errc::invalid_value, header});
+            return std::unexpected(decode_error{decode_errc::invalid_value, r.offset()});
     }
     return coterie::detail::read_to_end<L>(r);
+}
+
+}
+
+// <coterie/crdt/detail/total_order.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+enum class order_kind : std::uint8_t {
+    total,
+    total_but_for_nan,
+    unknown,
+    partial
+};
+
+template <class T, class... Outer>
+constexpr order_kind order_kind_of();
+
+template <class T>
+concept has_partial_ordering = requires(const T& x) {
+    { x <=> x } -> std::same_as<std::partial_ordering>;
+};
+
+struct any_member {
+    template <class Member>
+    operator Member() const {
+        std::unreachable();
+    }
+};
+
+template <order_kind Most, class... Outer>
+struct member_up_to {
+    template <class Member>
+    operator Member() const {
+        std::unreachable();
+    }
+    template <class Member>
+        requires(order_kind_of<Member, Outer...>() > Most)
+    operator Member() const = delete;
+};
+
+template <class T, class Member, std::size_t... I>
+constexpr bool is_made_of(std::index_sequence<I...>  ) {
+    return requires { T{(void(I), Member())...}; };
+}
+
+inline constexpr std::size_t most_members = 64;
+
+template <class T, std::size_t N = 1>
+constexpr std::size_t member_count() {
+    if constexpr (N == most_members ||
+                  (is_made_of<T, any_member>(std::make_index_sequence<N>()) &&
+                   !is_made_of<T, any_member>(std::make_index_sequence<N + 1>()))) {
+        return N;
+    } else {
+        return member_count<T, N + 1>();
+    }
+}
+
+template <class T, class... Outer>
+constexpr order_kind kind_of_members() {
+    using enum order_kind;
+    constexpr auto all = std::make_index_sequence<member_count<T>()>();
+    if (!is_made_of<T, any_member>(all)) return unknown;
+    if (!is_made_of<T, member_up_to<unknown, T, Outer...>>(all)) return partial;
+    if (!is_made_of<T, member_up_to<total_but_for_nan, T, Outer...>>(all)) return unknown;
+    if (!is_made_of<T, member_up_to<total, T, Outer...>>(all)) return total_but_for_nan;
+
+    return all.size() < most_members ? partial : unknown;
+}
+
+template <class T, class... Outer>
+inline constexpr order_kind kind_of_arguments = order_kind::total;
+template <template <class...> class Template, class... Arguments, class... Outer>
+inline constexpr order_kind kind_of_arguments<Template<Arguments...>, Outer...> = [] {
+    order_kind last = order_kind::total;
+    ((last = last < order_kind_of<Arguments, Outer...>() ? order_kind_of<Arguments, Outer...>()
+                                                         : last),
+     ...);
+    return last;
+}();
+
+template <class T, class... Outer>
+constexpr order_kind order_kind_of() {
+    using enum order_kind;
+    if constexpr (!has_partial_ordering<T> || (std::same_as<T, Outer> || ...)) {
+        return total;
+    } else if constexpr (std::floating_point<T>) {
+        return total_but_for_nan;
+    } else if constexpr (requires { T::is_totally_ordered; }) {
+        return T::is_totally_ordered ? total_but_for_nan : partial;
+    } else if constexpr (std::is_aggregate_v<T>) {
+        return kind_of_members<T, Outer...>();
+    } else if constexpr (kind_of_arguments<std::remove_cv_t<T>, Outer...> != total) {
+        return kind_of_arguments<std::remove_cv_t<T>, Outer...>;
+    } else {
+
+        return std::has_unique_object_representations_v<T> ? partial : unknown;
+    }
+}
+
+template <class T>
+COTERIE_DETAIL_DEPRECATED(
+    "this type may be only partially ordered: its <=> gives std::partial_ordering, and replicas "
+    "diverge on unordered values. If floating-point members are the only cause, add `static "
+    "constexpr bool is_totally_ordered = true;` to the class")
+constexpr void warn_of_unknown_order() {}
+
+template <class T>
+constexpr bool check_order() {
+    static_assert(order_kind_of<T>() != order_kind::partial,
+                  "the elements, keys and values of this CRDT must be totally ordered, but this "
+                  "type is only partially ordered, as a vector_clock is: replicas would diverge. "
+                  "Use a type whose <=> gives std::strong_ordering");
+    if constexpr (order_kind_of<T>() == order_kind::unknown) warn_of_unknown_order<T>();
+    return true;
+}
+
+template <class Timestamp>
+constexpr bool check_time_order() {
+    static_assert(order_kind_of<Timestamp>() != order_kind::partial,
+                  "a timestamp must be totally ordered, but this type is only partially ordered, "
+                  "as a vector_clock is: replicas would diverge. Use a hybrid_timestamp or a "
+                  "lamport_timestamp, or keep concurrent values in an mv_register");
+    if constexpr (order_kind_of<Timestamp>() == order_kind::unknown)
+        warn_of_unknown_order<Timestamp>();
+    return true;
+}
+
+template <class T>
+constexpr bool has_nan(const T& x) {
+    if constexpr (has_partial_ordering<T>) {
+        return !(x == x);
+    } else {
+        return false;
+    }
+}
+
+template <class T>
+constexpr bool loses_to(const T& a, const T& b) {
+    return a < b || (detail::has_nan(a) && !detail::has_nan(b) && !(b < a));
+}
+
+template <class T>
+constexpr bool loses_tie(const T& a, const T& b) {
+    if constexpr (requires { requires order_kind_of<T>() == order_kind::partial&& encodable<T>; }) {
+        return coterie::encode(a) < coterie::encode(b);
+    } else {
+        static_assert(check_order<T>());
+        return detail::loses_to(a, b);
+    }
 }
 
 }
@@ -6397,6 +7366,8 @@ namespace detail {
 
 template <class Derived, class T, bool IsMax>
 class extreme_register {
+    static_assert(check_order<T>());
+
 public:
 
     Derived assign(T v) {
@@ -6421,12 +7392,19 @@ public:
 
     friend bool operator<=(const Derived& a, const Derived& b) {
         if (!a.best_ || !b.best_) return !a.best_;
-        return IsMax ? !(*b.best_ < *a.best_) : !(*a.best_ < *b.best_);
+        if (detail::has_nan(*b.best_) && !detail::has_nan(*a.best_))
+            return is_worse(*a.best_, *b.best_);
+        return !is_worse(*b.best_, *a.best_);
     }
-    friend bool operator==(const Derived& a, const Derived& b) { return a.best_ == b.best_; }
+    friend bool operator==(const Derived& a, const Derived& b) {
+        return a.best_ == b.best_ ||
+               (detail::has_nan(a.best_) && detail::has_nan(b.best_) && a <= b && b <= a);
+    }
 
 private:
     friend struct codec<Derived>;
+
+    static bool is_worse(const T& a, const T& b) { return IsMax ? a < b : b < a; }
 
     std::optional<T> best_;
 };
@@ -7036,6 +8014,12 @@ public:
         return rest;
     }
 
+    [[nodiscard]] dot_values select(const causal_context<Replica>& events) const {
+        std::vector<dot<Replica>> alive;
+        collect_alive(events, alive);
+        return lost_among(alive, dot_values());
+    }
+
     [[nodiscard]] bool keeps_all_of(const dot_values& other,
                                     const causal_context<Replica>& mine) const {
         return std::ranges::all_of(
@@ -7110,14 +8094,14 @@ struct causal_state {
         context.merge(theirs);
     }
 
-    [[nodiscard]] Store::taken_type lost_to(const causal_state& other) {
+    [[nodiscard]] Store::taken_type lost_to(const Store& other, const context_type& theirs) {
         if constexpr (looks_for_events) {
-            if (is_small(other)) {
+            if (is_small(other, theirs)) {
                 store.prepare_to_find_events();
-                return store.lost_among(alive_in(other.context), other.store);
+                return store.lost_among(alive_in(theirs), other);
             }
         }
-        return store.lost_to(other.store, other.context);
+        return store.lost_to(other, theirs);
     }
 
     [[nodiscard]] causal_state since(const causal_state& other) const {
@@ -7211,6 +8195,13 @@ public:
     using context_type = causal_context<Replica>;
     using taken_type = Store::taken_type;
 
+    explicit undo_log(const Replica* writer) noexcept : writer_(writer) {}
+
+    [[nodiscard]] const Replica* writer() const noexcept { return writer_; }
+
+    void refuse(crdt_errc cause) noexcept { refusal_ = cause; }
+    [[nodiscard]] std::optional<crdt_errc> refusal() const noexcept { return refusal_; }
+
     void note(const dot<Replica>& event) {
         if (whole_.has_value()) return;
         if (!run_.has_value()) {
@@ -7226,14 +8217,8 @@ public:
         if (!whole_.has_value()) events_.merge(events);
     }
 
-    void note_merge(const context_type& events) {
-        note(events);
-        has_merged_ = true;
-    }
-
     template <class Part>
     void note_all_of(undo_log<Part, Replica>& part) {
-        if (part.has_merged_) has_merged_ = true;
         if (whole_.has_value()) return;
         if (part.events_.empty() && part.run_.has_value() && !run_.has_value()) {
             run_ = part.run_;
@@ -7254,57 +8239,18 @@ public:
         if (!whole_.has_value()) whole_.emplace(std::move(before));
     }
 
+    [[nodiscard]] bool has_whole() const noexcept { return whole_.has_value(); }
+
     void undo(state_type& state) {
         if (whole_.has_value()) state = std::move(*whole_);
         whole_.reset();
         join_run();
-        state.store.put_back(std::move(taken_), events_);
-        state.context = state.context.without(events_);
+        state.store.put_back(std::exchange(taken_, {}), events_);
+        state.context = state.context.without(std::exchange(events_, {}));
     }
 
-    void settle(state_type& state) {
-        if (!whole_.has_value()) return;
-        has_merged_ = true;
-        state_type before = *whole_;
-        const state_type after = state;
-        undo(before);
-        state = before;
-        state.merge(after);
-        taken_ = before.lost_to(after);
-        events_ = after.context.without(before.context);
-        run_.reset();
-    }
-
-    [[nodiscard]] bool is_told_by(const state_type& delta) const {
-        if (has_merged_) return false;
-        std::uint64_t events = 0, taken = 0, rows = 0, told = 0;
-        bool is_told = true;
-        const auto is_new = [this](const dot<Replica>& d) {
-            return (run_.has_value() && run_->replica == d.replica && run_->first <= d.counter &&
-                    d.counter <= run_->last) ||
-                   events_.contains(d);
-        };
-        const auto add_size = [](std::uint64_t& n) {
-            return [&n](const dot_range<Replica>& r) { n += r.last - r.first + 1; };
-        };
-
-        taken_.for_each_dot([&](const dot<Replica>& d) {
-            is_told = is_told && !is_new(d) && delta.context.contains(d);
-            taken += 1;
-        });
-        delta.store.for_each_dot([&](const dot<Replica>& d) {
-            is_told = is_told && is_new(d);
-            rows += 1;
-        });
-        if (run_.has_value()) add_size(events)(*run_);
-        events_.for_each_range(add_size(events));
-        delta.context.for_each_range(add_size(told));
-        return is_told && rows == events && told == events + taken;
-    }
-
-    [[nodiscard]] state_type delta_of(const state_type& state) {
-        join_run();
-        return {state.store.since(state.context.without(events_)), effects()};
+    [[nodiscard]] state_type delta_of(state_type& state) {
+        return {state.store.select(events()), effects()};
     }
 
     [[nodiscard]] taken_type& taken() noexcept { return taken_; }
@@ -7314,10 +8260,6 @@ public:
         return events_;
     }
 
-private:
-    template <class Other, replica_name R>
-    friend class undo_log;
-
     [[nodiscard]] context_type effects() const {
         context_type all = events_;
         if (run_.has_value()) all.insert_range(*run_);
@@ -7326,6 +8268,10 @@ private:
         all.insert_all(std::move(taken));
         return all;
     }
+
+private:
+    template <class Other, replica_name R>
+    friend class undo_log;
 
     void join_run() {
         if (run_.has_value()) events_.insert_range(*run_);
@@ -7337,7 +8283,8 @@ private:
     std::optional<dot_range<Replica>>
         run_;
     std::optional<state_type> whole_;
-    bool has_merged_ = false;
+    const Replica* writer_;
+    std::optional<crdt_errc> refusal_;
 };
 
 template <class Log>
@@ -7354,12 +8301,20 @@ public:
     void set_log(Log* log) noexcept { log_ = log; }
     [[nodiscard]] Log* log() const noexcept { return log_; }
 
-    void set_away(bool is_away) noexcept { is_away_ = is_away; }
+    void set_away(bool is_away) noexcept {
+        is_away_ = is_away;
+        has_refused_ = false;
+    }
     [[nodiscard]] bool is_away() const noexcept { return is_away_; }
+    [[nodiscard]] bool is_lent() const noexcept { return log_ != nullptr || is_away_; }
+
+    [[nodiscard]] bool refuses_change() noexcept { return has_refused_ = is_away_; }
+    [[nodiscard]] bool has_refused() const noexcept { return has_refused_; }
 
 private:
     Log* log_ = nullptr;
     bool is_away_ = false;
+    bool has_refused_ = false;
 };
 
 }
@@ -7379,14 +8334,14 @@ public:
     causal_value(const causal_value& other) : state_(other.state_) {}
 
     causal_value(causal_value&& other) noexcept
-        : state_(other.log() == nullptr ? std::move(other.state_) : state_type(other.state_)) {}
+        : state_(other.loan_.is_lent() ? state_type(other.state_) : std::move(other.state_)) {}
     causal_value& operator=(const causal_value& other) {
         if (this != &other) assign(state_type(other.state_));
         return *this;
     }
     causal_value& operator=(causal_value&& other) noexcept {
         if (this != &other) {
-            assign(other.log() == nullptr ? std::move(other.state_) : state_type(other.state_));
+            assign(other.loan_.is_lent() ? state_type(other.state_) : std::move(other.state_));
         }
         return *this;
     }
@@ -7394,17 +8349,14 @@ public:
 
     void merge(const Derived& other) {
         if (&other.state_ == &state_) return;
-        COTERIE_ASSERT(!is_away() && !other.is_away());
-        if (auto* const log = loan_.log()) {
-            log->keep(state_.lost_to(other.state_));
-            log->note_merge(other.state_.context.without(state_.context));
-        }
+        if (loan_.is_lent()) return merge_lent(other);
+        COTERIE_ASSERT(!other.is_away());
         state_.merge(other.state_);
     }
 
     void merge(const Derived& other, const causality::retired_replicas<Replica>& retired) {
         context_type theirs = other.state_.context;
-        keep_whole();
+        if (!keep_whole()) return;
         retired.restore_in(state_.context, theirs);
         if (&other.state_ != &state_) state_.merge(other.state_.store, theirs);
         forget(retired);
@@ -7418,13 +8370,13 @@ public:
     }
 
     void forget(const causality::retired_replicas<Replica>& retired) {
-        keep_whole();
-        retired.forget_in(state_.context);
+        if (keep_whole()) retired.forget_in(state_.context);
     }
 
     [[nodiscard]] Derived delta_since(const Derived& other) const {
         Derived delta;
-        delta.state_ = state_.since(other.state_);
+
+        delta.state_ = other.is_foreign(state_.store) ? state_ : state_.since(other.state_);
         return delta;
     }
 
@@ -7446,7 +8398,19 @@ protected:
     [[nodiscard]] log_type* log() const noexcept { return loan_.log(); }
 
     [[nodiscard]] bool is_away() const noexcept { return loan_.is_away(); }
-    void set_away(bool is_away) noexcept { loan_.set_away(is_away); }
+    [[nodiscard]] loan_state<log_type>& loan() noexcept { return loan_; }
+
+    void remove_events(const context_type& events) {
+        auto* const log = loan_.log();
+        if (log == nullptr) return state_.merge(Store(), events);
+
+        if (log->writer() != nullptr && !state_.context.includes(events)) {
+            events.for_each_range([log](const dot_range<Replica>& r) {
+                if (r.first != r.last) log->refuse(crdt_errc::foreign_value);
+            });
+        }
+        merge_logged(Store(), events);
+    }
 
     void know(const dot<Replica>& event) {
         if (auto* const log = loan_.log()) log->note(event);
@@ -7486,14 +8450,61 @@ protected:
 
 private:
     void assign(state_type&& state) {
-        COTERIE_ASSERT(!is_away());
+        if (loan_.refuses_change()) return;
         if (auto* const log = loan_.log()) log->keep_whole(std::move(state_));
         state_ = std::move(state);
     }
 
-    void keep_whole() {
-        COTERIE_ASSERT(!is_away());
+    [[nodiscard]] bool keep_whole() {
+        if (loan_.refuses_change()) return false;
         if (auto* const log = loan_.log()) log->keep_whole(state_type(state_));
+        return true;
+    }
+
+    [[nodiscard]] bool is_foreign(const Store& rows) const {
+        const auto* const log = loan_.log();
+        if (log == nullptr || log->writer() == nullptr || log->has_whole()) return false;
+        context_type events = dots_of(rows);
+        const context_type fresh = events.without(state_.context);
+        bool is_of_others = false;
+        fresh.for_each_range([&](const dot_range<Replica>& r) {
+            is_of_others = is_of_others || !(r.replica == *log->writer());
+        });
+        events = events.without(fresh).without(alive_of(events));
+        return is_of_others || (!events.empty() && !log->effects().includes(events));
+    }
+
+    [[nodiscard]] context_type alive_of(const context_type& events) const {
+        std::vector<dot<Replica>> dots;
+        state_.store.collect_alive(events, dots);
+        context_type alive;
+        alive.insert_all(std::move(dots));
+        return alive;
+    }
+
+    void merge_lent(const Derived& other) {
+        if (loan_.refuses_change()) return;
+        auto* const log = loan_.log();
+        if (other.is_away()) return log->refuse(crdt_errc::update_in_progress);
+        const auto& [rows, theirs] = other.state_;
+        if (log->has_whole()) return state_.merge(rows, theirs);
+        if constexpr (requires { state_.store.prepare_to_find_events(); })
+            state_.store.prepare_to_find_events();
+        if (is_foreign(rows)) return log->refuse(crdt_errc::foreign_value);
+        context_type events = dots_of(rows);
+        const context_type shared = alive_of(events);
+        if (!(state_.store.select(shared) == rows.since(theirs.without(shared))))
+            return log->refuse(crdt_errc::reused_dot);
+        if (log->writer() == nullptr) return merge_logged(rows, theirs);
+
+        events.merge(alive_of(theirs));
+        merge_logged(rows, events);
+    }
+
+    void merge_logged(const Store& rows, const context_type& events) {
+        loan_.log()->keep(state_.lost_to(rows, events));
+        loan_.log()->note(events.without(state_.context));
+        state_.merge(rows, events);
     }
 
     loan_state<log_type> loan_;
@@ -7515,7 +8526,9 @@ struct causal_access {
 template <class Value>
 class lending {
 public:
-    explicit lending(Value& value) noexcept : value_(&value) {
+
+    explicit lending(Value& value, const Value::replica_type* writer = nullptr) noexcept
+        : value_(&value), log_(writer) {
         causal_access::set_log(value, &log_);
     }
     lending(const lending&) = delete;
@@ -7525,13 +8538,11 @@ public:
         if (!is_kept_) log_.undo(causal_access::state(*value_));
     }
 
-    void reconcile(Value& delta) {
-        auto& state = causal_access::state(*value_);
-        auto& told = causal_access::state(delta);
-        log_.settle(state);
-        if (log_.is_told_by(told)) return;
-        value_->merge(delta);
-        told.merge(log_.delta_of(state));
+    template <class F>
+    std::expected<Value, crdt_errc> call(F& f) {
+        const auto returned = call_change(f, *value_);
+        if (!returned.has_value()) return std::unexpected(returned.error());
+        return finish(*returned);
     }
 
     void keep() noexcept { is_kept_ = true; }
@@ -7539,6 +8550,25 @@ public:
     [[nodiscard]] auto& log() noexcept { return log_; }
 
 private:
+    std::expected<Value, crdt_errc> finish(const std::optional<Value>& returned) {
+        auto& state = causal_access::state(*value_);
+        if (log_.has_whole()) {
+
+            Value assigned;
+            causal_access::state(assigned) = std::move(state);
+            log_.undo(state);
+            value_->merge(assigned);
+        }
+        Value delta;
+        causal_access::state(delta) = log_.delta_of(state);
+        if (returned.has_value() && !(*returned == delta)) {
+            value_->merge(*returned);
+            causal_access::state(delta) = log_.delta_of(state);
+        }
+        if (const auto cause = log_.refusal()) return std::unexpected(*cause);
+        return delta;
+    }
+
     Value* value_;
     causal_access::log_of<Value> log_;
     bool is_kept_ = false;
@@ -7693,7 +8723,9 @@ public:
 
     static constexpr bool is_cheap_to_copy = true;
 
-    std::expected<g_counter, crdt_errc> increment(const Replica& r, std::uint64_t n = 1) {
+    std::expected<g_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+        const std::uint64_t n = amount.magnitude();
         if (n > ~std::uint64_t{0} - value()) return std::unexpected(crdt_errc::counter_overflow);
         g_counter delta;
         delta.counts_.raise(r, counts_.at(r) + n);
@@ -7750,7 +8782,9 @@ struct coterie::codec<coterie::crdt::g_counter<Replica>> {
 namespace coterie::inline v0::crdt {
 
 template <std::totally_ordered T>
-class g_set {
+class g_set : public detail::journaled<g_set<T>> {
+    static_assert(detail::check_order<T>());
+
 public:
     using value_type = T;
     using const_iterator = detail::sorted_rows<T>::const_iterator;
@@ -7762,6 +8796,7 @@ public:
         g_set delta;
         if (contains(x)) return delta;
         delta.elements_.append(T(x));
+        this->record(delta);
         elements_.insert(std::move(x));
         return delta;
     }
@@ -7777,6 +8812,7 @@ public:
 
     void merge(const g_set& other) {
         if (&other == this) return;
+        this->record_merge(other);
         auto news = other.without(*this);
         elements_.join(std::move(news));
     }
@@ -7812,7 +8848,7 @@ private:
 };
 
 template <std::totally_ordered T>
-class two_phase_set {
+class two_phase_set : public detail::journaled<two_phase_set<T>> {
 public:
 
     static constexpr wire_type type_on_wire = wire_type::two_phase_set;
@@ -7820,6 +8856,7 @@ public:
     two_phase_set add(T x) {
         two_phase_set delta;
         delta.added_ = added_.add(std::move(x));
+        this->record(delta);
         return delta;
     }
 
@@ -7827,6 +8864,7 @@ public:
         two_phase_set delta;
         if (!added_.contains(x)) return delta;
         delta.removed_ = removed_.add(x);
+        this->record(delta);
         return delta;
     }
 
@@ -7844,6 +8882,7 @@ public:
     [[nodiscard]] std::size_t size() const { return elements().size(); }
 
     void merge(const two_phase_set& other) {
+        this->record_merge(other);
         added_.merge(other.added_);
         removed_.merge(other.removed_);
     }
@@ -7947,7 +8986,9 @@ namespace coterie::inline v0::crdt {
 template <std::totally_ordered Key, std::totally_ordered Value,
           std::totally_ordered Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>
-class lww_map {
+class lww_map : public detail::journaled<lww_map<Key, Value, Timestamp, Replica>> {
+    static_assert(detail::check_order<Key>() && detail::check_time_order<Timestamp>());
+
 public:
 
     static constexpr wire_type type_on_wire = wire_type::lww_map;
@@ -8020,9 +9061,12 @@ private:
     };
 
     static bool is_before(const row& x, const row& y) {
-        if (!(x.timestamp == y.timestamp)) return x.timestamp < y.timestamp;
+        if (!(x.timestamp == y.timestamp)) {
+            if (detail::loses_to(x.timestamp, y.timestamp)) return true;
+            if (!detail::has_nan(x.timestamp)) return false;
+        }
         if (!(x.writer == y.writer)) return x.writer < y.writer;
-        return x.value < y.value;
+        return detail::loses_tie(x.value, y.value);
     }
 
     static bool is_news(const row& x, const row* theirs) {
@@ -8050,6 +9094,7 @@ private:
     lww_map write(row x) {
         lww_map delta;
         delta.put(x);
+        this->record_merge(delta);
         put(std::move(x));
         return delta;
     }
@@ -8064,6 +9109,7 @@ void lww_map<Key, Value, Timestamp, Replica>::merge(const lww_map& other) {
     if (&other == this) return;
 
     lww_map news = other.delta_since(*this);
+    this->record(news);
     alive_ += news.alive_;
     rows_.join(std::move(news.rows_), [this](row& before, row&& x) {
         alive_ -= before.value ? 1U : 0U;
@@ -8111,6 +9157,8 @@ namespace coterie::inline v0::crdt {
 template <std::totally_ordered T, std::totally_ordered Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>
 class lww_register {
+    static_assert(detail::check_time_order<Timestamp>() && detail::check_order<Replica>());
+
 public:
 
     static constexpr wire_type type_on_wire = wire_type::lww_register;
@@ -8133,7 +9181,7 @@ public:
     }
 
     void merge(const lww_register& other) {
-        if (!(last_ < other.last_)) return;
+        if (!is_before(other)) return;
         auto copy = other.last_;
         last_ = std::move(copy);
     }
@@ -8143,12 +9191,36 @@ public:
     }
 
     friend bool operator<=(const lww_register& a, const lww_register& b) {
-        return a.last_ <= b.last_;
+        if constexpr (may_be_unordered) {
+            return !b.is_before(a);
+        } else {
+            return a.last_ <= b.last_;
+        }
     }
-    friend bool operator==(const lww_register&, const lww_register&) = default;
+    friend constexpr bool operator==(const lww_register& a, const lww_register& b) {
+        if constexpr (may_be_unordered) {
+            if (detail::has_nan(a.last_) && detail::has_nan(b.last_)) return a <= b && b <= a;
+        }
+        return a.last_ == b.last_;
+    }
 
 private:
     friend struct codec<lww_register>;
+
+    static constexpr bool may_be_unordered =
+        detail::has_partial_ordering<Timestamp> || detail::has_partial_ordering<T>;
+
+    [[nodiscard]] bool is_before(const lww_register& other) const {
+        if constexpr (may_be_unordered) {
+            if (!last_ || !other.last_) return other.last_.has_value();
+            if (detail::loses_to(*timestamp(), *other.timestamp())) return true;
+            if (detail::loses_to(*other.timestamp(), *timestamp())) return false;
+            if (!(*writer() == *other.writer())) return *writer() < *other.writer();
+            return detail::loses_tie(*value(), *other.value());
+        } else {
+            return last_ < other.last_;
+        }
+    }
 
     std::optional<std::tuple<Timestamp, Replica, T>> last_;
 };
@@ -8234,20 +9306,12 @@ public:
 
     static constexpr bool is_cheap_to_copy = true;
 
-    std::expected<pn_counter, crdt_errc> increment(const Replica& r, std::uint64_t n = 1) {
-        auto change = up_.increment(r, n);
-        if (!change.has_value()) return std::unexpected(change.error());
-        pn_counter delta;
-        delta.up_ = std::move(*change);
-        return delta;
+    std::expected<pn_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+        return count(amount.is_negative() ? &pn_counter::down_ : &pn_counter::up_, r, amount);
     }
 
-    std::expected<pn_counter, crdt_errc> decrement(const Replica& r, std::uint64_t n = 1) {
-        auto change = down_.increment(r, n);
-        if (!change.has_value()) return std::unexpected(change.error());
-        pn_counter delta;
-        delta.down_ = std::move(*change);
-        return delta;
+    std::expected<pn_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
+        return count(amount.is_negative() ? &pn_counter::up_ : &pn_counter::down_, r, amount);
     }
 
     [[nodiscard]] std::int64_t value() const noexcept { return difference(up_.sum(), down_.sum()); }
@@ -8272,6 +9336,16 @@ public:
 private:
     friend struct codec<pn_counter>;
     friend struct detail::counter_access;
+
+    std::expected<pn_counter, crdt_errc> count(g_counter<Replica> pn_counter::* side,
+                                               const Replica& r, detail::amount amount) {
+        if (!amount.is_exact()) return std::unexpected(crdt_errc::invalid_amount);
+        auto change = (this->*side).increment(r, amount.magnitude());
+        if (!change.has_value()) return std::unexpected(change.error());
+        pn_counter delta;
+        delta.*side = std::move(*change);
+        return delta;
+    }
 
     g_counter<Replica> up_;
     g_counter<Replica> down_;
@@ -8848,6 +9922,27 @@ public:
         return rest;
     }
 
+    [[nodiscard]] keyed_stores select(const causal_context<Replica>& events) {
+        keyed_stores rows;
+        const auto add_rows = [&rows](entry& e, const causal_context<Replica>& some) {
+            Store s = e.second.select(some);
+            if (!s.is_empty()) rows.append(Key(e.first), std::move(s));
+        };
+        if (entries_.size() <= 16) {
+            entries_.for_each_mutable([&](row& e) { add_rows(*e, events); });
+            return rows;
+        }
+        prepare_to_find_events();
+        std::vector<dot<Replica>> alive;
+        index_.collect(events, alive);
+        for_each_key_of(alive, [&](entry& e, std::span<const dot<Replica>> dots) {
+            causal_context<Replica> some;
+            for (const dot<Replica>& d : dots) some.insert(d);
+            add_rows(e, some);
+        });
+        return rows;
+    }
+
     [[nodiscard]] bool keeps_all_of(const keyed_stores& other,
                                     const causal_context<Replica>& mine) const {
         const Store none;
@@ -8996,6 +10091,8 @@ class or_map
           or_map<Key, Value, Replica>,
           detail::keyed_stores<Key, typename detail::store_for<Value, Replica>::type, Replica>,
           Replica> {
+    static_assert(detail::check_order<Key>());
+
 public:
 
     static constexpr wire_type type_on_wire = wire_type::or_map;
@@ -9004,17 +10101,17 @@ public:
 
     template <class F>
     std::expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
-        COTERIE_ASSERT(!this->is_away());
+        if (this->loan().refuses_change()) return std::unexpected(crdt_errc::update_in_progress);
         if constexpr (detail::causal<Value>) {
-            return update_lent(key, std::forward<F>(f));
+            return update_lent(r, key, f);
         } else {
-            return update_copy(r, key, std::forward<F>(f));
+            return update_copy(r, key, f);
         }
     }
 
     or_map remove(const Replica&  , const Key& key) {
-        check_removal();
         or_map delta;
+        if (!may_remove()) return delta;
         if (const auto* const store = this->state_.store.find(key)) {
             delta.state_.context = this->dots_of(*store);
         }
@@ -9028,8 +10125,8 @@ public:
     }
 
     or_map clear(const Replica&  ) {
-        check_removal();
         or_map delta;
+        if (!may_remove()) return delta;
         delta.state_.context = this->dots_of(this->state_.store);
         this->take_all();
         return delta;
@@ -9055,12 +10152,12 @@ public:
     [[nodiscard]] bool empty() const noexcept { return this->state_.store.is_empty(); }
 
 private:
-    void check_removal() const {
+    [[nodiscard]] bool may_remove() {
         static_assert(
             is_removable,
             "a bounded_counter cannot be removed from a map: what was taken of it would be "
             "forgotten, and the same quota spent again");
-        COTERIE_ASSERT(!this->is_away());
+        return !this->loan().refuses_change();
     }
 
     using value_store = detail::store_for<Value, Replica>::type;
@@ -9071,7 +10168,8 @@ private:
             Value value;
             auto& state = detail::causal_access::state(value);
             state.store = store;
-            state.context = this->state_.context;
+
+            state.context = this->is_away() ? this->dots_of(store) : this->state_.context;
             return value;
         } else if constexpr (detail::shareable<Value>) {
             return detail::counter_of_shares<Value, Replica>(store);
@@ -9083,14 +10181,25 @@ private:
     }
 
     template <class F>
-    std::expected<or_map, crdt_errc> update_lent(const Key& key, F&& f);
+    std::expected<or_map, crdt_errc> update_lent(const Replica& r, const Key& key, F& f);
     template <class F>
-    std::expected<or_map, crdt_errc> update_copy(const Replica& r, const Key& key, F&& f);
+    std::expected<or_map, crdt_errc> update_copy(const Replica& r, const Key& key, F& f);
 
     or_map replace(const Key& key, const value_store& old, const causality::dot<Replica>& event,
                    value_store mark);
 
-    class loan;
+    class lent_value;
+
+    class busy {
+    public:
+        explicit busy(or_map& map) noexcept : map_(&map) { map.loan().set_away(true); }
+        busy(const busy&) = delete;
+        busy& operator=(const busy&) = delete;
+        ~busy() { map_->loan().set_away(false); }
+
+    private:
+        or_map* map_;
+    };
 };
 
 namespace detail {
@@ -9122,22 +10231,20 @@ struct innermost<or_map<Key, Value, Replica>> : innermost<Value> {};
 }
 
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
-class or_map<Key, Value, Replica>::loan {
+class or_map<Key, Value, Replica>::lent_value {
 public:
-    loan(or_map& map, const Key& key) : map_(&map), at_(map.state_.store.place_for(key)) {
+    lent_value(or_map& map, const Key& key) : map_(&map), at_(map.state_.store.place_for(key)) {
         auto& lent = detail::causal_access::state(value);
         lent.store = std::move(at_->second);
         lent.context = std::move(map.state_.context);
-        map.set_away(true);
     }
-    loan(const loan&) = delete;
-    loan& operator=(const loan&) = delete;
-    ~loan() {
+    lent_value(const lent_value&) = delete;
+    lent_value& operator=(const lent_value&) = delete;
+    ~lent_value() {
         auto& lent = detail::causal_access::state(value);
         at_->second = std::move(lent.store);
         map_->state_.store.settle(at_);
         map_->state_.context = std::move(lent.context);
-        map_->set_away(false);
     }
 
     void prepare(const or_map& delta, const value_store& changed) {
@@ -9154,17 +10261,18 @@ private:
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
 template <class F>
 std::expected<or_map<Key, Value, Replica>, crdt_errc> or_map<Key, Value, Replica>::update_lent(
-    const Key& key, F&& f) {
+    const Replica& r, const Key& key, F& f) {
     or_map delta;
     typename rows_type::taken_type taken;
     const auto told = delta.state_.store.place_for(key);
     if (this->log() != nullptr) (void)taken.place_for(key);
     {
-        loan lent(*this, key);
-        detail::lending<Value> work(lent.value);
-        std::expected<Value, crdt_errc> change = f(lent.value);
+        const busy guard(*this);
+        lent_value lent(*this, key);
+        detail::lending<Value> work(lent.value, &r);
+        auto change = work.call(f);
+        if (this->loan().has_refused()) return std::unexpected(crdt_errc::update_in_progress);
         if (!change.has_value()) return std::unexpected(change.error());
-        work.reconcile(*change);
         auto& changed = detail::causal_access::state(*change);
         told->second = std::move(changed.store);
         delta.state_.context = std::move(changed.context);
@@ -9185,16 +10293,18 @@ std::expected<or_map<Key, Value, Replica>, crdt_errc> or_map<Key, Value, Replica
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
 template <class F>
 std::expected<or_map<Key, Value, Replica>, crdt_errc> or_map<Key, Value, Replica>::update_copy(
-    const Replica& r, const Key& key, F&& f) {
+    const Replica& r, const Key& key, F& f) {
     const auto event = this->next_event(r);
     if (!event.has_value()) return std::unexpected(event.error());
     const auto* const found = this->state_.store.find(key);
     const value_store none;
     const value_store& rows = found == nullptr ? none : *found;
     Value value = value_of(rows);
-    const std::expected<Value, crdt_errc> change = f(value);
-    if (!change.has_value()) return std::unexpected(change.error());
-    if (!(*change <= value)) value.merge(*change);
+    const busy guard(*this);
+    const auto returned = detail::call_change(f, value);
+    if (this->loan().has_refused()) return std::unexpected(crdt_errc::update_in_progress);
+    if (!returned.has_value()) return std::unexpected(returned.error());
+    if (returned->has_value() && !(**returned <= value)) value.merge(**returned);
     value_store mark;
     if constexpr (detail::shareable<Value>) {
         const value_store own = detail::shares_replaced_by<Value, Replica>(rows, r);
@@ -10563,6 +11673,13 @@ public:
         return rest;
     }
 
+    [[nodiscard]] dot_table select(const causal_context<Replica>& events) const {
+        dot_table rows;
+        columns_.for_each_seen(events,
+                               [&rows](const dot<Replica>& d, const T& x) { rows.insert(d, x); });
+        return rows;
+    }
+
     [[nodiscard]] bool keeps_all_of(const dot_table& other,
                                     const causal_context<Replica>& mine) const {
         return columns_.keeps_all_of(other.columns_, mine);
@@ -10863,7 +11980,7 @@ public:
     or_set remove_observed(const context_type& additions) {
         or_set delta;
         delta.state_.context = additions;
-        this->merge(delta);
+        this->remove_events(additions);
         return delta;
     }
 
@@ -10920,6 +12037,8 @@ template <std::totally_ordered T, causality::replica_name Replica = causality::r
 class rw_set : public detail::causal_value<
                    rw_set<T, Replica>,
                    detail::keyed_stores<T, detail::dot_values<bool, Replica>, Replica>, Replica> {
+    static_assert(detail::check_order<T>());
+
 public:
 
     static constexpr wire_type type_on_wire = wire_type::rw_set;
@@ -11136,6 +12255,12 @@ struct clock_policy {
     std::chrono::nanoseconds max_borrow = std::chrono::nanoseconds(0);
 
     std::chrono::nanoseconds max_wait = std::chrono::seconds(1);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (regression > on_regression::fail) return "regression: expected hold, wait or fail";
+        if (exhaustion > on_exhaustion::borrow) return "exhaustion: expected wait, fail or borrow";
+        return nullptr;
+    }
 };
 
 struct id_error {
@@ -12057,6 +13182,11 @@ struct monotonic_options {
     tail_increment increment = tail_increment::random;
 
     bool headroom = true;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (increment > tail_increment::one) return "increment: expected random or one";
+        return clock.find_bad();
+    }
 };
 
 }
@@ -12090,7 +13220,9 @@ public:
           allowed_(options.clock),
           clock_(std::forward<Clock>(clock)),
           entropy_(std::forward<Entropy>(entropy)),
-          sleeper_(std::forward<Sleeper>(sleeper)) {}
+          sleeper_(std::forward<Sleeper>(sleeper)) {
+        COTERIE_DETAIL_REQUIRE_VALID(options);
+    }
 
     template <class Shape>
     std::expected<typename Shape::id, id_error> try_next() noexcept {
@@ -12643,6 +13775,12 @@ struct uuid_v7_options {
     clock_policy clock{};
     tail_increment increment = tail_increment::random;
     bool headroom = true;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (method > uuid_v7_method::increased_clock_precision)
+            return "method: expected one of the three values of uuid_v7_method";
+        return monotonic_options{clock, increment, headroom}.find_bad();
+    }
 };
 
 template <class Clock = system_clock, class Entropy = os_entropy, class Sleeper = blocking_sleeper>
@@ -12653,7 +13791,9 @@ public:
                                Entropy entropy = Entropy(), Sleeper sleeper = Sleeper()) noexcept
         : engine_({options.clock, options.increment, options.headroom}, std::forward<Clock>(clock),
                   std::forward<Entropy>(entropy), std::forward<Sleeper>(sleeper)),
-          method_(options.method) {}
+          method_(options.method) {
+        COTERIE_DETAIL_REQUIRE_VALID(options);
+    }
 
     [[nodiscard]] std::expected<uuid, id_error> next() {
         return by_method([this]<class Shape>() { return engine_.template next<Shape>(); });
@@ -12747,6 +13887,15 @@ auto with_this_threads(Call&& call) {
     return call(another);
 }
 
+inline constexpr auto next_or_restart = [](auto& ids) {
+    auto made = ids.next();
+    if (!made.has_value() && made.error().code == id_errc::clock_regressed) [[unlikely]] {
+        ids.reseed();
+        made = ids.next();
+    }
+    return made;
+};
+
 inline std::expected<uuid, id_error> make_uuid_v4(os_entropy& entropy) noexcept {
     std::array<std::byte, 16> bytes{};
     if (!entropy.fill(bytes).has_value()) return std::unexpected(id_error{id_errc::no_entropy});
@@ -12756,11 +13905,11 @@ inline std::expected<uuid, id_error> make_uuid_v4(os_entropy& entropy) noexcept 
 }
 
 inline std::expected<ulid, id_error> generate_ulid() {
-    return detail::with_this_threads<ulid_generator<>>([](auto& ids) { return ids.next(); });
+    return detail::with_this_threads<ulid_generator<>>(detail::next_or_restart);
 }
 
 inline std::expected<uuid, id_error> generate_uuid_v7() {
-    return detail::with_this_threads<uuid_v7_generator<>>([](auto& ids) { return ids.next(); });
+    return detail::with_this_threads<uuid_v7_generator<>>(detail::next_or_restart);
 }
 
 inline std::expected<uuid, id_error> generate_uuid_v4() {
@@ -13409,6 +14558,24 @@ using renewable_lease = detail::basic_renewable_lease<coterie::detail::shared_by
 
 }
 
+// <coterie/id/detail/process_words.hpp>
+namespace coterie::inline v0::id::detail {
+
+template <class Clock, class C = std::remove_cvref_t<Clock>>
+concept machine_clock = std::is_same_v<C, system_clock> || std::is_same_v<C, coarse_clock> ||
+                        std::is_same_v<C, std::chrono::system_clock>;
+
+template <class Layout>
+std::atomic<std::uint64_t>& process_word(std::uint64_t worker) noexcept {
+    constexpr unsigned bits = role_bits<Layout>(field_role::node);
+    constexpr std::uint64_t size = bits < 13 ? ones(bits + 3) + 1 : 65'536;
+    static constinit std::atomic<std::uint64_t> words[size]{};
+
+    return words[(bits <= 16 ? worker * 9 : coterie::detail::mix64(worker)) % size];
+}
+
+}
+
 // <coterie/id/offered_leases.hpp>
 namespace coterie::inline v0::id::detail {
 
@@ -13477,6 +14644,11 @@ struct snowflake_options {
     std::chrono::nanoseconds lease_margin = std::chrono::milliseconds(500);
 
     std::chrono::milliseconds mark_ahead = std::chrono::seconds(1);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (start > sequence_start::random) return "start: expected zero, carry_over or random";
+        return clock.find_bad();
+    }
 };
 
 template <snowflake_layout Layout>
@@ -13614,15 +14786,27 @@ private:
     static constexpr std::uint64_t last_number =
         detail::ones(id_type::timestamp_bits + sequence_bits);
 
+    static constexpr std::uint64_t no_unit = std::numeric_limits<std::uint64_t>::max();
+
+    using cell = typename Sharing::template cell<std::uint64_t>;
+
+    [[nodiscard]] auto& word() noexcept {
+        if constexpr (detail::machine_clock<Clock>)
+            return *next_;
+        else
+            return next_;
+    }
+
     struct claimed_run {
         std::uint64_t first;
         std::size_t size;
     };
 
     [[nodiscard]] id_type assemble(std::uint64_t number) const noexcept {
-        return detail::unchecked::make<Layout>(
-            detail::place_role<Layout>(field_role::timestamp, number >> sequence_bits) |
-            detail::place_role<Layout>(field_role::sequence, number & sequence_mask) | node_);
+
+        constexpr std::uint64_t one_unit = detail::place_role<Layout>(field_role::timestamp, 1);
+        return detail::unchecked::make<Layout>((number >> sequence_bits) * one_unit |
+                                               (number & sequence_mask) * block_type::step | node_);
     }
 
     static constexpr bool is_same(const worker_lease& a, const worker_lease& b) noexcept {
@@ -13676,12 +14860,14 @@ private:
     [[nodiscard]] bool claim_soon(std::uint64_t& number) noexcept {
         if (!is_usable()) [[unlikely]]
             return false;
-        number = next_.load(std::memory_order_acquire);
         const auto now = clock_.now();
-        while ((number & sequence_mask) != 0 && number != last_number &&
-               is_now(number >> sequence_bits, now)) [[likely]] {
-            if (next_.compare_exchange_weak(number, number + 1, std::memory_order_acq_rel,
-                                            std::memory_order_acquire)) [[likely]] {
+        const std::uint64_t unit = opened_.load(std::memory_order_acquire);
+        if (!is_now(unit, now)) [[unlikely]]
+            return false;
+        number = word().load(std::memory_order_acquire);
+        while (number >> sequence_bits == unit && number != last_number) [[likely]] {
+            if (word().compare_exchange_weak(number, number + 1, std::memory_order_acq_rel,
+                                             std::memory_order_acquire)) [[likely]] {
                 return true;
             }
         }
@@ -13701,7 +14887,9 @@ private:
     std::expected<void, id_error> open(std::uint64_t unit);
     std::expected<void, id_error> cover(std::uint64_t unit);
 
-    typename Sharing::template cell<std::uint64_t> next_{0};
+    std::conditional_t<detail::machine_clock<Clock>, std::atomic<std::uint64_t>*, cell> next_{};
+
+    cell opened_{no_unit};
     std::uint64_t node_ = 0;
     std::uint64_t adoption_ = 1;
     fork_wiped<std::uint64_t> home_;
@@ -13717,8 +14905,7 @@ private:
     long process_ = coterie::detail::process_id();
     std::uint64_t floor_ = 0;
     std::uint64_t resumed_ = 0;
-    typename Sharing::template cell<std::uint64_t> marked_{
-        0};
+    cell marked_{0};
     Sharing::lock marking_;
 };
 
@@ -13733,6 +14920,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::snowflake_gen
       lease_(std::forward<Lease>(lease)),
       mark_(std::forward<Mark>(mark)),
       sleeper_(std::forward<Sleeper>(sleeper)) {
+    COTERIE_DETAIL_REQUIRE_VALID(options);
     static_cast<void>(adopt());
 }
 
@@ -13767,12 +14955,13 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     }
     if (unit > max_unit) return refuse(id_errc::time_exhausted);
 
-    floor_ = std::max(floor_, next_.load(std::memory_order_relaxed));
+    if (adopted_.has_value()) floor_ = std::max(floor_, word().load(std::memory_order_relaxed));
     if (unit << sequence_bits > floor_) {
         floor_ = unit << sequence_bits;
         resumed_ = unit;
     }
-    next_.store(floor_ & ~sequence_mask, std::memory_order_relaxed);
+    if constexpr (detail::machine_clock<Clock>) next_ = &detail::process_word<Layout>(lease.worker);
+    opened_.store(no_unit, std::memory_order_relaxed);
     marked_.store(unit, std::memory_order_relaxed);
     marking_.release();
     node_ = detail::place_role<Layout>(field_role::node, lease.worker);
@@ -13795,7 +14984,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
     if (!is_usable()) [[unlikely]]
         return fail(unusable_);
 
-    std::uint64_t next = next_.load(std::memory_order_acquire);
+    std::uint64_t next = word().load(std::memory_order_acquire);
     auto now = clock_.now();
     bool settled = clock_.lag_ms() == 0;
     for (;;) {
@@ -13836,7 +15025,8 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
             }
         }
 
-        if (!is_begun || next < floor_ || is_ahead) {
+        const bool is_new = unit != opened_.load(std::memory_order_acquire);
+        if (is_new || is_ahead) {
             const auto opened = open(unit);
             if (!opened.has_value()) [[unlikely]]
                 return std::unexpected(opened.error());
@@ -13845,8 +15035,9 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
         const std::uint64_t rest_of_unit = sequence_mask - (first & sequence_mask) + 1;
         const std::uint64_t most = std::min(rest_of_unit, last_number - first);
         const std::uint64_t size = n < most ? n : most;
-        if (next_.compare_exchange_weak(next, first + size, std::memory_order_acq_rel,
-                                        std::memory_order_acquire)) [[likely]] {
+        if (word().compare_exchange_weak(next, first + size, std::memory_order_acq_rel,
+                                         std::memory_order_acquire)) [[likely]] {
+            if (is_new) opened_.store(unit, std::memory_order_release);
             return claimed_run{first, static_cast<std::size_t>(size)};
         }
         settled = false;
@@ -15486,31 +16677,72 @@ inline std::from_chars_result read_decimal(const char* first, const char* last, 
     return {at, std::errc{}};
 }
 
-[[nodiscard]] constexpr std::size_t decimal_comma(std::string_view text,
-                                                  std::size_t begin) noexcept {
-    const auto is_digit = [&](std::size_t i) {
-        return i < text.size() && text[i] >= '0' && text[i] <= '9';
+[[nodiscard]] constexpr std::size_t comma_in_number(std::string_view text,
+                                                    std::size_t begin) noexcept {
+    constexpr std::size_t none = std::string_view::npos;
+    if (begin > 0 && text[begin - 1] == ',') return none;
+    std::size_t at = begin;
+    const auto take = [&](std::string_view any) {
+        const bool is_there = at < text.size() && any.find(text[at]) != none;
+        if (is_there) ++at;
+        return is_there;
     };
-    if (begin > 0 && text[begin - 1] == ',') return std::string_view::npos;
-    std::size_t end = begin;
-    while (is_digit(end)) ++end;
-    if (end == begin || end >= text.size() || text[end] != ',') return std::string_view::npos;
-    const std::size_t comma = end++;
-    if (!is_digit(end)) return std::string_view::npos;
-    while (is_digit(end)) ++end;
-    const bool is_word = end >= text.size() ||
-                         std::string_view(" \t\r\n;").find(text[end]) != std::string_view::npos;
-    return is_word ? comma : std::string_view::npos;
+    const auto take_digits = [&] {
+        const std::size_t first = at;
+        while (at < text.size() && text[at] >= '0' && text[at] <= '9') ++at;
+        return at - first;
+    };
+    const std::size_t leading = take_digits();
+    const bool may_be_thousands = leading <= 3 && text[begin] != '0';
+    if (leading == 0 || (take(".") && (!may_be_thousands || take_digits() != 3))) return none;
+    const std::size_t comma = at;
+    if (!take(",")) return none;
+    const std::size_t trailing = take_digits();
+    if (trailing == 0) return none;
+    if (may_be_thousands && trailing == 3 && comma == begin + leading && take(".")) take_digits();
+    if (take("eE")) {
+        take("+-");
+        take_digits();
+    }
+    const bool is_word = at == text.size() || text.substr(at).starts_with(", ") || take(" \t\r\n;");
+    return is_word ? comma : none;
 }
+
+class table_detector {
+public:
+
+    [[nodiscard]] bool ends_second_row(std::string_view gap, std::size_t position, bool is_last) {
+        constexpr std::size_t none = std::string_view::npos;
+        if (!is_last && gap.find_first_of("\r\n") == none) {
+            if (gaps_++ == 0) {
+                first_gap_ = position;
+                separator_ = gap.find(';') != none ? 0 : gap.find(',') != none ? 1 : 2;
+            }
+            return false;
+        }
+        if (gaps_ == 0) return false;
+        const std::size_t shape = gaps_ * 3 + separator_;
+        gaps_ = 0;
+        if (seen_.size() <= shape) seen_.resize(shape + 1);
+        return seen_[shape]++ != 0;
+    }
+
+    [[nodiscard]] std::size_t first_gap() const noexcept { return first_gap_; }
+
+private:
+    std::vector<unsigned char> seen_;
+    std::size_t gaps_ = 0, first_gap_ = 0, separator_ = 0;
+};
 
 }
 
 inline std::expected<std::vector<delay>, parse_error> parse_delays(std::string_view text) {
     constexpr std::string_view separators = " \t\r\n,;";
     std::vector<delay> delays;
+    detail::table_detector table;
     std::size_t at = text.find_first_not_of(separators);
     while (at < text.size()) {
-        if (const std::size_t comma = detail::decimal_comma(text, at);
+        if (const std::size_t comma = detail::comma_in_number(text, at);
             comma != std::string_view::npos)
             return std::unexpected(parse_error{parse_errc::invalid_character, comma});
         double value = 0;
@@ -15526,7 +16758,10 @@ inline std::expected<std::vector<delay>, parse_error> parse_delays(std::string_v
         if (failure != std::errc{} || !detail::is_delay(delay(value)))
             return std::unexpected(parse_error{parse_errc::out_of_range, at});
         delays.emplace_back(value);
-        at = text.find_first_not_of(separators, static_cast<std::size_t>(stop - text.data()));
+        const auto gap = static_cast<std::size_t>(stop - text.data());
+        at = text.find_first_not_of(separators, gap);
+        if (table.ends_second_row(text.substr(gap, at - gap), gap, at >= text.size()))
+            return std::unexpected(parse_error{parse_errc::invalid_character, table.first_gap()});
     }
     return delays;
 }
@@ -17034,6 +18269,18 @@ struct limits {
     std::optional<mean_time> latency = std::nullopt;
 
     unsigned resilience = 0;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        const auto is_valid = [](double limit) {
+            return limit > 0 && limit < std::numeric_limits<double>::infinity();
+        };
+        if (load.has_value() && !is_valid(*load)) return "load: expected a finite number above 0";
+        if (network_load.has_value() && !is_valid(*network_load))
+            return "network_load: expected a finite number above 0";
+        if (latency.has_value() && !is_valid(latency->count()))
+            return "latency: expected a finite number above 0";
+        return nullptr;
+    }
 };
 
 enum class optimize_errc : std::uint8_t {
@@ -17136,8 +18383,7 @@ public:
 
     [[nodiscard]] std::expected<plan, optimize_error> run() {
         for (const criterion* c : {&load_, &network_, &latency_})
-            if (c->limited && (c->is_goal || !(c->limit > 0 && c->limit < infinite)))
-                return failure(optimize_errc::invalid_limit);
+            if (c->limited && c->is_goal) return failure(optimize_errc::invalid_limit);
         if (auto done = start(); !done.has_value()) return std::unexpected(done.error());
         plan played = played_plan();
         const bool unlimited = !load_.limited && !network_.limited && !latency_.limited;
@@ -17518,6 +18764,8 @@ inline std::expected<plan, optimize_error> optimize(const quorum_system& system,
                                                     std::size_t effort) {
     if (!work.valid_for(system.node_count()))
         return std::unexpected(optimize_error{optimize_errc::invalid_workload});
+    if (within.find_bad() != nullptr)
+        return std::unexpected(optimize_error{optimize_errc::invalid_limit});
     return detail::optimizer(system, goal, work, within, effort).run();
 }
 
@@ -18528,17 +19776,26 @@ inline bool search::step() {
 }
 
 }
-#include <cmath>
 
 // <coterie/retry/call_window.hpp>
 namespace coterie::inline v0::retry {
 
 struct count_window {
     std::uint32_t calls = 100;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (calls < 1 || calls > 1'000'000) return "calls: expected 1 to 1000000";
+        return nullptr;
+    }
 };
 
 struct time_window {
     std::chrono::nanoseconds length = std::chrono::seconds(60);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (length < std::chrono::seconds(1)) return "length: expected at least 1 s";
+        return nullptr;
+    }
 };
 
 struct call_tally {
@@ -18562,9 +19819,8 @@ template <class Sharing>
 class count_ring {
 public:
     explicit count_ring(const count_window& w)
-        : places_(w.calls), width_(static_cast<unsigned>(std::bit_width(w.calls))) {
-        COTERIE_ASSERT(1 <= w.calls && w.calls <= 1'000'000);
-    }
+        : places_(coterie::detail::checked(w).calls),
+          width_(static_cast<unsigned>(std::bit_width(w.calls))) {}
 
     [[nodiscard]] std::uint32_t capacity() const noexcept {
         return static_cast<std::uint32_t>(places_.size());
@@ -18643,8 +19899,7 @@ template <class Sharing>
 class time_slices {
 public:
     explicit time_slices(const time_window& w)
-        : slice_ns_(w.length.count() / static_cast<std::int64_t>(count)) {
-        COTERIE_ASSERT(w.length >= std::chrono::seconds(1));
+        : slice_ns_(coterie::detail::checked(w).length.count() / static_cast<std::int64_t>(count)) {
     }
 
     [[nodiscard]] static constexpr std::uint32_t capacity() noexcept { return most; }
@@ -18782,6 +20037,12 @@ namespace coterie::inline v0::retry {
 struct throttle_options {
     double k = 2;
     time_window window{std::chrono::minutes(2)};
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (!(k >= 1)) return "k: expected at least 1";
+        if (window.find_bad() != nullptr) return "window: expected a length of at least 1 s";
+        return nullptr;
+    }
 };
 
 struct cubic_options {
@@ -18790,6 +20051,16 @@ struct cubic_options {
     double smooth = 0.8;
     double beta = 0.7;
     double scale = 0.4;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+
+        if (!(min_fill_rate > 0)) return "min_fill_rate: expected more than 0";
+        if (!(min_capacity >= 1)) return "min_capacity: expected at least 1";
+        if (!(0 < smooth && smooth <= 1)) return "smooth: expected more than 0, at most 1";
+        if (!(0 < beta && beta < 1)) return "beta: expected more than 0, less than 1";
+        if (!(scale > 0)) return "scale: expected more than 0";
+        return nullptr;
+    }
 };
 
 namespace detail {
@@ -18797,9 +20068,8 @@ namespace detail {
 template <class Sharing>
 class basic_adaptive_throttle {
 public:
-    explicit basic_adaptive_throttle(const throttle_options& o = {}) : k_(o.k), window_(o.window) {
-        COTERIE_ASSERT(o.k >= 1);
-    }
+    explicit basic_adaptive_throttle(const throttle_options& o = {})
+        : k_(coterie::detail::checked(o).k), window_(o.window) {}
 
     basic_adaptive_throttle(const basic_adaptive_throttle&) = delete;
     basic_adaptive_throttle& operator=(const basic_adaptive_throttle&) = delete;
@@ -18832,11 +20102,7 @@ template <class Sharing>
 class basic_cubic_throttle {
 public:
     explicit basic_cubic_throttle(steady_time now, const cubic_options& o = {}) noexcept
-        : options_(o), start_(now) {
-
-        COTERIE_ASSERT(o.min_fill_rate > 0 && o.min_capacity >= 1 && o.scale > 0);
-        COTERIE_ASSERT(0 < o.smooth && o.smooth <= 1 && 0 < o.beta && o.beta < 1);
-    }
+        : options_(coterie::detail::checked(o)), start_(now) {}
 
     basic_cubic_throttle(const basic_cubic_throttle&) = delete;
     basic_cubic_throttle& operator=(const basic_cubic_throttle&) = delete;
@@ -18913,7 +20179,10 @@ void basic_cubic_throttle<Sharing>::refill(double t) noexcept {
 
 template <class Sharing>
 void basic_cubic_throttle<Sharing>::measure(double t) noexcept {
-    const double half_second = std::floor(t * 2) / 2;
+    using halves = std::chrono::duration<std::int64_t, std::ratio<1, 2>>;
+
+    const auto passed = std::chrono::floor<halves>(std::chrono::duration<double>(t));
+    const double half_second = static_cast<double>(passed.count()) / 2;
     requests_ += 1;
     if (half_second <= measured_at_) return;
     const double rate = requests_ / (half_second - measured_at_);
@@ -18969,9 +20238,10 @@ steady_time basic_cubic_throttle<Sharing>::ready_at(steady_time now) noexcept {
         if (capacity_ >= 1) return now;
 
         const double t = filled_at_ + (1 - capacity_) / fill_rate_;
-        const double wait = std::ceil(t * 1e9);
-        if (wait >= 0x1p63) return steady_time::max();
-        return saturating_add(start_, std::chrono::nanoseconds(static_cast<std::int64_t>(wait)));
+        const std::chrono::duration<double, std::nano> wait(t * 1e9);
+        if (wait.count() >= 0x1p63) return steady_time::max();
+
+        return saturating_add(start_, std::chrono::ceil<std::chrono::nanoseconds>(wait));
     });
 }
 
@@ -18989,6 +20259,8 @@ using shared_cubic_throttle = detail::basic_cubic_throttle<detail::shared_by_thr
 
 // <coterie/retry/backoff.hpp>
 namespace coterie::inline v0::retry {
+
+inline constexpr std::chrono::nanoseconds automatic = std::chrono::nanoseconds::min();
 
 template <class J>
 concept jitter = requires(const J& j, std::chrono::nanoseconds highest) {
@@ -19030,8 +20302,13 @@ class proportional_jitter {
 public:
     constexpr proportional_jitter() noexcept : proportional_jitter(0.2) {}
     explicit constexpr proportional_jitter(double factor) noexcept
-        : high_(1 + factor), low_to_high_((1 - factor) / (1 + factor)) {
-        COTERIE_ASSERT(0 <= factor && factor <= 1);
+        : high_(1 + factor), low_to_high_(factor > 0 ? (1 - factor) / (1 + factor) : 1) {}
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (!(1 <= high_ && high_ <= 2)) {
+            return "jitter: expected a backoff with a factor from 0 to 1";
+        }
+        return nullptr;
     }
 
     constexpr double high() const noexcept { return high_; }
@@ -19054,6 +20331,8 @@ struct constant_backoff {
 
     template <random_bit_generator G>
     constexpr std::chrono::nanoseconds next(state_type& state, G&& random) const;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept;
     friend bool operator==(const constant_backoff&, const constant_backoff&) = default;
 };
 
@@ -19061,7 +20340,7 @@ template <jitter Jitter = full_jitter>
 struct linear_backoff {
     std::chrono::nanoseconds base{};
     std::chrono::nanoseconds step{};
-    std::chrono::nanoseconds cap{};
+    std::chrono::nanoseconds cap = automatic;
     [[no_unique_address]] Jitter jitter{};
 
     struct state_type {
@@ -19073,13 +20352,15 @@ struct linear_backoff {
     constexpr std::chrono::nanoseconds next(state_type& state, G&& random) const;
 
     [[nodiscard]] constexpr state_type state_after(std::uint32_t delays) const noexcept;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept;
     friend bool operator==(const linear_backoff&, const linear_backoff&) = default;
 };
 
 template <jitter Jitter = full_jitter>
 struct exponential_backoff {
-    std::chrono::nanoseconds base{};
-    std::chrono::nanoseconds cap{};
+    std::chrono::nanoseconds base = automatic;
+    std::chrono::nanoseconds cap = automatic;
     double multiplier = 2;
     [[no_unique_address]] Jitter jitter{};
 
@@ -19092,6 +20373,8 @@ struct exponential_backoff {
     constexpr std::chrono::nanoseconds next(state_type& state, G&& random) const;
 
     [[nodiscard]] constexpr state_type state_after(std::uint32_t delays) const noexcept;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept;
     friend bool operator==(const exponential_backoff&, const exponential_backoff&) = default;
 };
 
@@ -19102,8 +20385,8 @@ enum class clamp_order : std::uint8_t {
 };
 
 struct decorrelated_jitter {
-    std::chrono::nanoseconds base{};
-    std::chrono::nanoseconds cap{};
+    std::chrono::nanoseconds base = automatic;
+    std::chrono::nanoseconds cap = automatic;
     clamp_order clamp = clamp_order::before_draw;
 
     struct state_type {
@@ -19113,12 +20396,43 @@ struct decorrelated_jitter {
 
     template <random_bit_generator G>
     constexpr std::chrono::nanoseconds next(state_type& state, G&& random) const;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept;
     friend bool operator==(const decorrelated_jitter&, const decorrelated_jitter&) = default;
 };
 
 namespace detail {
 
 constexpr double unbounded = 0x1p63;
+
+template <class Options>
+constexpr const char* find_bad_in(const Options& options) noexcept {
+    if constexpr (requires { options.find_bad(); }) return options.find_bad();
+    return nullptr;
+}
+
+constexpr std::chrono::nanoseconds base_of(std::chrono::nanoseconds base,
+                                           std::chrono::nanoseconds cap) noexcept {
+    if (base != automatic) return base;
+    if (cap == automatic || cap >= std::chrono::seconds(1)) return std::chrono::milliseconds(100);
+    return cap.count() >= 10 ? cap / 10 : std::chrono::nanoseconds(1);
+}
+
+constexpr std::chrono::nanoseconds cap_of(std::chrono::nanoseconds base,
+                                          std::chrono::nanoseconds cap) noexcept {
+    if (cap != automatic) return cap;
+    if (base <= std::chrono::seconds(2)) return std::chrono::seconds(20);
+    return base > std::chrono::nanoseconds::max() / 10 ? std::chrono::nanoseconds::max()
+                                                       : base * 10;
+}
+
+constexpr const char* find_bad_range(std::chrono::nanoseconds base,
+                                     std::chrono::nanoseconds cap) noexcept {
+    if (base.count() > 0 && base <= cap) return nullptr;
+    if (base_of(base, cap).count() <= 0) return "base: expected a backoff above 0";
+    if (cap_of(base, cap) < base_of(base, cap)) return "cap: expected a backoff of at least base";
+    return nullptr;
+}
 
 constexpr std::chrono::nanoseconds at_most(std::chrono::nanoseconds cap, double units) noexcept {
     if (units >= static_cast<double>(cap.count())) return cap;
@@ -19153,9 +20467,34 @@ constexpr std::chrono::nanoseconds proportional_jitter::lowest(
 }
 
 template <jitter Jitter>
+constexpr const char* constant_backoff<Jitter>::find_bad() const noexcept {
+    if (delay.count() < 0) return "delay: expected a backoff of at least 0";
+    return detail::find_bad_in(jitter);
+}
+
+template <jitter Jitter>
+constexpr const char* linear_backoff<Jitter>::find_bad() const noexcept {
+    if (base.count() < 0) return "base: expected a backoff of at least 0";
+    if (step.count() < 0) return "step: expected a backoff step of at least 0";
+    if (cap < base && cap != automatic) return "cap: expected a backoff of at least base";
+    return detail::find_bad_in(jitter);
+}
+
+template <jitter Jitter>
+constexpr const char* exponential_backoff<Jitter>::find_bad() const noexcept {
+    if (const char* const bad = detail::find_bad_range(base, cap)) return bad;
+    if (!(multiplier >= 1)) return "multiplier: expected a backoff factor of at least 1";
+    return detail::find_bad_in(jitter);
+}
+
+constexpr const char* decorrelated_jitter::find_bad() const noexcept {
+    return detail::find_bad_range(base, cap);
+}
+
+template <jitter Jitter>
 template <random_bit_generator G>
 constexpr std::chrono::nanoseconds constant_backoff<Jitter>::next(state_type&, G&& random) const {
-    COTERIE_ASSERT(delay.count() >= 0);
+    COTERIE_DETAIL_REQUIRE_VALID(*this);
     return detail::draw(jitter, static_cast<double>(delay.count()), std::chrono::nanoseconds::max(),
                         random);
 }
@@ -19164,12 +20503,12 @@ template <jitter Jitter>
 template <random_bit_generator G>
 constexpr std::chrono::nanoseconds linear_backoff<Jitter>::next(state_type& state,
                                                                 G&& random) const {
-    COTERIE_ASSERT(base.count() >= 0 && base <= cap && step.count() >= 0);
+    COTERIE_DETAIL_REQUIRE_VALID(*this);
     const double ceiling =
         static_cast<double>(base.count()) +
         coterie::detail::unfused(static_cast<double>(step.count()) * state.steps);
     state.steps += 1;
-    return detail::draw(jitter, ceiling, cap, random);
+    return detail::draw(jitter, ceiling, detail::cap_of(base > step ? base : step, cap), random);
 }
 
 template <jitter Jitter>
@@ -19182,11 +20521,11 @@ template <jitter Jitter>
 template <random_bit_generator G>
 constexpr std::chrono::nanoseconds exponential_backoff<Jitter>::next(state_type& state,
                                                                      G&& random) const {
-    COTERIE_ASSERT(base.count() > 0 && base <= cap && multiplier >= 1);
-    const double ceiling = static_cast<double>(base.count()) * state.growth;
+    COTERIE_DETAIL_REQUIRE_VALID(*this);
+    const double ceiling = static_cast<double>(detail::base_of(base, cap).count()) * state.growth;
     const double grown = state.growth * multiplier;
     state.growth = grown < detail::unbounded ? grown : detail::unbounded;
-    return detail::draw(jitter, ceiling, cap, random);
+    return detail::draw(jitter, ceiling, detail::cap_of(base, cap), random);
 }
 
 template <jitter Jitter>
@@ -19197,12 +20536,14 @@ constexpr auto exponential_backoff<Jitter>::state_after(std::uint32_t delays) co
 
 template <random_bit_generator G>
 constexpr std::chrono::nanoseconds decorrelated_jitter::next(state_type& state, G&& random) const {
-    COTERIE_ASSERT(base.count() > 0 && base <= cap);
-    const auto most = clamp == clamp_order::before_draw ? cap : std::chrono::nanoseconds::max();
-    const auto previous = state.previous < base ? base : state.previous;
+    COTERIE_DETAIL_REQUIRE_VALID(*this);
+    const auto shortest = detail::base_of(base, cap), longest = detail::cap_of(base, cap);
+    const auto most = clamp == clamp_order::before_draw ? longest : std::chrono::nanoseconds::max();
+    const auto previous = state.previous < shortest ? shortest : state.previous;
     const auto ceiling = previous > most / 3 ? most : previous * 3;
-    const std::chrono::nanoseconds drawn(uniform_between(random, base.count(), ceiling.count()));
-    state.previous = drawn < cap ? drawn : cap;
+    const std::chrono::nanoseconds drawn(
+        uniform_between(random, shortest.count(), ceiling.count()));
+    state.previous = drawn < longest ? drawn : longest;
     return state.previous;
 }
 
@@ -19332,6 +20673,23 @@ struct breaker_options {
     std::uint32_t half_open_calls = 10;
 
     std::chrono::nanoseconds probe_lease = std::chrono::seconds(60);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (window.find_bad() != nullptr) {
+            return "window: expected 1 to 1000000 calls, or a length of at least 1 s";
+        }
+        if (!(0 < failure_rate && failure_rate <= 1)) {
+            return "failure_rate: expected more than 0, at most 1";
+        }
+        if (!(0 < slow_rate && slow_rate <= 1)) return "slow_rate: expected more than 0, at most 1";
+        if (slow_after.count() <= 0) return "slow_after: expected more than 0";
+        if (open_for.count() < 0) return "open_for: expected at least 0";
+        if (half_open_calls < 1 || half_open_calls > detail::probe_slots::capacity) {
+            return "half_open_calls: expected 1 to 32";
+        }
+        if (probe_lease.count() <= 0) return "probe_lease: expected more than 0";
+        return nullptr;
+    }
 };
 
 enum class breaker_state : std::uint8_t {
@@ -19377,13 +20735,10 @@ template <call_window Window, class Sharing>
 class basic_circuit_breaker {
 public:
     explicit basic_circuit_breaker(const breaker_options<Window>& o = {})
-        : options_(o), window_(o.window) {
+        : options_(coterie::detail::checked(o)), window_(o.window) {
         if (options_.minimum_calls > window_.capacity()) {
             options_.minimum_calls = window_.capacity();
         }
-        COTERIE_ASSERT(0 < o.failure_rate && o.failure_rate <= 1);
-        COTERIE_ASSERT(0 < o.slow_rate && o.slow_rate <= 1);
-        COTERIE_ASSERT(1 <= o.half_open_calls && o.half_open_calls <= probe_slots::capacity);
     }
 
     basic_circuit_breaker(const basic_circuit_breaker&) = delete;
@@ -19589,8 +20944,27 @@ struct concurrency_options {
 
     std::uint32_t min = 1;
 
-    std::uint32_t max = 1000;
+    std::uint32_t max = default_max();
     double backoff_ratio = 0.9;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (min < 1 || min > 1'000'000) return "min: expected 1 to 1000000";
+        if (initial > 1'000'000) return "initial: expected at most 1000000";
+        if (max < min || max > 1'000'000) return "max: expected min to 1000000";
+        if (initial != concurrency_options{}.initial && (initial < min || initial > max)) {
+            return "initial: expected min to max";
+        }
+        if (!(0 < backoff_ratio && backoff_ratio < 1)) {
+            return "backoff_ratio: expected more than 0, less than 1";
+        }
+        return nullptr;
+    }
+
+private:
+    constexpr std::uint32_t default_max() const noexcept {
+        const std::uint32_t larger = initial > min ? initial : min;
+        return larger > 1000 ? larger : 1000;
+    }
 };
 
 namespace detail {
@@ -19599,9 +20973,12 @@ template <class Sharing>
 class basic_concurrency_limit {
 public:
     explicit basic_concurrency_limit(const concurrency_options& o = {}) noexcept
-        : options_(o), state_(o.initial * one) {
-        COTERIE_ASSERT(1 <= o.min && o.min <= o.initial && o.initial <= o.max);
-        COTERIE_ASSERT(o.max <= 1'000'000 && 0 < o.backoff_ratio && o.backoff_ratio < 1);
+        : options_(o),
+          state_((o.initial < o.min   ? o.min
+                  : o.initial > o.max ? o.max
+                                      : o.initial) *
+                 one) {
+        COTERIE_DETAIL_REQUIRE_VALID(o);
     }
 
     basic_concurrency_limit(const basic_concurrency_limit&) = delete;
@@ -19757,6 +21134,14 @@ struct dedup_options {
     std::chrono::nanoseconds remember_for = std::chrono::hours(24);
 
     std::size_t capacity = 100'000;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (remember_for.count() <= 0) return "remember_for: expected more than 0";
+        if (capacity == 0 || capacity > ~std::size_t{0} / 16) {
+            return "capacity: expected more than 0, and few enough keys to reserve memory for";
+        }
+        return nullptr;
+    }
 };
 
 template <keyed_hashable Key>
@@ -19764,7 +21149,7 @@ class dedup_window {
 public:
     explicit dedup_window(const dedup_options& o = {}, const hash_key& k = default_hash_key())
         : options_(o), seen_(0, keyed_hash<Key>(k)) {
-        COTERIE_ASSERT(o.remember_for.count() > 0 && o.capacity > 0);
+        COTERIE_DETAIL_REQUIRE_VALID(o);
         order_.reserve(o.capacity);
         seen_.reserve(o.capacity);
     }
@@ -19993,7 +21378,10 @@ enum class gate_kind : std::uint8_t {
     concurrency
 };
 
+inline constexpr gate_kind refused_by_deadline{4};
+
 [[nodiscard]] constexpr const char* describe(gate_kind k) noexcept {
+    if (k == refused_by_deadline) return "deadline";
     switch (k) {
         case gate_kind::breaker: return "circuit breaker";
         case gate_kind::throttle: return "throttle";
@@ -20096,6 +21484,26 @@ struct gate_error {
 
 }
 
+// <coterie/retry/detail/spread.hpp>
+namespace coterie::inline v0::retry::detail {
+
+constexpr std::chrono::nanoseconds spread_of(std::chrono::nanoseconds asked,
+                                             double share) noexcept {
+    if (asked.count() == 0) return asked;
+    return at_most(std::chrono::nanoseconds::max() - asked,
+                   static_cast<double>(asked.count()) * share);
+}
+
+template <class G>
+constexpr std::chrono::nanoseconds draw_spread(std::chrono::nanoseconds range,
+                                               std::chrono::nanoseconds slack, G& random) {
+    const auto most = range < slack / 2 ? range : slack / 2;
+    if (most.count() <= 0) return {};
+    return std::chrono::nanoseconds(uniform_between(random, std::int64_t{0}, most.count()));
+}
+
+}
+
 // <coterie/retry/hedging_policy.hpp>
 namespace coterie::inline v0::retry {
 
@@ -20103,6 +21511,15 @@ struct hedging_policy {
 
     std::chrono::nanoseconds delay{};
     std::uint32_t max_attempts = 2;
+
+    double retry_after_spread = 0.2;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (delay.count() < 0) return "delay: expected at least 0";
+        if (max_attempts == 0) return "max_attempts: expected at least 1";
+        if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
+        return nullptr;
+    }
 };
 
 namespace detail {
@@ -20114,15 +21531,26 @@ public:
     struct options {
         double max_tokens = 10;
         double per_success = 0.05;
+
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            using coterie::detail::thousandths;
+            if (!(0 < max_tokens && max_tokens <= 1000) || thousandths(max_tokens) < 1000) {
+                return "max_tokens: expected 1 to 1000";
+            }
+            if (per_success != 0 &&
+                !(0 < per_success && per_success < 2 && thousandths(per_success) > 0 &&
+                  thousandths(per_success) <= 1000)) {
+                return "per_success: expected 0, or 0.001 to 1";
+            }
+            return nullptr;
+        }
     };
 
     basic_hedge_budget() noexcept : basic_hedge_budget(options{}) {}
     explicit basic_hedge_budget(const options& o) noexcept
-        : max_(coterie::detail::thousandths(o.max_tokens)),
+        : max_(coterie::detail::thousandths(coterie::detail::checked(o).max_tokens)),
           earned_(coterie::detail::thousandths(o.per_success)),
-          tokens_(max_) {
-        COTERIE_ASSERT(1000 <= max_ && earned_ <= 1000 && (earned_ > 0 || o.per_success == 0));
-    }
+          tokens_(max_) {}
 
     basic_hedge_budget(const basic_hedge_budget&) = delete;
     basic_hedge_budget& operator=(const basic_hedge_budget&) = delete;
@@ -20150,7 +21578,7 @@ public:
     hedge_state(const hedging_policy& policy, steady_time now, deadline until,
                 hedge_budget& budget) noexcept
         : policy_(policy), until_(until), budget_(&budget) {
-        COTERIE_ASSERT(policy.delay.count() >= 0 && policy.max_attempts >= 1);
+        COTERIE_DETAIL_REQUIRE_VALID(policy);
         plan(saturating_add(now, policy.delay));
     }
 
@@ -20158,9 +21586,16 @@ public:
 
     [[nodiscard]] bool try_send(steady_time now) noexcept;
 
+    template <random_bit_generator G>
+    [[nodiscard]] bool on_failure(steady_time now, error_class e,
+                                  std::optional<std::chrono::nanoseconds> retry_after, G&& random);
+
     [[nodiscard]] bool on_failure(
         steady_time now, error_class e,
-        std::optional<std::chrono::nanoseconds> retry_after = std::nullopt) noexcept;
+        std::optional<std::chrono::nanoseconds> retry_after = std::nullopt) noexcept {
+        const auto seed = static_cast<std::uint64_t>(now.time_since_epoch().count());
+        return on_failure(now, e, retry_after, rng(seed));
+    }
 
     void on_success() noexcept {
         budget_->on_success();
@@ -20187,6 +21622,8 @@ private:
     deadline until_;
     hedge_budget* budget_;
     std::optional<steady_time> next_at_;
+    steady_time not_before_ =
+        steady_time::min();
     std::uint32_t attempts_ = 1;
     std::uint32_t in_flight_ = 1;
     bool may_send_ = true;
@@ -20224,8 +21661,9 @@ inline bool hedge_state::try_send(steady_time now) noexcept {
     return true;
 }
 
-inline bool hedge_state::on_failure(steady_time now, error_class e,
-                                    std::optional<std::chrono::nanoseconds> retry_after) noexcept {
+template <random_bit_generator G>
+bool hedge_state::on_failure(steady_time now, error_class e,
+                             std::optional<std::chrono::nanoseconds> retry_after, G&& random) {
     if (in_flight_ > 0) --in_flight_;
     if (e == error_class::refused) {
         if (attempts_ > 1) budget_->on_unsent();
@@ -20236,7 +21674,13 @@ inline bool hedge_state::on_failure(steady_time now, error_class e,
     } else if (retry_after && retry_after->count() < 0) {
         stop();
     } else if (may_send_) {
-        plan(saturating_add(now, retry_after.value_or(std::chrono::nanoseconds::zero())));
+        const auto asked = retry_after.value_or(std::chrono::nanoseconds::zero());
+        if (const auto earliest = saturating_add(now, asked); earliest > not_before_) {
+            const auto range = detail::spread_of(asked, policy_.retry_after_spread);
+            not_before_ = saturating_add(
+                earliest, detail::draw_spread(range, until_.remaining(earliest), random));
+        }
+        plan(not_before_);
     }
     return !is_lost();
 }
@@ -20370,6 +21814,18 @@ struct idempotency_options {
     std::chrono::nanoseconds remember_for = std::chrono::hours(24);
     std::chrono::nanoseconds lease = std::chrono::seconds(30);
     std::size_t capacity = 100'000;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        constexpr std::chrono::hours longest(20 * 365 * 24);
+        if (remember_for.count() <= 0 || remember_for > longest) {
+            return "remember_for: expected more than 0, at most 20 years";
+        }
+        if (lease.count() <= 0 || lease > longest) {
+            return "lease: expected more than 0, at most 20 years";
+        }
+        if (capacity == 0) return "capacity: expected more than 0";
+        return nullptr;
+    }
 };
 
 template <class Key, class Result, call_store<Key, Result> Store = memory_call_store<Key, Result>>
@@ -20397,9 +21853,7 @@ public:
 
     idempotency_table(const idempotency_options& o, Store store, std::uint64_t last_token)
         : options_(o), store_(std::move(store)) {
-        constexpr std::chrono::hours longest(20 * 365 * 24);
-        COTERIE_ASSERT(o.remember_for.count() > 0 && o.remember_for <= longest);
-        COTERIE_ASSERT(o.lease.count() > 0 && o.lease <= longest && o.capacity > 0);
+        COTERIE_DETAIL_REQUIRE_VALID(o);
         if constexpr (ledger_store<Store>) ledger_ = store_.ledger();
         if (ledger_.last_token < last_token) ledger_.last_token = last_token;
     }
@@ -20641,6 +22095,7 @@ struct coterie::codec<coterie::retry::call_ledger> {
         return r.result(x);
     }
 };
+#include <exception>
 
 // <coterie/retry/retry_state.hpp>
 namespace coterie::inline v0::retry {
@@ -20661,6 +22116,22 @@ struct retry_policy {
     std::chrono::nanoseconds max_retry_after_excess = std::chrono::nanoseconds::max();
 
     bool retry_after_resets = false;
+
+    double retry_after_spread = 0.2;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+
+        if (max_attempts > 1) {
+            if (const char* const bad = detail::find_bad_in(backoff)) return bad;
+            if (detail::find_bad_in(throttled) != nullptr) {
+                return "throttled: expected a valid backoff; its find_bad() names the field";
+            }
+        }
+        if (max_retry_after_excess.count() < 0)
+            return "max_retry_after_excess: expected at least 0";
+        if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
+        return nullptr;
+    }
 };
 
 inline constexpr std::chrono::nanoseconds no_retry{-1};
@@ -20713,6 +22184,18 @@ namespace detail {
 inline constinit no_budget endless_budget;
 inline constinit no_observer nobody;
 
+template <class Backoff>
+constexpr const Backoff& backoff_for(const retry_policy<Backoff>& policy, error_class e) {
+    if (e != error_class::throttled) return policy.backoff;
+    if constexpr (requires {
+                      policy.throttled.find_bad();
+                      policy.throttled == Backoff{};
+                  }) {
+        if (policy.throttled == Backoff{}) return policy.backoff;
+    }
+    return policy.throttled;
+}
+
 }
 
 template <backoff_policy Backoff, budget Budget = no_budget, observer Observer = no_observer>
@@ -20723,6 +22206,7 @@ public:
                                    deadline until = {}, Budget& budget = detail::endless_budget,
                                    Observer& observer = detail::nobody)
         : policy_(&policy), budget_(&budget), observer_(&observer), deadline_(until) {
+        COTERIE_DETAIL_REQUIRE_VALID(policy);
         budget_->on_call(now);
     }
 
@@ -20730,6 +22214,10 @@ public:
     retry_state& operator=(const retry_state&) = delete;
 
     constexpr ~retry_state() { end(); }
+
+    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_start(steady_time now) {
+        return on_wake(now, true, error_class::refused);
+    }
 
     template <random_bit_generator G>
     [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_failure(
@@ -20757,7 +22245,8 @@ private:
         error_class e, std::optional<std::chrono::nanoseconds> retry_after) const;
     template <class G>
     constexpr std::chrono::nanoseconds next_delay(
-        error_class e, std::optional<std::chrono::nanoseconds> retry_after, G& random);
+        steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
+        G& random);
     constexpr std::unexpected<stop_reason> stop(error_class e, stop_reason reason);
     constexpr std::optional<error_class> cause() const noexcept {
         return attempts_ > 1 ? std::optional(cause_) : std::nullopt;
@@ -20794,7 +22283,7 @@ retry_state<Backoff, Budget, Observer>::on_failure(
     if (e == error_class::refused) tell_unsent(now);
     if (const auto reason = reason_to_stop(e, retry_after)) return stop(e, *reason);
 
-    const auto delay = next_delay(e, retry_after, random);
+    const auto delay = next_delay(now, e, retry_after, random);
     const auto at = saturating_add(now, delay);
     if (!deadline_.allows(at, policy_->min_attempt_time)) return stop(e, stop_reason::deadline);
     if (!budget_->try_retry(now, e, attempts_)) return stop(e, stop_reason::budget);
@@ -20819,15 +22308,23 @@ constexpr std::optional<stop_reason> retry_state<Backoff, Budget, Observer>::rea
 template <backoff_policy Backoff, budget Budget, observer Observer>
 template <class G>
 constexpr std::chrono::nanoseconds retry_state<Backoff, Budget, Observer>::next_delay(
-    error_class e, std::optional<std::chrono::nanoseconds> retry_after, G& random) {
-    const auto& backoff = e == error_class::throttled ? policy_->throttled : policy_->backoff;
-    const auto drawn = backoff.next(backoff_, random);
-    if (retry_after && policy_->retry_after_resets) backoff_ = {};
-    if (!retry_after || *retry_after <= drawn) return drawn;
-    const auto excess = *retry_after - drawn;
-    const auto most = policy_->max_retry_after_excess;
-    COTERIE_ASSERT(most.count() >= 0);
-    return drawn + (excess < most ? excess : most);
+    steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
+    G& random) {
+    const auto drawn = detail::backoff_for(*policy_, e).next(backoff_, random);
+    if (!retry_after) return drawn;
+    if (policy_->retry_after_resets) backoff_ = {};
+    const auto limited = [&](std::chrono::nanoseconds wait) {
+        if (wait <= drawn) return drawn;
+        const auto most = policy_->max_retry_after_excess;
+        return wait - drawn < most ? wait : drawn + most;
+    };
+
+    const auto earliest = limited(*retry_after);
+    const auto latest =
+        limited(*retry_after + detail::spread_of(*retry_after, policy_->retry_after_spread));
+    auto slack = deadline_.remaining(saturating_add(now, earliest));
+    if (policy_->min_attempt_time.count() > 0) slack -= policy_->min_attempt_time;
+    return earliest + detail::draw_spread(latest - earliest, slack, random);
 }
 
 template <backoff_policy Backoff, budget Budget, observer Observer>
@@ -20863,6 +22360,8 @@ struct failure {
 
     std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
 
+    constexpr failure() noexcept : what(error_class::refused) {}
+
     constexpr failure(error_class e,
                       std::optional<std::chrono::nanoseconds> after = std::nullopt) noexcept
         : what(e), retry_after(after) {}
@@ -20870,8 +22369,10 @@ struct failure {
 
 template <class E>
 struct retry_error {
+
     E error;
     stop_reason reason;
+
     std::uint32_t attempts;
 
     bool may_be_done = false;
@@ -20895,6 +22396,11 @@ template <class Result>
 using retried =
     std::expected<typename Result::value_type, retry_error<typename Result::error_type>>;
 
+template <class E>
+struct too_late {
+    static constexpr retry_error<E> error() { return {E(), stop_reason::deadline, 0}; }
+};
+
 template <class To, class Result>
 constexpr To succeeded(Result& result) {
     if constexpr (std::is_void_v<typename Result::value_type>) {
@@ -20912,7 +22418,12 @@ template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, cl
     const retry_policy<Backoff>& policy, deadline until,
     const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here, Operation&& operation,
     Classify&& classify) -> detail::retried<std::invoke_result_t<Operation&, attempt>> {
-    retry_state state(policy, here.clock.now(), until, here.budget, here.observer);
+    using error = std::invoke_result_t<Operation&, attempt>::error_type;
+    const steady_time start = here.clock.now();
+    retry_state state(policy, start, until, here.budget, here.observer);
+    if constexpr (std::is_default_constructible_v<error>) {
+        if (!state.on_start(start)) return std::unexpected(detail::too_late<error>::error());
+    }
     for (;;) {
         auto result = operation(attempt{state.attempts(), until});
         if (result.has_value()) {
@@ -20947,6 +22458,13 @@ consteval bool are_in_order() {
 template <class Result>
 using guarded = std::expected<typename Result::value_type, gate_error<typename Result::error_type>>;
 
+template <class E>
+struct too_late<gate_error<E>> {
+    static constexpr retry_error<gate_error<E>> error() {
+        return {{std::nullopt, refused_by_deadline}, stop_reason::deadline, 0};
+    }
+};
+
 template <class Classify>
 struct classify_guarded {
     Classify classify;
@@ -20966,15 +22484,19 @@ consteval bool is_asked_last() {
 template <class Clock, class... Gates>
 class passage {
 public:
-    constexpr passage(const std::tuple<Gates...>& gates, Clock& clock, auto& random)
-        : gates_(gates), clock_(clock) {
-        if (enter<0, false>(random)) (void)enter<0, true>(random);
-    }
+    passage(const std::tuple<Gates...>& gates, Clock& clock) : gates_(gates), clock_(clock) {}
     passage(const passage&) = delete;
     passage& operator=(const passage&) = delete;
-    constexpr ~passage() { leave(gate_outcome::nothing); }
+    ~passage() {
+        const bool has_thrown = exceptions_ && std::uncaught_exceptions() > *exceptions_;
+        leave(has_thrown ? gate_outcome::failed : gate_outcome::nothing);
+    }
 
-    constexpr std::optional<gate_kind> refused_by() const { return refused_by_; }
+    std::optional<gate_kind> try_enter(auto& random) {
+        if (enter<0, false>(random) && enter<0, true>(random))
+            exceptions_ = std::uncaught_exceptions();
+        return refused_by_;
+    }
 
     template <class Result>
     constexpr guarded<Result> end(Result result, auto& classify) {
@@ -21007,13 +22529,15 @@ private:
             return false;
         }
     }
-    constexpr void leave(gate_outcome o) { leave_first<sizeof...(Gates)>(o); }
+    constexpr void leave(gate_outcome o) {
+        exceptions_.reset();
+        leave_first<sizeof...(Gates)>(o);
+    }
     template <std::size_t N>
     constexpr void leave_first(gate_outcome o) {
         if constexpr (N > 0) {
-            auto& mine = std::get<N - 1>(permits_);
+            auto mine = std::exchange(std::get<N - 1>(permits_), {});
             if (mine) std::get<N - 1>(gates_).leave(*mine, clock_.now(), o);
-            mine.reset();
             leave_first<N - 1>(o);
         }
     }
@@ -21022,6 +22546,7 @@ private:
     Clock& clock_;
     std::tuple<permit<Gates>...> permits_;
     std::optional<gate_kind> refused_by_;
+    std::optional<int> exceptions_;
 };
 
 }
@@ -21037,7 +22562,12 @@ template <template <class...> class Task, class Result, backoff_policy Backoff, 
     retry_policy<Backoff> policy, deadline until,
     retry_environment<Clock, Sleeper, Random, Budget, Observer> here, Operation operation,
     Classify classify) {
-    retry_state state(policy, here.clock.now(), until, here.budget, here.observer);
+    using error = Result::error_type;
+    const steady_time start = here.clock.now();
+    retry_state state(policy, start, until, here.budget, here.observer);
+    if constexpr (std::is_default_constructible_v<error>) {
+        if (!state.on_start(start)) co_return std::unexpected(detail::too_late<error>::error());
+    }
     for (;;) {
         Result result = co_await operation(attempt{state.attempts(), until});
         if (result.has_value()) {
@@ -21080,8 +22610,8 @@ public:
         return retry_call(
             policy, until, here,
             [&](attempt a) -> detail::guarded<result> {
-                detail::passage through(gates_, here.clock, here.random);
-                if (const auto by = through.refused_by()) return refusal<result>(*by);
+                detail::passage through(gates_, here.clock);
+                if (const auto by = through.try_enter(here.random)) return refusal<result>(*by);
                 return through.end(operation(a), classify);
             },
             detail::classify_guarded<Classify&>{classify});
@@ -21113,8 +22643,8 @@ private:
     static Task<detail::guarded<Result>> pass(const std::tuple<Gates...>& gates, auto& clock,
                                               auto& random, auto& operation, auto& classify,
                                               attempt a) {
-        detail::passage through(gates, clock, random);
-        if (const auto by = through.refused_by()) co_return refusal<Result>(*by);
+        detail::passage through(gates, clock);
+        if (const auto by = through.try_enter(random)) co_return refusal<Result>(*by);
         Result result = co_await operation(a);
         co_return through.end(std::move(result), classify);
     }
@@ -21384,13 +22914,13 @@ constexpr std::chrono::nanoseconds retry_after_at(std::chrono::sys_time<Duration
 
 constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
     std::string_view text, wall_time now) noexcept {
-    constexpr std::string_view blank = " \t";
+    constexpr std::string_view blank = " \t\r\n\f\v";
     const std::size_t first = text.find_first_not_of(blank);
     if (first == std::string_view::npos) {
         return std::unexpected(parse_error{parse_errc::wrong_length, text.size()});
     }
     const std::string_view value = text.substr(first, text.find_last_not_of(blank) - first + 1);
-    if (value.front() < '0' || value.front() > '9') {
+    if ((value.front() < '0' || value.front() > '9') && value.front() != '.') {
         auto date = parse_http_date(value, now);
         if (date) return retry_after_at(*date, now);
         date.error().position += first;
@@ -21398,16 +22928,28 @@ constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after
     }
     constexpr auto far =
         std::chrono::duration_cast<std::chrono::seconds>(std::chrono::nanoseconds::max()).count();
-    std::int64_t seconds = 0;
+    if (value == ".") return std::unexpected(parse_error{parse_errc::wrong_length, first + 1});
+    const std::size_t point = value.find('.');
+    std::int64_t seconds = 0, fraction = 0, unit = 1'000'000'000;
+    bool has_rest = false;
     for (std::size_t i = 0; i < value.size(); ++i) {
+        if (i == point) continue;
         const char c = value[i];
         if (c < '0' || c > '9') {
             return std::unexpected(parse_error{parse_errc::invalid_character, first + i});
         }
-        if (seconds <= far) seconds = seconds * 10 + (c - '0');
+        if (i > point) {
+            unit /= 10;
+            fraction += unit * (c - '0');
+            if (unit == 0 && c != '0') has_rest = true;
+        } else if (seconds <= far) {
+            seconds = seconds * 10 + (c - '0');
+        }
     }
-    return seconds > far ? std::chrono::nanoseconds::max()
-                         : std::chrono::nanoseconds(std::chrono::seconds(seconds));
+    constexpr auto longest = std::chrono::nanoseconds::max();
+    const std::chrono::nanoseconds part(fraction + (has_rest ? 1 : 0));
+    if (seconds > far || part > longest - std::chrono::seconds(seconds)) return longest;
+    return std::chrono::seconds(seconds) + part;
 }
 
 constexpr std::expected<std::chrono::sys_seconds, parse_error> parse_http_date(
@@ -21429,15 +22971,26 @@ public:
     struct options {
         double max_tokens = 10;
         double token_ratio = 0.1;
+
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            using coterie::detail::thousandths;
+            if (!(0 < max_tokens && max_tokens <= 1000) || thousandths(max_tokens) == 0) {
+                return "max_tokens: expected 0.001 to 1000";
+            }
+            if (token_ratio != 0 &&
+                !(0 < token_ratio && token_ratio <= 1000 && thousandths(token_ratio) > 0 &&
+                  thousandths(token_ratio) <= thousandths(max_tokens))) {
+                return "token_ratio: expected 0, or 0.001 to max_tokens";
+            }
+            return nullptr;
+        }
     };
 
     basic_token_budget() noexcept : basic_token_budget(options{}) {}
     explicit basic_token_budget(const options& o) noexcept
-        : max_(coterie::detail::thousandths(o.max_tokens)),
+        : max_(coterie::detail::thousandths(coterie::detail::checked(o).max_tokens)),
           ratio_(coterie::detail::thousandths(o.token_ratio)),
-          missing_(0) {
-        COTERIE_ASSERT(0 < max_ && ratio_ <= max_ && (ratio_ > 0 || o.token_ratio == 0));
-    }
+          missing_(0) {}
 
     basic_token_budget(const basic_token_budget&) = delete;
     basic_token_budget& operator=(const basic_token_budget&) = delete;
@@ -21478,6 +23031,18 @@ public:
         std::chrono::nanoseconds ttl = std::chrono::seconds(10);
         double ratio = 0.2;
         double min_per_second = 10;
+
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            if (ttl < std::chrono::seconds(1)) return "ttl: expected at least 1 s";
+            if (ratio != 0 && !(1e-6 <= ratio && ratio <= 1000)) {
+                return "ratio: expected 0, or 0.000001 to 1000";
+            }
+            if (min_per_second != 0 &&
+                !(min_per_second > 0 && reserve_of(*this) > 0 && reserve_of(*this) <= 2'000'000)) {
+                return "min_per_second: expected 0, or 1 to 2000000 retries in ttl";
+            }
+            return nullptr;
+        }
     };
 
     basic_ratio_budget() noexcept : basic_ratio_budget(options{}) {}
@@ -21497,6 +23062,11 @@ public:
 
 private:
     static constexpr std::size_t slots = 10;
+
+    static constexpr std::uint64_t reserve_of(const options& o) noexcept {
+        return coterie::detail::most_of_share(o.min_per_second / 1e9,
+                                              static_cast<std::uint64_t>(o.ttl.count()));
+    }
 
     struct slot {
         std::uint32_t lap;
@@ -21546,12 +23116,16 @@ public:
     struct options {
         double ratio = 0.2;
         std::uint32_t min_concurrency = 3;
+
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            if (!(0 <= ratio && ratio <= 1)) return "ratio: expected 0 to 1";
+            return nullptr;
+        }
     };
 
     basic_concurrency_budget() noexcept : basic_concurrency_budget(options{}) {}
-    explicit basic_concurrency_budget(const options& o) noexcept : options_(o) {
-        COTERIE_ASSERT(0 <= o.ratio && o.ratio <= 1);
-    }
+    explicit basic_concurrency_budget(const options& o) noexcept
+        : options_(coterie::detail::checked(o)) {}
 
     basic_concurrency_budget(const basic_concurrency_budget&) = delete;
     basic_concurrency_budget& operator=(const basic_concurrency_budget&) = delete;
@@ -21590,19 +23164,27 @@ public:
 
     struct options {
         std::int32_t tokens = 500;
-        std::int32_t retry_cost = 5;
+        std::int32_t retry_cost = tokens < 5 ? tokens : 5;
 
-        std::int32_t timeout_retry_cost = 10;
+        std::int32_t timeout_retry_cost = tokens < 10 ? tokens : 10;
         std::int32_t no_retry_increment = 1;
+
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            if (tokens < 1 || tokens > 1'000'000'000) return "tokens: expected 1 to 10^9";
+            if (retry_cost < 0 || retry_cost > tokens) return "retry_cost: expected 0 to tokens";
+            if (timeout_retry_cost < 0 || timeout_retry_cost > tokens) {
+                return "timeout_retry_cost: expected 0 to tokens";
+            }
+            if (no_retry_increment < 0 || no_retry_increment > tokens) {
+                return "no_retry_increment: expected 0 to tokens";
+            }
+            return nullptr;
+        }
     };
 
     basic_quota_budget() noexcept : basic_quota_budget(options{}) {}
-    explicit basic_quota_budget(const options& o) noexcept : options_(o), missing_(0) {
-        COTERIE_ASSERT(0 < o.tokens && o.tokens <= 1'000'000'000);
-        COTERIE_ASSERT(0 <= o.retry_cost && o.retry_cost <= o.tokens);
-        COTERIE_ASSERT(0 <= o.timeout_retry_cost && o.timeout_retry_cost <= o.tokens);
-        COTERIE_ASSERT(0 <= o.no_retry_increment && o.no_retry_increment <= o.tokens);
-    }
+    explicit basic_quota_budget(const options& o) noexcept
+        : options_(coterie::detail::checked(o)), missing_(0) {}
 
     basic_quota_budget(const basic_quota_budget&) = delete;
     basic_quota_budget& operator=(const basic_quota_budget&) = delete;
@@ -21646,13 +23228,9 @@ inline void detail::basic_token_budget<Sharing>::take(std::int32_t thousandths) 
 
 template <class Sharing>
 inline detail::basic_ratio_budget<Sharing>::basic_ratio_budget(const options& o) noexcept
-    : slot_ns_(o.ttl.count() / static_cast<std::int64_t>(slots)), ratio_(o.ratio) {
-    COTERIE_ASSERT(o.ttl >= std::chrono::seconds(1) && 1e-6 <= o.ratio && o.ratio <= 1000);
-    COTERIE_ASSERT(0 <= o.min_per_second && o.min_per_second <= 2e6);
-    reserve_ = coterie::detail::most_of_share(o.min_per_second / 1e9,
-                                              static_cast<std::uint64_t>(o.ttl.count()));
-    COTERIE_ASSERT(reserve_ <= 2'000'000 && (reserve_ > 0 || o.min_per_second == 0));
-}
+    : slot_ns_(coterie::detail::checked(o).ttl.count() / static_cast<std::int64_t>(slots)),
+      ratio_(o.ratio),
+      reserve_(reserve_of(o)) {}
 
 template <class Sharing>
 inline std::uint64_t detail::basic_ratio_budget<Sharing>::advance(steady_time now) noexcept {
@@ -21966,9 +23544,7 @@ private:
 
 constexpr token_meter::token_meter(double per_second, std::uint32_t burst) noexcept
     : burst_(burst) {
-    COTERIE_ASSERT(burst >= 1 && 0 < per_second && per_second <= 1e9);
     const double nanoseconds = 1e9 / per_second;
-    COTERIE_ASSERT(nanoseconds * burst <= 0x1p61);
     per_token_ = static_cast<std::int64_t>(nanoseconds);
     if (static_cast<double>(per_token_) < nanoseconds) ++per_token_;
     if (nanoseconds < 10'000) {
@@ -22022,12 +23598,25 @@ namespace coterie::inline v0::retry {
 struct token_rate {
     double per_second = 1;
     std::uint32_t burst = 1;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (!(0 < per_second && per_second <= 1e9)) {
+            return "per_second: expected more than 0, at most 10^9";
+        }
+        if (burst == 0) return "burst: expected at least 1";
+        if (1e9 / per_second > 0x1p61) return "per_second: expected a token within 73 years";
+        if (1e9 / per_second * burst > 0x1p61) {
+            return "burst: expected a bucket that per_second fills within 73 years";
+        }
+        return nullptr;
+    }
 };
 
 class token_bucket {
 public:
     constexpr token_bucket(token_rate rate, steady_time now) noexcept
-        : meter_(rate.per_second, rate.burst), full_at_(meter_.units(now)) {}
+        : meter_(coterie::detail::checked(rate).per_second, rate.burst),
+          full_at_(meter_.units(now)) {}
 
     [[nodiscard]] constexpr bool try_take(steady_time now, std::uint32_t tokens = 1) noexcept {
         const auto next = meter_.take(full_at_, meter_.units(now), tokens);
@@ -22055,7 +23644,8 @@ template <class Sharing>
 class basic_token_bucket {
 public:
     basic_token_bucket(token_rate rate, steady_time now) noexcept
-        : meter_(rate.per_second, rate.burst), full_at_(meter_.units(now)) {}
+        : meter_(coterie::detail::checked(rate).per_second, rate.burst),
+          full_at_(meter_.units(now)) {}
 
     basic_token_bucket(const basic_token_bucket&) = delete;
     basic_token_bucket& operator=(const basic_token_bucket&) = delete;
@@ -22789,6 +24379,11 @@ namespace coterie::inline v0::check::detail {
 
 template <class T>
 std::string text_of(const T& x) {
+    [[maybe_unused]] const auto printable = [](const std::string& text) {
+        std::string all;
+        append_printable(all, text);
+        return all;
+    };
     if constexpr (std::is_same_v<T, bool>) {
         return x ? "true" : "false";
     } else if constexpr (std::is_enum_v<T>) {
@@ -22796,13 +24391,13 @@ std::string text_of(const T& x) {
     } else if constexpr (std::is_arithmetic_v<T>) {
         return std::to_string(x);
     } else if constexpr (std::convertible_to<const T&, std::string>) {
-        return '"' + std::string(x) + '"';
+        return '"' + printable(x) + '"';
     } else if constexpr (requires { x.to_string(); }) {
-        return x.to_string();
+        return printable(x.to_string());
     } else if constexpr (requires {
                              { to_string(x) } -> std::convertible_to<std::string>;
                          }) {
-        return to_string(x);
+        return printable(to_string(x));
     } else {
         return "?";
     }
@@ -22868,6 +24463,103 @@ struct counter_model {
 
 }
 
+// <coterie/check/detail/words.hpp>
+namespace coterie::inline v0::check::detail {
+
+constexpr bool is_digit(char c) noexcept { return c >= '0' && c <= '9'; }
+
+constexpr std::string_view take_digits(std::string_view& text) noexcept {
+    std::size_t size = 0;
+    while (size < text.size() && is_digit(text[size])) ++size;
+    const std::string_view digits = text.substr(0, size);
+    text.remove_prefix(size);
+    return digits;
+}
+
+constexpr bool take_one_of(std::string_view& text, std::string_view characters) noexcept {
+    if (text.empty() || characters.find(text[0]) == std::string_view::npos) return false;
+    text.remove_prefix(1);
+    return true;
+}
+
+constexpr std::string_view take_word(std::string_view& line,
+                                     std::string_view blanks = " \t\r") noexcept {
+    line.remove_prefix(std::min(line.find_first_not_of(blanks), line.size()));
+    const std::string_view word = line.substr(0, line.find_first_of(blanks));
+    line.remove_prefix(word.size());
+    return word;
+}
+
+constexpr bool is_one_of(std::string_view word, std::string_view list) noexcept {
+    if (word.empty() || word.find(' ') != std::string_view::npos) return false;
+    for (std::size_t at = list.find(word); at != std::string_view::npos;
+         at = list.find(word, at + 1))
+        if (list[at - 1] == ' ' && list[at + word.size()] == ' ') return true;
+    return false;
+}
+
+constexpr std::size_t unicode_space_size(std::string_view text) noexcept {
+    if (text.empty() || static_cast<unsigned char>(text[0]) < 0xc2) return 0;
+    if (text.starts_with("\xc2\xa0")) return 2;
+    const std::string_view c = text.substr(0, 3);
+    const bool is_space = (c >= "\xe2\x80\x80" && c <= "\xe2\x80\x8b") || c == "\xe2\x80\xaf" ||
+                          c == "\xe2\x81\xa0" || c == "\xe3\x80\x80" || c == "\xef\xbb\xbf";
+    return is_space && c.size() == 3 ? 3 : 0;
+}
+
+inline std::string plain_name(std::string_view name) {
+    std::string plain;
+    while (!name.empty()) {
+        const std::size_t space = unicode_space_size(name);
+        const char c = name[0];
+        if (space == 0 && c != ' ' && c != '"' && c != '\'' && c != ':' && c != '-' && c != '_')
+            plain.push_back(c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c);
+        name.remove_prefix(std::max<std::size_t>(space, 1));
+    }
+    return plain;
+}
+
+inline constexpr std::string_view all_calls =
+    " read write cas get put append add remove broadcast enqueue dequeue drain increment inc incr "
+    "decrement dec decr acquire release lock unlock expire use txn ";
+
+inline bool append_decimal_number(std::string& out, std::string_view word) {
+    const bool is_negative = word.starts_with('-');
+    take_one_of(word, "+-");
+    const std::string_view whole = take_digits(word);
+    if (whole.empty() || (whole.size() > 1 && whole[0] == '0')) return false;
+    std::string digits(whole);
+    if (take_one_of(word, ".")) digits.append(take_digits(word));
+    const std::size_t zeros = std::min(digits.find_first_not_of('0'), digits.size());
+    auto point = static_cast<std::ptrdiff_t>(whole.size()) - static_cast<std::ptrdiff_t>(zeros);
+    if (take_one_of(word, "eE")) {
+        const bool is_below_one = word.starts_with('-');
+        take_one_of(word, "+-");
+        const std::string_view power = take_digits(word);
+        std::ptrdiff_t exponent = 0;
+        for (const char c : power.substr(0, 3)) exponent = 10 * exponent + (c - '0');
+        if (power.empty() || power.size() > 3 || (zeros == digits.size() && exponent != 0))
+            return false;
+        point += is_below_one ? -exponent : exponent;
+    }
+    take_one_of(word, "NM");
+    if (!word.empty()) return false;
+    if (zeros == digits.size()) return out.push_back('0'), true;
+    digits.erase(digits.find_last_not_of('0') + 1).erase(0, zeros);
+    if (is_negative) out.push_back('-');
+    if (point <= 0) {
+        out.append("0.").append(static_cast<std::size_t>(-point), '0');
+    } else if (const auto at = static_cast<std::size_t>(point); at < digits.size()) {
+        digits.insert(at, 1, '.');
+    } else {
+        digits.resize(at, '0');
+    }
+    out.append(digits);
+    return true;
+}
+
+}
+
 // <coterie/check/recorded_error.hpp>
 namespace coterie::inline v0::check {
 
@@ -22896,6 +24588,20 @@ enum class recorded_errc : std::uint8_t {
     no_operations,
 
     unknown_drain,
+
+    unknown_field,
+
+    duplicate_field,
+
+    unreadable_time,
+
+    time_goes_back,
+
+    unknown_order,
+
+    equal_times,
+
+    unclear_key,
 };
 
 [[nodiscard]] constexpr const char* describe(recorded_errc code) noexcept {
@@ -22913,6 +24619,16 @@ enum class recorded_errc : std::uint8_t {
         case recorded_errc::no_operations: return "no client invoked anything until here";
         case recorded_errc::unknown_drain:
             return "nobody knows what this drain took, since it did not end";
+        case recorded_errc::unknown_field:
+            return "this unknown field may hold an outcome, an argument or a key";
+        case recorded_errc::duplicate_field: return "the event has this field twice";
+        case recorded_errc::unreadable_time: return "the time cannot be read";
+        case recorded_errc::time_goes_back: return "the time of the process goes back";
+        case recorded_errc::unknown_order:
+            return "the lines are out of order, and times are missing";
+        case recorded_errc::equal_times:
+            return "the lines are out of order, and equal times leave the order open";
+        case recorded_errc::unclear_key: return "the key is not written like those before it";
     }
     return "unknown error of a recorded history";
 }
@@ -23016,13 +24732,19 @@ public:
 
             const char c = text_[at_];
             if (c == ';')
-                while (at_ < text_.size() && !ends_line(text_, at_)) ++at_;
+                skip_line();
             else if (is_blank(c) || (c == ':' && ends_token(at_ + 1)))
                 step();
             else
                 break;
         }
         return text_.substr(at_);
+    }
+
+    [[nodiscard]] std::string_view unread() const { return text_.substr(at_); }
+
+    void skip_line() {
+        while (at_ < text_.size() && !ends_line(text_, at_)) ++at_;
     }
 
     bool take(std::string_view text) {
@@ -23212,30 +24934,36 @@ private:
                 continue;
             }
             if (++at_ == text_.size()) break;
-            read_escape(out);
+            if (!read_escape(out)) return false;
         }
         return fail(recorded_errc::truncated, first_line, first_column);
     }
 
-    void read_escape(std::string& out) {
+    bool read_escape(std::string& out) {
         static constexpr std::string_view escapes = "ntrbf", meanings = "\n\t\r\b\f";
         const std::size_t which = escapes.find(text_[at_]);
-        if (which != std::string_view::npos) return out.push_back(meanings[which]);
-        if (text_[at_] != 'u') return out.push_back(text_[at_]);
-        std::uint32_t code = read_hex();
-        if (code >= 0xd800 && code < 0xdc00 && text_.substr(at_ + 1).starts_with("\\u")) {
-            at_ += 2;
-            code = 0x10000 + ((code - 0xd800) << 10) + ((read_hex() - 0xdc00) & 0x3ff);
+        if (which != std::string_view::npos) return out.push_back(meanings[which]), true;
+        if (text_[at_] != 'u') return out.push_back(text_[at_]), true;
+        std::uint32_t code = hex_at(at_ + 1);
+        if (code == no_hex) return fail(recorded_errc::not_an_event);
+        at_ += 4;
+        if (code >> 10 == 0x36 && text_.substr(at_ + 1).starts_with("\\u") &&
+            hex_at(at_ + 3) >> 10 == 0x37) {
+            code = 0x10000 + ((code - 0xd800) << 10) + (hex_at(at_ + 3) - 0xdc00);
+            at_ += 6;
         }
         append_utf8(out, code);
+        return true;
     }
 
-    std::uint32_t read_hex() {
+    static constexpr std::uint32_t no_hex = 0x10000;
+
+    [[nodiscard]] std::uint32_t hex_at(std::size_t at) const {
         static constexpr std::string_view digits = "0123456789abcdef0123456789ABCDEF";
         std::uint32_t code = 0;
-        for (int i = 0; i < 4 && at_ + 1 < text_.size(); ++i, ++at_) {
-            const std::size_t digit = digits.find(text_[at_ + 1]);
-            if (digit == std::string_view::npos) break;
+        for (std::size_t i = at; i < at + 4; ++i) {
+            const std::size_t digit = i < text_.size() ? digits.find(text_[i]) : digits.npos;
+            if (digit == std::string_view::npos) return no_hex;
             code = code << 4 | (digit & 15);
         }
         return code;
@@ -23244,15 +24972,7 @@ private:
     static void append_word(std::string& out, std::string_view word) {
         const auto is_control = [](char c) { return (c >= 0 && c < ' ') || c == 0x7f; };
         if (std::any_of(word.begin(), word.end(), is_control)) return append_quoted(out, word);
-        const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
-        if (word == "null") word = "nil";
-        if (word.size() > 1 && word[0] == '+' && is_digit(word[1])) word.remove_prefix(1);
-        const std::string_view digits = word.substr(word.starts_with('-') ? 1 : 0);
-        const bool is_whole = digits.size() > 1 &&
-                              (digits.back() == 'N' || is_digit(digits.back())) &&
-                              std::all_of(digits.begin(), digits.end() - 1, is_digit);
-        if (is_whole && word.back() == 'N') word.remove_suffix(1);
-        out.append(word == "-0" ? "0" : word);
+        if (!append_decimal_number(out, word)) out.append(word == "null" ? "nil" : word);
     }
 
     std::string_view text_;
@@ -23488,7 +25208,8 @@ struct key_value_model {
 
     [[nodiscard]] std::string text(const input& in, const output* out) const {
         using detail::text_of;
-        const std::string of_key = " " + in.key;
+        std::string of_key = " ";
+        append_printable(of_key, in.key);
         switch (in.kind) {
             case key_value_call::get:
                 return "get" + of_key + ": " + (out != nullptr ? text_of(*out) : "?");
@@ -23498,6 +25219,799 @@ struct key_value_model {
         return {};
     }
 };
+
+}
+
+// <coterie/check/detail/stand_in.hpp>
+namespace coterie::inline v0::check {
+
+template <model M>
+struct recorded_objects;
+
+namespace detail {
+
+template <class M>
+struct object_call {
+    const M::input* input;
+    const M::output* output;
+    steady_time invoked, ended;
+};
+
+template <class M>
+using object_calls = std::vector<object_call<M>>;
+
+struct decision {
+    std::optional<std::size_t> stuck;
+};
+
+template <class M>
+struct stand_in {};
+
+template <class M>
+concept has_stand_in = model<stand_in<M>>;
+
+template <class T>
+class value_index {
+public:
+    void add(const T& x) { values_.push_back(&x); }
+
+    void finish() {
+        std::sort(values_.begin(), values_.end(), is_less);
+        const auto is_same = [](const T* a, const T* b) { return *a == *b; };
+        values_.erase(std::unique(values_.begin(), values_.end(), is_same), values_.end());
+    }
+
+    [[nodiscard]] std::size_t size() const noexcept { return values_.size(); }
+
+    [[nodiscard]] std::size_t of(const T& x) const {
+        const auto at = std::lower_bound(values_.begin(), values_.end(), &x, is_less);
+        if (at == values_.end() || !(**at == x)) return size();
+        return static_cast<std::size_t>(at - values_.begin());
+    }
+
+private:
+    static bool is_less(const T* a, const T* b) { return *a < *b; }
+
+    std::vector<const T*> values_;
+};
+
+template <class Read, class Output>
+const Read& read_with(const std::vector<Read>& reads, const Output& output) {
+    return *std::partition_point(reads.begin(), reads.end(),
+                                 [&](const Read& r) { return r.output < &output; });
+}
+
+template <class Key, has_stand_in M>
+struct stand_in<independent<Key, M>> : independent<Key, stand_in<M>> {
+    template <class Calls>
+    stand_in(const independent<Key, M>& m, const Calls& calls)
+        : independent<Key, stand_in<M>>{stand_in<M>(m.each, without_keys(calls))} {}
+
+    [[nodiscard]] std::optional<decision> decide() const
+        requires requires(const stand_in<M>& one) { one.decide(); }
+    {
+        return this->each.decide();
+    }
+
+private:
+    template <class Calls>
+    static object_calls<M> without_keys(const Calls& calls) {
+        object_calls<M> all;
+        for (const auto& c : calls) all.push_back({&c.input->call, c.output, c.invoked, c.ended});
+        return all;
+    }
+};
+
+template <has_stand_in M>
+struct stand_in<recorded_objects<M>> : stand_in<typename recorded_objects<M>::base> {
+    using stand_in<typename recorded_objects<M>::base>::stand_in;
+};
+
+}
+
+}
+
+// <coterie/check/detail/key_value_stand_in.hpp>
+namespace coterie::inline v0::check::detail {
+
+template <>
+struct stand_in<key_value_model> : key_value_model {
+
+    struct state {
+        std::ptrdiff_t first = 0, end = 0;
+        std::size_t size = 0;
+
+        friend bool operator==(const state&, const state&) = default;
+    };
+
+    stand_in(const key_value_model&  , const object_calls<key_value_model>& calls) {
+        for (const auto& c : calls)
+            if (c.input->kind == key_value_call::get && c.output != nullptr)
+                sorted_.emplace_back(*c.output);
+        std::sort(sorted_.begin(), sorted_.end());
+        for (const auto& c : calls)
+            if (c.input->kind == key_value_call::get && c.output != nullptr)
+                reads_.push_back(
+                    {c.output, std::lower_bound(sorted_.begin(), sorted_.end(), *c.output) -
+                                   sorted_.begin()});
+    }
+
+    [[nodiscard]] state initial() const { return {0, sorted_.end() - sorted_.begin(), 0}; }
+    [[nodiscard]] std::size_t hash(const state& s) const {
+        using coterie::detail::mix64;
+        return static_cast<std::size_t>(mix64(mix64(static_cast<std::uint64_t>(s.first)) + s.size));
+    }
+
+    [[nodiscard]] bool step(state& s, const input& in, const output* out) const {
+        if (in.kind == key_value_call::get)
+            return out == nullptr || (s.size == out->size() && can_grow_to(s, in, *out));
+        if (in.kind == key_value_call::put) s = initial();
+        const auto next = [&](std::string_view text) {
+            return text.substr(s.size, in.value.size());
+        };
+        const auto first =
+            std::partition_point(sorted_.begin() + s.first, sorted_.begin() + s.end,
+                                 [&](std::string_view text) { return next(text) < in.value; });
+        const auto end =
+            std::partition_point(first, sorted_.begin() + s.end,
+                                 [&](std::string_view text) { return next(text) == in.value; });
+        s = first == end
+                ? state()
+                : state{first - sorted_.begin(), end - sorted_.begin(), s.size + in.value.size()};
+        return true;
+    }
+
+    [[nodiscard]] bool can_grow_to(const state& s, const input&  ,
+                                   const output& out) const {
+        const std::ptrdiff_t rank = read_with(reads_, out).rank;
+        return s.first <= rank && rank < s.end;
+    }
+
+    [[nodiscard]] bool can_enable(const input& in, const input& other, const output* out) const {
+        constexpr std::size_t long_output = 4096;
+        return (out != nullptr && out->size() > long_output) ||
+               key_value_model::can_enable(in, other, out);
+    }
+
+private:
+    struct read {
+        const std::string* output;
+        std::ptrdiff_t rank;
+    };
+
+    std::vector<std::string_view> sorted_;
+    std::vector<read> reads_;
+};
+
+}
+
+// <coterie/check/detail/shared_array.hpp>
+namespace coterie::inline v0::check::detail {
+
+template <class V>
+class shared_array {
+public:
+
+    [[nodiscard]] const V* find(std::size_t at) const noexcept {
+        const node* n = root_.to;
+        for (std::size_t bit = first_bit(at); n != nullptr && bit != 0; bit /= 2)
+            n = n->sides[side(at, bit)].to;
+        return n != nullptr && n->value.has_value() ? &*n->value : nullptr;
+    }
+
+    void assign(std::size_t at, std::optional<V> value) {
+        if (const V* const old = find(at)) hash_ -= hash_of(at, *old);
+        if (value.has_value()) hash_ += hash_of(at, *value);
+        bytes_ = 0;
+        assign(root_, at, first_bit(at), value);
+    }
+
+    [[nodiscard]] std::size_t hash() const noexcept { return static_cast<std::size_t>(hash_); }
+
+    [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
+
+    friend bool operator==(const shared_array& a, const shared_array& b) {
+        return a.hash_ == b.hash_ && are_equal(a.root_.to, b.root_.to);
+    }
+
+private:
+    struct node;
+
+    struct link {
+        node* to = nullptr;
+
+        link() = default;
+        link(const link& other) noexcept : to(other.to) {
+            if (to != nullptr) ++to->owners;
+        }
+        link& operator=(link other) noexcept {
+            std::swap(to, other.to);
+            return *this;
+        }
+        ~link() {
+            if (to != nullptr && --to->owners == 0) delete to;
+        }
+    };
+
+    struct node {
+        std::optional<V> value;
+        link sides[2];
+        std::size_t owners = 1;
+    };
+
+    static std::size_t first_bit(std::size_t at) noexcept { return std::bit_floor(at + 1) / 2; }
+    static std::size_t side(std::size_t at, std::size_t bit) noexcept {
+        return ((at + 1) & bit) != 0 ? 1 : 0;
+    }
+
+    static std::uint64_t hash_of(std::size_t at, const V& value) {
+        return coterie::detail::mix64(coterie::detail::mix64(at + 1) + std::hash<V>()(value));
+    }
+
+    void assign(link& from, std::size_t at, std::size_t bit, std::optional<V>& value) {
+        link fresh;
+        fresh.to = from.to != nullptr ? new node(*from.to) : new node();
+        node& n = *fresh.to;
+        n.owners = 1;
+        if (bit == 0)
+            n.value = std::move(value);
+        else
+            assign(n.sides[side(at, bit)], at, bit / 2, value);
+        bytes_ += sizeof(node) + 2 * sizeof(void*) + heap_bytes_of(n.value);
+
+        const bool is_empty =
+            !n.value.has_value() && n.sides[0].to == nullptr && n.sides[1].to == nullptr;
+        from = is_empty ? link() : fresh;
+    }
+
+    static bool are_equal(const node* a, const node* b) {
+        if (a == b || a == nullptr || b == nullptr) return a == b;
+        return a->value == b->value && are_equal(a->sides[0].to, b->sides[0].to) &&
+               are_equal(a->sides[1].to, b->sides[1].to);
+    }
+
+    link root_;
+    std::uint64_t hash_ = 0;
+    std::size_t bytes_ = 0;
+};
+
+}
+
+// <coterie/check/queue_model.hpp>
+namespace coterie::inline v0::check {
+
+enum class queue_call : std::uint8_t {
+    dequeue,
+    enqueue
+};
+
+template <class T>
+struct queue_input {
+    queue_call kind = queue_call::dequeue;
+    T value{};
+
+    friend bool operator==(const queue_input&, const queue_input&) = default;
+};
+
+template <class T>
+struct queue_model {
+    using state = std::vector<T>;
+    using input = queue_input<T>;
+    using output = std::optional<T>;
+
+    [[nodiscard]] state initial() const { return {}; }
+
+    [[nodiscard]] bool step(state& s, const input& in, const output* out) const {
+        if (in.kind == queue_call::enqueue) {
+            s.push_back(in.value);
+            return true;
+        }
+        if (s.empty()) return out == nullptr || !out->has_value();
+        const bool is_first = out == nullptr || *out == s.front();
+        s.erase(s.begin());
+        return is_first;
+    }
+
+    [[nodiscard]] std::size_t hash(const state& s) const {
+        std::uint64_t all = s.size();
+        for (const T& x : s) all = coterie::detail::mix64(all + std::hash<T>()(x) + 1);
+        return static_cast<std::size_t>(all);
+    }
+
+    [[nodiscard]] bool only_reads(const input& in, const output* out) const {
+        return in.kind == queue_call::dequeue && out != nullptr && !out->has_value();
+    }
+
+    [[nodiscard]] bool can_enable(const input& in, const input& other, const output* out) const {
+        if (other.kind == queue_call::enqueue || out == nullptr) return false;
+        return in.kind == queue_call::dequeue || *out == in.value;
+    }
+
+    [[nodiscard]] std::string text(const input& in, const output* out) const {
+        if (in.kind == queue_call::enqueue) return "enqueue " + detail::text_of(in.value);
+        return "dequeue: " + (out != nullptr ? detail::text_of(*out) : "?");
+    }
+};
+
+}
+
+// <coterie/check/unordered_queue_model.hpp>
+namespace coterie::inline v0::check {
+
+template <class T>
+struct unordered_queue_model {
+    struct state {
+        std::vector<T> elements;
+        std::size_t removed = 0;
+
+        friend bool operator==(const state&, const state&) = default;
+    };
+    using input = queue_input<T>;
+    using output = std::optional<T>;
+
+    [[nodiscard]] state initial() const { return {}; }
+
+    [[nodiscard]] bool step(state& s, const input& in, const output* out) const {
+        if (out == nullptr && in.kind == queue_call::dequeue) {
+            if (s.elements.empty()) return true;
+            if (++s.removed == s.elements.size()) s = {};
+            return true;
+        }
+        if (s.removed != 0) return false;
+        if (in.kind == queue_call::enqueue) {
+            s.elements.insert(std::upper_bound(s.elements.begin(), s.elements.end(), in.value),
+                              in.value);
+            return true;
+        }
+        if (!out->has_value()) return s.elements.empty();
+        const auto at = std::lower_bound(s.elements.begin(), s.elements.end(), **out);
+        if (at == s.elements.end() || !(*at == **out)) return false;
+        s.elements.erase(at);
+        return true;
+    }
+
+    [[nodiscard]] std::size_t hash(const state& s) const {
+        return queue_model<T>().hash(s.elements) +
+               static_cast<std::size_t>(coterie::detail::mix64(s.removed));
+    }
+
+    [[nodiscard]] bool only_reads(const input& in, const output* out) const {
+        return in.kind == queue_call::dequeue && out != nullptr && !out->has_value();
+    }
+
+    [[nodiscard]] std::size_t bytes(const state& s) const {
+        return detail::heap_bytes_of(s.elements);
+    }
+
+    [[nodiscard]] bool can_enable(const input& in, const input& other, const output* out) const {
+        return queue_model<T>().can_enable(in, other, out);
+    }
+
+    [[nodiscard]] std::string text(const input& in, const output* out) const {
+        return queue_model<T>().text(in, out);
+    }
+};
+
+}
+
+// <coterie/check/detail/queue_stand_in.hpp>
+namespace coterie::inline v0::check::detail {
+
+template <class T>
+struct stand_in<queue_model<T>> : queue_model<T> {
+    struct state {
+        shared_array<T> values;
+        std::size_t first = 0, end = 0;
+
+        friend bool operator==(const state&, const state&) = default;
+    };
+
+    stand_in(const queue_model<T>&  , object_calls<queue_model<T>> calls)
+        : calls_(std::move(calls)) {}
+
+    [[nodiscard]] state initial() const { return {}; }
+    [[nodiscard]] std::size_t hash(const state& s) const { return s.values.hash(); }
+    [[nodiscard]] std::size_t bytes(const state& s) const { return s.values.bytes(); }
+
+    [[nodiscard]] bool step(state& s, const queue_input<T>& in, const std::optional<T>* out) const {
+        if (in.kind == queue_call::enqueue) return s.values.assign(s.end++, in.value), true;
+        if (s.first == s.end) return out == nullptr || !out->has_value();
+        if (out != nullptr && !(*out == *s.values.find(s.first))) return false;
+        s.values.assign(s.first++, std::nullopt);
+        if (s.first == s.end) s = {};
+        return true;
+    }
+
+    [[nodiscard]] std::optional<decision> decide() const {
+        steady_time first_unknown = steady_time::max();
+        bool is_complete = true;
+        std::vector<std::tuple<std::size_t, queue_call, steady_time, std::size_t>> by_value;
+        for (std::size_t i = 0; i < calls_.size(); ++i) {
+            const auto& c = calls_[i];
+            if (const T* const x = value_of(i)) {
+                by_value.emplace_back(std::hash<T>()(*x), c.input->kind, c.ended, i);
+            } else if (c.output == nullptr) {
+                first_unknown = std::min(first_unknown, c.invoked);
+                is_complete = false;
+            }
+
+            if (c.output != nullptr && c.ended == steady_time::max()) is_complete = false;
+        }
+
+        std::sort(by_value.begin(), by_value.end());
+        std::vector<std::size_t> wrong;
+        std::vector<stay> stays;
+        std::vector<std::pair<std::size_t, steady_time>>
+            dequeues;
+        for (auto first = by_value.begin(), end = first; first != by_value.end(); first = end) {
+            const std::size_t oldest = std::get<3>(*first);
+            const object_call<queue_model<T>>* enqueue = nullptr;
+            for (; end != by_value.end() && std::get<0>(*end) == std::get<0>(*first); ++end) {
+                const std::size_t i = std::get<3>(*end);
+                if (enqueue != nullptr || !(*value_of(i) == *value_of(oldest))) return std::nullopt;
+                if (calls_[i].input->kind == queue_call::enqueue)
+                    enqueue = &calls_[i];
+                else if (i != oldest)
+                    wrong.push_back(i);
+            }
+            if (enqueue == &calls_[oldest]) {
+                stays.push_back({enqueue->ended, first_unknown});
+            } else if (enqueue == nullptr || calls_[oldest].ended < enqueue->invoked) {
+                wrong.push_back(oldest);
+            } else {
+                stays.push_back({enqueue->ended, calls_[oldest].invoked});
+                dequeues.emplace_back(oldest, enqueue->invoked);
+            }
+        }
+        find_too_early(std::move(stays), dequeues, wrong);
+        if (wrong.empty()) return is_complete ? std::optional(decision{}) : std::nullopt;
+        return decision{*std::min_element(wrong.begin(), wrong.end(), [&](auto a, auto b) {
+            return calls_[a].ended < calls_[b].ended;
+        })};
+    }
+
+private:
+
+    struct stay {
+        steady_time from, until;
+    };
+
+    [[nodiscard]] const T* value_of(std::size_t call) const {
+        const auto& c = calls_[call];
+        if (c.input->kind == queue_call::enqueue) return &c.input->value;
+        return c.output != nullptr && c.output->has_value() ? &**c.output : nullptr;
+    }
+
+    void find_too_early(std::vector<stay> stays,
+                        const std::vector<std::pair<std::size_t, steady_time>>& dequeues,
+                        std::vector<std::size_t>& wrong) const {
+        std::sort(stays.begin(), stays.end(),
+                  [](const stay& a, const stay& b) { return a.from < b.from; });
+        std::vector<stay> joined;
+        for (std::size_t i = 0; i < stays.size(); ++i) {
+            if (i != 0) stays[i].until = std::max(stays[i].until, stays[i - 1].until);
+            if (i == 0 || stays[i - 1].until <= stays[i].from) joined.push_back(stays[i]);
+            joined.back().until = stays[i].until;
+        }
+        const auto covers = [](const std::vector<stay>& all, steady_time from, steady_time until) {
+            const auto after = std::partition_point(all.begin(), all.end(),
+                                                    [&](const stay& s) { return s.from < from; });
+            return after != all.begin() && until < (after - 1)->until;
+        };
+        for (const auto& [i, enqueued] : dequeues)
+            if (covers(stays, enqueued, calls_[i].ended)) wrong.push_back(i);
+        for (std::size_t i = 0; i < calls_.size(); ++i)
+            if (value_of(i) == nullptr && covers(joined, calls_[i].invoked, calls_[i].ended))
+                wrong.push_back(i);
+    }
+
+    object_calls<queue_model<T>> calls_;
+};
+
+template <class T>
+struct stand_in<unordered_queue_model<T>> : unordered_queue_model<T> {
+    struct state {
+        shared_array<std::size_t> counts;
+        std::size_t size = 0, removed = 0;
+
+        friend bool operator==(const state&, const state&) = default;
+    };
+
+    stand_in(const unordered_queue_model<T>&  ,
+             const object_calls<unordered_queue_model<T>>& calls) {
+        for (const auto& c : calls)
+            if (c.input->kind == queue_call::enqueue) elements_.add(c.input->value);
+        elements_.finish();
+    }
+
+    [[nodiscard]] state initial() const { return {}; }
+    [[nodiscard]] std::size_t hash(const state& s) const { return s.counts.hash() + s.removed; }
+    [[nodiscard]] std::size_t bytes(const state& s) const { return s.counts.bytes(); }
+
+    [[nodiscard]] bool step(state& s, const queue_input<T>& in, const std::optional<T>* out) const {
+        const bool adds = in.kind == queue_call::enqueue;
+        if (!adds && out == nullptr) {
+            if (++s.removed >= s.size) s = {};
+            return true;
+        }
+        if (s.removed != 0) return false;
+        if (!adds && !out->has_value()) return s.size == 0;
+        const std::size_t x = elements_.of(adds ? in.value : **out);
+        const std::size_t* const had = s.counts.find(x);
+        if (had == nullptr && !adds) return false;
+        const std::size_t count = had == nullptr ? 1 : adds ? *had + 1 : *had - 1;
+        s.counts.assign(x, count != 0 ? std::optional(count) : std::nullopt);
+        s.size = adds ? s.size + 1 : s.size - 1;
+        return true;
+    }
+
+private:
+    value_index<T> elements_;
+};
+
+}
+
+// <coterie/check/whole_set_model.hpp>
+namespace coterie::inline v0::check {
+
+enum class whole_set_call : std::uint8_t {
+    read,
+    add,
+    remove
+};
+
+template <class T>
+struct whole_set_input {
+    whole_set_call kind = whole_set_call::read;
+    T value{};
+
+    friend bool operator==(const whole_set_input&, const whole_set_input&) = default;
+};
+
+template <class T>
+struct whole_set_model {
+    using state = std::vector<T>;
+    using input = whole_set_input<T>;
+    using output = std::vector<T>;
+
+    [[nodiscard]] state initial() const { return {}; }
+
+    [[nodiscard]] bool step(state& s, const input& in, const output* out) const {
+        if (in.kind == whole_set_call::read) return out == nullptr || holds(s, *out);
+        const auto at = std::lower_bound(s.begin(), s.end(), in.value);
+        const bool is_in = at != s.end() && *at == in.value;
+        if (in.kind == whole_set_call::add && !is_in) s.insert(at, in.value);
+        if (in.kind == whole_set_call::remove && is_in) s.erase(at);
+        return true;
+    }
+
+    [[nodiscard]] std::size_t hash(const state& s) const { return queue_model<T>().hash(s); }
+
+    [[nodiscard]] bool only_reads(const input& in, const output*  ) const {
+        return in.kind == whole_set_call::read;
+    }
+
+    [[nodiscard]] bool only_adds(const input& in) const { return in.kind == whole_set_call::add; }
+
+    [[nodiscard]] bool can_grow_to(const state& s, const input&  ,
+                                   const output& out) const {
+        return !std::is_sorted(out.begin(), out.end()) ||
+               std::includes(out.begin(), out.end(), s.begin(), s.end());
+    }
+
+    [[nodiscard]] bool can_enable(const input& in, const input& other, const output* out) const {
+        if (other.kind != whole_set_call::read || out == nullptr) return false;
+        return in.kind == whole_set_call::remove ||
+               std::find(out->begin(), out->end(), in.value) != out->end();
+    }
+
+    [[nodiscard]] bool can_wait(const input&  ) const { return true; }
+
+    [[nodiscard]] std::string text(const input& in, const output* out) const {
+        if (in.kind == whole_set_call::add) return "add " + detail::text_of(in.value);
+        if (in.kind == whole_set_call::remove) return "remove " + detail::text_of(in.value);
+        if (out == nullptr) return "read: ?";
+        std::string all = "read: {";
+        for (const T& x : *out) all += (all.back() == '{' ? "" : ", ") + detail::text_of(x);
+        return all + "}";
+    }
+
+private:
+    static bool holds(const state& s, const output& given) {
+        if (given == s || given.size() != s.size()) return given == s;
+        output in_order = given;
+        std::sort(in_order.begin(), in_order.end());
+        return in_order == s;
+    }
+};
+
+}
+
+// <coterie/check/detail/set_stand_in.hpp>
+namespace coterie::inline v0::check::detail {
+
+template <class T>
+struct stand_in<whole_set_model<T>> : whole_set_model<T> {
+    using input = whole_set_input<T>;
+    using output = std::vector<T>;
+
+    struct state {
+        shared_array<bool> has;
+        std::size_t size = 0;
+        std::optional<std::size_t>
+            newest;
+
+        friend bool operator==(const state& a, const state& b) { return a.has == b.has; }
+    };
+
+    stand_in(const whole_set_model<T>&  , object_calls<whole_set_model<T>> calls)
+        : calls_(std::move(calls)) {
+        for (const auto& c : calls_)
+            if (c.input->kind != whole_set_call::read) elements_.add(c.input->value);
+        elements_.finish();
+        for (std::size_t i = 0; i < calls_.size(); ++i) {
+            if (calls_[i].input->kind != whole_set_call::read || calls_[i].output == nullptr)
+                continue;
+            std::vector<std::size_t> found;
+            for (const T& x : *calls_[i].output) found.push_back(elements_.of(x));
+            std::sort(found.begin(), found.end());
+            const bool is_possible =
+                std::adjacent_find(found.begin(), found.end()) == found.end() &&
+                (found.empty() || found.back() != elements_.size());
+            reads_.push_back({calls_[i].output, i, std::move(found), is_possible});
+        }
+    }
+
+    [[nodiscard]] state initial() const { return {}; }
+    [[nodiscard]] std::size_t hash(const state& s) const { return s.has.hash(); }
+    [[nodiscard]] std::size_t bytes(const state& s) const { return s.has.bytes(); }
+
+    [[nodiscard]] bool step(state& s, const input& in, const output* out) const {
+        if (in.kind == whole_set_call::read) {
+            if (out == nullptr) return true;
+            const read& r = read_with(reads_, *out);
+            return r.is_possible && s.size == out->size() && r.includes(s);
+        }
+        const std::size_t x = elements_.of(in.value);
+        const bool adds = in.kind == whole_set_call::add;
+        if (adds == (s.has.find(x) != nullptr)) return true;
+        s.has.assign(x, adds ? std::optional(true) : std::nullopt);
+        s.size = adds ? s.size + 1 : s.size - 1;
+        s.newest = adds ? std::optional(x) : std::nullopt;
+        return true;
+    }
+
+    [[nodiscard]] bool can_grow_to(const state& s, const input&  ,
+                                   const output& out) const {
+        constexpr std::size_t few = 64;
+        const read& r = read_with(reads_, out);
+        if (out.size() <= few) return r.includes(s);
+        return s.size <= out.size() && (!s.newest.has_value() || r.has(*s.newest));
+    }
+
+    [[nodiscard]] bool can_enable(const input& in, const input& other, const output* out) const {
+        if (other.kind != whole_set_call::read || out == nullptr) return false;
+        return in.kind == whole_set_call::remove ||
+               read_with(reads_, *out).has(elements_.of(in.value));
+    }
+
+    [[nodiscard]] std::optional<decision> decide() const {
+        struct element {
+            steady_time first_call = steady_time::max(), first_return = steady_time::max();
+            bool is_removed = false, is_seen = false;
+        };
+        std::vector<element> all(elements_.size());
+        bool has_removals = false;
+        for (const auto& c : calls_) {
+            if (c.input->kind == whole_set_call::read) continue;
+            element& e = all[elements_.of(c.input->value)];
+            if (c.input->kind == whole_set_call::remove) e.is_removed = has_removals = true;
+            e.first_call = std::min(e.first_call, c.invoked);
+            e.first_return = std::min(e.first_return, c.ended);
+        }
+        std::vector<std::pair<std::size_t, std::size_t>> by_size;
+        for (const read& r : reads_) {
+            if (!r.is_possible) return decision{r.call};
+            const auto stays = [&](std::size_t x) { return !all[x].is_removed; };
+            by_size.emplace_back(std::count_if(r.elements.begin(), r.elements.end(), stays),
+                                 by_size.size());
+        }
+        std::sort(by_size.begin(), by_size.end());
+
+        steady_time added = steady_time::min(), latest = added;
+        std::size_t seen = 0, latest_read = 0;
+        for (const auto& [size, which] : by_size) {
+            const read& r = reads_[which];
+            for (const std::size_t x : r.elements) {
+                if (all[x].is_removed || std::exchange(all[x].is_seen, true)) continue;
+                if (all[x].first_return < latest) return decision{latest_read};
+                added = std::max({added, latest, all[x].first_call});
+                ++seen;
+            }
+            const auto& c = calls_[r.call];
+            if (seen != size) return decision{r.call};
+            if (c.ended < added) return decision{added == latest ? latest_read : r.call};
+            if (std::max(added, c.invoked) < latest) continue;
+            latest = std::max(added, c.invoked);
+            latest_read = r.call;
+        }
+        for (const element& e : all)
+            if (!e.is_removed && !e.is_seen && e.first_return < latest)
+                return decision{latest_read};
+        return has_removals ? std::nullopt : std::optional(decision{});
+    }
+
+private:
+    struct read {
+        const std::vector<T>* output;
+        std::size_t call;
+        std::vector<std::size_t> elements;
+        bool is_possible;
+
+        [[nodiscard]] bool has(std::size_t x) const {
+            return std::binary_search(elements.begin(), elements.end(), x);
+        }
+        [[nodiscard]] bool includes(const state& s) const {
+            const auto is_in = [&](std::size_t x) { return s.has.find(x) != nullptr; };
+            return std::cmp_greater_equal(std::count_if(elements.begin(), elements.end(), is_in),
+                                          s.size);
+        }
+    };
+
+    object_calls<whole_set_model<T>> calls_;
+    value_index<T> elements_;
+    std::vector<read> reads_;
+};
+
+}
+
+// <coterie/check/detail/store_stand_in.hpp>
+namespace coterie::inline v0::check {
+
+struct recorded_store;
+
+namespace detail {
+
+template <std::same_as<recorded_store> M>
+struct stand_in<M> : M {
+    using value = M::output::value_type;
+    using state = shared_array<value>;
+
+    stand_in(const M& m, const object_calls<M>& calls) : M(m) {
+        for (const auto& c : calls) {
+            for (const auto& x : *c.input) keys_.add(x.key);
+            most_steps_ = std::max(most_steps_, c.input->size());
+        }
+        keys_.finish();
+    }
+
+    [[nodiscard]] state initial() const { return {}; }
+    [[nodiscard]] std::size_t hash(const state& s) const { return s.hash(); }
+    [[nodiscard]] std::size_t bytes(const state& s) const { return most_steps_ * s.bytes(); }
+
+    [[nodiscard]] bool step(state& s, const M::input& steps, const M::output* out) const {
+        std::size_t reads = 0;
+        for (const auto& x : steps) {
+            using call = decltype(x.kind);
+            const std::size_t key = keys_.of(x.key);
+            const value* const written = s.find(key);
+            const value& found = written != nullptr ? *written : this->at_first;
+            if (x.kind != call::read) {
+                s.assign(key, x.kind == call::write ? x.value : found.appended(x.value));
+                continue;
+            }
+            if (out != nullptr && (reads == out->size() || (*out)[reads] != found)) return false;
+            ++reads;
+        }
+        return true;
+    }
+
+private:
+    value_index<value> keys_;
+    std::size_t most_steps_ = 0;
+};
+
+}
 
 }
 
@@ -23664,7 +26178,11 @@ private:
     [[nodiscard]] index tries() const noexcept {
         return 2 * line_->returning() + 1 + 2 * line_->slots();
     }
-    [[nodiscard]] std::uint64_t steps_of_a_try() const noexcept { return line_->returning() + 3; }
+    [[nodiscard]] std::uint64_t steps_of_a_try() const noexcept {
+        return line_->returning() + 3 + line_->slots() / slots_a_step * 2;
+    }
+
+    static constexpr index slots_a_step = 256;
 
     void try_next() {
         const index n = tried_++, returning = line_->returning(), required = place_.required();
@@ -23683,6 +26201,7 @@ private:
             if (steps_to(scratch_, state_, required)) take(required);
         } else {
             const index pass = n - 2 * returning - 1, slot = pass % line_->slots();
+            if (slot >= slots_a_step && slot % 16 == 0) ++steps_;
             const index op = place_.waiting_in(slot);
             if (op == none || op == required || has_twin_waiting(slot) || can_wait(op)) return;
             if (!steps_to(scratch_, state_, op)) return;
@@ -23808,6 +26327,7 @@ private:
         if (does_not_need_last(op)) return;
         const move m{op, place_.position(), state_, tried_};
         const bool is_only_way = path_.empty() && is_only_way_on();
+        steps_ += line_->slots() / slots_a_step;
         place_.take(op);
         if (!is_same) state_ = states_.number_of(scratch_);
         if (place_.position() > farthest_) {
@@ -23889,6 +26409,8 @@ struct search_limits {
     std::uint64_t steps = 100'000'000;
 
     std::size_t bytes = std::size_t{1} << 30;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 template <model M>
@@ -23910,27 +26432,19 @@ public:
     }
 
     answer run(std::uint64_t steps, search_limits& left) {
-
-        steady_time last_return = steady_time::min();
-        for (std::size_t i = 0; i < ids_.size(); ++i)
-            if (is_held_[i]) last_return = std::max(last_return, (*history_)[ids_[i]].ended);
-        std::vector<operation_id> ids;
-        std::vector<interval> intervals;
-        const std::vector<bool> counts = those_that_count(last_return);
-        for (std::size_t i = 0; i < ids_.size(); ++i) {
-            if (!counts[i]) continue;
-            const auto& op = (*history_)[ids_[i]];
-            ids.push_back(ids_[i]);
-            intervals.push_back({op.invoked, op.ended, is_held_[i]});
-        }
-        const timeline line(intervals);
-        search<M> s(*history_, *model_, ids, line);
-        const answer found = s.run(std::min(steps, left.steps), left.bytes);
-        steps_ = s.steps();
-        lacks_bytes_ = s.lacks_bytes();
-        left.steps -= steps_;
-        if (found == answer::no) stuck_ = ids[s.stuck()];
-        return found;
+        return with_stand_in([&](const auto& m) {
+            if constexpr (has_stand_in<M> && requires { m.decide(); }) {
+                const auto held = std::count(is_held_.begin(), is_held_.end(), true);
+                steps_ = static_cast<std::uint64_t>(held);
+                lacks_bytes_ = false;
+                if (const auto found = m.decide(); found && steps_ <= std::min(steps, left.steps)) {
+                    left.steps -= steps_;
+                    if (found->stuck.has_value()) stuck_ = ids_[*found->stuck];
+                    return found->stuck.has_value() ? answer::no : answer::yes;
+                }
+            }
+            return search_with(m, std::min(steps, left.steps), left);
+        });
     }
 
     [[nodiscard]] std::size_t size() const noexcept { return ids_.size(); }
@@ -23943,7 +26457,8 @@ public:
         std::uint64_t each = 4 * steps_ + 100'000;
         left.steps = std::min(left.steps, 20 * each);
         left.steps -= std::min<std::uint64_t>(left.steps, 2 * ids_.size());
-        std::vector<std::size_t> suspects = suspects_of(stuck);
+        std::vector<std::size_t> suspects =
+            with_stand_in([&](const auto& m) { return suspects_of(stuck, m); });
         is_held_.assign(ids_.size(), false);
         while (!suspects.empty() && !is_spent_) {
 
@@ -23963,24 +26478,68 @@ public:
 
 private:
 
-    std::vector<bool> those_that_count(steady_time last_return) const {
+    template <class F>
+    auto with_stand_in(F f) const {
+        if constexpr (has_stand_in<M>) {
+            object_calls<M> calls;
+            for (std::size_t i = 0; i < ids_.size(); ++i) {
+                const auto& op = (*history_)[ids_[i]];
+                calls.push_back({&op.input, is_held_[i] ? &*op.output : nullptr, op.invoked,
+                                 is_held_[i] ? op.ended : steady_time::max()});
+            }
+            return f(stand_in<M>(*model_, std::move(calls)));
+        } else {
+            return f(*model_);
+        }
+    }
+
+    template <model S>
+    answer search_with(const S& m, std::uint64_t steps, search_limits& left) {
+
+        steady_time last_return = steady_time::min();
+        for (std::size_t i = 0; i < ids_.size(); ++i)
+            if (is_held_[i]) last_return = std::max(last_return, (*history_)[ids_[i]].ended);
+        std::vector<operation_id> ids;
+        std::vector<interval> intervals;
+        const std::vector<bool> counts = those_that_count(m, last_return, steps);
+        for (std::size_t i = 0; i < ids_.size(); ++i) {
+            if (!counts[i]) continue;
+            const auto& op = (*history_)[ids_[i]];
+            ids.push_back(ids_[i]);
+            intervals.push_back({op.invoked, op.ended, is_held_[i]});
+        }
+        const timeline line(intervals);
+        search<S> s(*history_, m, ids, line);
+        const answer found = s.run(steps, left.bytes);
+        steps_ = s.steps();
+        lacks_bytes_ = s.lacks_bytes();
+        left.steps -= steps_;
+        if (found == answer::no) stuck_ = ids[s.stuck()];
+        return found;
+    }
+
+    template <model S>
+    std::vector<bool> those_that_count(const S& m, steady_time last_return,
+                                       std::uint64_t steps) const {
         const history_of<M>& h = *history_;
         std::vector<bool> counts = is_held_;
         std::vector<std::size_t> others, counted;
         for (std::size_t i = 0; i < ids_.size(); ++i) {
             if (is_held_[i])
                 counted.push_back(i);
-            else if (h[ids_[i]].invoked <= last_return &&
-                     !only_reads(*model_, h[ids_[i]].input, nullptr))
+            else if (h[ids_[i]].invoked <= last_return && !only_reads(m, h[ids_[i]].input, nullptr))
                 others.push_back(i);
         }
-        if constexpr (enabling_model<M>) {
+        if constexpr (enabling_model<S>) {
+            std::uint64_t questions = 0;
             for (std::size_t k = 0; k < counted.size() && !others.empty(); ++k) {
+                questions += others.size();
+                const bool is_too_dear = questions / 32 > steps;
                 const auto& op = h[ids_[counted[k]]];
                 const auto* const output = is_held_[counted[k]] ? &*op.output : nullptr;
                 const auto enabling =
                     std::partition(others.begin(), others.end(), [&](std::size_t i) {
-                        return !model_->can_enable(h[ids_[i]].input, op.input, output);
+                        return !is_too_dear && !m.can_enable(h[ids_[i]].input, op.input, output);
                     });
                 counted.insert(counted.end(), enabling, others.end());
                 others.erase(enabling, others.end());
@@ -23991,14 +26550,17 @@ private:
         return counts;
     }
 
-    std::vector<std::size_t> suspects_of(operation_id stuck) const {
+    template <model S>
+    std::vector<std::size_t> suspects_of(operation_id stuck, const S& m) const {
         const history_of<M>& h = *history_;
         const auto decides = [&](const auto& op) {
-            typename M::state s = model_->initial();
-            if (!model_->step(s, op.input, &*op.output)) return false;
-            if constexpr (growing_model<M>)
-                if (!model_->can_grow_to(s, h[stuck].input, *h[stuck].output)) return true;
-            return model_->step(s, h[stuck].input, &*h[stuck].output);
+            typename S::state s = m.initial();
+            if (!m.step(s, op.input, &*op.output)) return false;
+            if constexpr (growing_model<S>)
+                if (m.only_reads(h[stuck].input, &*h[stuck].output) &&
+                    !m.can_grow_to(s, h[stuck].input, *h[stuck].output))
+                    return true;
+            return m.step(s, h[stuck].input, &*h[stuck].output);
         };
         std::vector<std::tuple<int, steady_time, std::size_t>> ranked;
         for (std::size_t i = 0; i < ids_.size(); ++i) {
@@ -24057,7 +26619,8 @@ private:
         const auto& op = (*history_)[id];
         std::string text =
             "operation " + std::to_string(id) + " of client " + std::to_string(op.client);
-        if constexpr (described_model<M>) text += ", " + model_->text(op.input, &*op.output);
+        if constexpr (described_model<M>)
+            append_printable(text += ", ", model_->text(op.input, &*op.output));
         return text;
     }
 
@@ -24065,7 +26628,8 @@ private:
         if constexpr (has_text_at_first<M> && enabling_model<M>) {
             for (const operation_id id : blamed) {
                 const auto& op = (*history_)[id];
-                const std::string text = model_->text_at_first(op.input);
+                std::string text;
+                append_printable(text, model_->text_at_first(op.input));
                 const bool has_cause = std::any_of(ids_.begin(), ids_.end(), [&](operation_id i) {
                     return i != id &&
                            model_->can_enable((*history_)[i].input, op.input, &*op.output);
@@ -24083,7 +26647,7 @@ private:
             const auto& op = (*history_)[blamed[i]];
             text += "\n  client " + std::to_string(op.client) + ": ";
             if constexpr (described_model<M>)
-                text += model_->text(op.input, &*op.output);
+                append_printable(text, model_->text(op.input, &*op.output));
             else
                 text += "operation " + std::to_string(blamed[i]);
         }
@@ -24128,6 +26692,7 @@ std::vector<std::vector<operation_id>> objects_of(const history_of<M>& h, const 
 
 template <model M>
 verdict judge(const history_of<M>& h, const M& m, search_limits left, bool wants_blame) {
+    COTERIE_DETAIL_REQUIRE_VALID(left);
     std::vector<object_check<M>> open;
     for (auto& ids : objects_of(h, m)) open.emplace_back(h, m, std::move(ids));
     const std::uint64_t all_steps = left.steps;
@@ -24339,65 +26904,90 @@ struct mutex_model {
 };
 
 }
+#include <map>
 
-// <coterie/check/queue_model.hpp>
-namespace coterie::inline v0::check {
+// <coterie/check/detail/other_fields.hpp>
+namespace coterie::inline v0::check::detail {
 
-enum class queue_call : std::uint8_t {
-    dequeue,
-    enqueue
+struct other_field {
+    std::size_t event;
+    std::string name;
+    std::string_view value;
+    std::size_t line, column;
 };
 
-template <class T>
-struct queue_input {
-    queue_call kind = queue_call::dequeue;
-    T value{};
+inline bool says_success(std::string_view value) {
+    return is_one_of(plain_name(value.substr(0, 20)), " true ok success succeeded done ");
+}
 
-    friend bool operator==(const queue_input&, const queue_input&) = default;
-};
+inline bool names_time(std::string_view name, bool is_call) {
+    for (const std::string_view unit : {"ns", "us", "ms", "nanos", "micros", "millis", "sec", "at"})
+        if (name.size() > unit.size() && name.ends_with(unit)) name.remove_suffix(unit.size());
+    if (name.size() > 4 && name.ends_with("time")) name.remove_suffix(4);
+    return is_one_of(name, " time timestamp @timestamp ts t at when date clock wall nano unix ") ||
+           is_one_of(name, is_call ? " start started begin call invoke invoked "
+                                   : " end ended finish finished return completed ");
+}
 
-template <class T>
-struct queue_model {
-    using state = std::vector<T>;
-    using input = queue_input<T>;
-    using output = std::optional<T>;
+class field_check {
+public:
 
-    [[nodiscard]] state initial() const { return {}; }
-
-    [[nodiscard]] bool step(state& s, const input& in, const output* out) const {
-        if (in.kind == queue_call::enqueue) {
-            s.push_back(in.value);
-            return true;
-        }
-        if (s.empty()) return out == nullptr || !out->has_value();
-        const bool is_first = out == nullptr || *out == s.front();
-        s.erase(s.begin());
-        return is_first;
+    void add_of_call(const other_field& f, std::string_view value, bool has_key) {
+        const std::string name = plain_name(f.name);
+        harmless_[name] = true;
+        if (is_one_of(name, arguments) && value == "nil") refuse(f);
+        if (!is_one_of(name, keys) || has_key) return;
+        if (first_keys_.try_emplace(name, f.value).first->second != f.value) refuse(f);
     }
 
-    [[nodiscard]] std::size_t hash(const state& s) const {
-        std::uint64_t all = s.size();
-        for (const T& x : s) all = coterie::detail::mix64(all + std::hash<T>()(x) + 1);
-        return static_cast<std::size_t>(all);
+    void add_of_ok(const other_field& f, std::string_view call, std::string_view value,
+                   bool is_copy) {
+        const std::string name = plain_name(f.name);
+        const bool reads = is_one_of(call, " read get dequeue drain ");
+        if (is_copy && value != "nil") return;
+        if (is_one_of(name, statuses) && (says_success(f.value) || f.value == "200")) return;
+        if (is_one_of(name, outcomes) && !reads && says_success(f.value)) return;
+        if (is_one_of(name, statuses) || is_one_of(name, outcomes)) return refuse(f);
+        if (reads && value != "nil") harmless_[name] = true;
+        if (((reads && value == "nil") || f.value == "false") && !is_about_the_run(name))
+            doubtful_.emplace_back(name, &f);
     }
 
-    [[nodiscard]] bool only_reads(const input& in, const output* out) const {
-        return in.kind == queue_call::dequeue && out != nullptr && !out->has_value();
+    [[nodiscard]] std::optional<recorded_error> error() {
+        for (const auto& [name, f] : doubtful_)
+            if (!harmless_.contains(name)) refuse(*f);
+        return error_;
     }
 
-    [[nodiscard]] bool can_enable(const input& in, const input& other, const output* out) const {
-        if (other.kind == queue_call::enqueue || out == nullptr) return false;
-        return in.kind == queue_call::dequeue || *out == in.value;
+private:
+    static constexpr std::string_view
+        outcomes =
+            " result results res ret retval return returned returnvalue output out response resp "
+            "reply answer val values readvalue got found observed ",
+        statuses =
+            " status outcome success succeeded ok swapped applied committed acquired granted ",
+        arguments = " val values arg args argument arguments input delta by amount ",
+        keys = " k keys object obj register reg variable var path resource lock queue counter ";
+
+    static bool is_about_the_run(std::string_view name) {
+        for (const std::string_view part : {"time", "latency", "duration", "elapsed"})
+            if (name.find(part) != std::string_view::npos) return true;
+        return names_time(name, false) ||
+               is_one_of(name, " node host server thread client exception debug comment note ");
     }
 
-    [[nodiscard]] std::string text(const input& in, const output* out) const {
-        if (in.kind == queue_call::enqueue) return "enqueue " + detail::text_of(in.value);
-        return "dequeue: " + (out != nullptr ? detail::text_of(*out) : "?");
+    void refuse(const other_field& f) {
+        if (!error_.has_value() || f.line < error_->line)
+            error_ = recorded_error{recorded_errc::unknown_field, f.line, f.column};
     }
+
+    std::map<std::string, bool> harmless_;
+    std::map<std::string, std::string_view> first_keys_;
+    std::vector<std::pair<std::string, const other_field*>> doubtful_;
+    std::optional<recorded_error> error_;
 };
 
 }
-#include <map>
 
 // <coterie/check/recorded_value.hpp>
 namespace coterie::inline v0::check {
@@ -24652,141 +27242,6 @@ struct register_model {
 
 }
 
-// <coterie/check/unordered_queue_model.hpp>
-namespace coterie::inline v0::check {
-
-template <class T>
-struct unordered_queue_model {
-    struct state {
-        std::vector<T> elements;
-        std::size_t removed = 0;
-
-        friend bool operator==(const state&, const state&) = default;
-    };
-    using input = queue_input<T>;
-    using output = std::optional<T>;
-
-    [[nodiscard]] state initial() const { return {}; }
-
-    [[nodiscard]] bool step(state& s, const input& in, const output* out) const {
-        if (out == nullptr && in.kind == queue_call::dequeue) {
-            if (s.elements.empty()) return true;
-            if (++s.removed == s.elements.size()) s = {};
-            return true;
-        }
-        if (s.removed != 0) return false;
-        if (in.kind == queue_call::enqueue) {
-            s.elements.insert(std::upper_bound(s.elements.begin(), s.elements.end(), in.value),
-                              in.value);
-            return true;
-        }
-        if (!out->has_value()) return s.elements.empty();
-        const auto at = std::lower_bound(s.elements.begin(), s.elements.end(), **out);
-        if (at == s.elements.end() || !(*at == **out)) return false;
-        s.elements.erase(at);
-        return true;
-    }
-
-    [[nodiscard]] std::size_t hash(const state& s) const {
-        return queue_model<T>().hash(s.elements) +
-               static_cast<std::size_t>(coterie::detail::mix64(s.removed));
-    }
-
-    [[nodiscard]] bool only_reads(const input& in, const output* out) const {
-        return in.kind == queue_call::dequeue && out != nullptr && !out->has_value();
-    }
-
-    [[nodiscard]] std::size_t bytes(const state& s) const {
-        return detail::heap_bytes_of(s.elements);
-    }
-
-    [[nodiscard]] bool can_enable(const input& in, const input& other, const output* out) const {
-        return queue_model<T>().can_enable(in, other, out);
-    }
-
-    [[nodiscard]] std::string text(const input& in, const output* out) const {
-        return queue_model<T>().text(in, out);
-    }
-};
-
-}
-
-// <coterie/check/whole_set_model.hpp>
-namespace coterie::inline v0::check {
-
-enum class whole_set_call : std::uint8_t {
-    read,
-    add,
-    remove
-};
-
-template <class T>
-struct whole_set_input {
-    whole_set_call kind = whole_set_call::read;
-    T value{};
-
-    friend bool operator==(const whole_set_input&, const whole_set_input&) = default;
-};
-
-template <class T>
-struct whole_set_model {
-    using state = std::vector<T>;
-    using input = whole_set_input<T>;
-    using output = std::vector<T>;
-
-    [[nodiscard]] state initial() const { return {}; }
-
-    [[nodiscard]] bool step(state& s, const input& in, const output* out) const {
-        if (in.kind == whole_set_call::read) return out == nullptr || holds(s, *out);
-        const auto at = std::lower_bound(s.begin(), s.end(), in.value);
-        const bool is_in = at != s.end() && *at == in.value;
-        if (in.kind == whole_set_call::add && !is_in) s.insert(at, in.value);
-        if (in.kind == whole_set_call::remove && is_in) s.erase(at);
-        return true;
-    }
-
-    [[nodiscard]] std::size_t hash(const state& s) const { return queue_model<T>().hash(s); }
-
-    [[nodiscard]] bool only_reads(const input& in, const output*  ) const {
-        return in.kind == whole_set_call::read;
-    }
-
-    [[nodiscard]] bool only_adds(const input& in) const { return in.kind == whole_set_call::add; }
-
-    [[nodiscard]] bool can_grow_to(const state& s, const input&  ,
-                                   const output& out) const {
-        return !std::is_sorted(out.begin(), out.end()) ||
-               std::includes(out.begin(), out.end(), s.begin(), s.end());
-    }
-
-    [[nodiscard]] bool can_enable(const input& in, const input& other, const output* out) const {
-        if (other.kind != whole_set_call::read || out == nullptr) return false;
-        return in.kind == whole_set_call::remove ||
-               std::find(out->begin(), out->end(), in.value) != out->end();
-    }
-
-    [[nodiscard]] bool can_wait(const input&  ) const { return true; }
-
-    [[nodiscard]] std::string text(const input& in, const output* out) const {
-        if (in.kind == whole_set_call::add) return "add " + detail::text_of(in.value);
-        if (in.kind == whole_set_call::remove) return "remove " + detail::text_of(in.value);
-        if (out == nullptr) return "read: ?";
-        std::string all = "read: {";
-        for (const T& x : *out) all += (all.back() == '{' ? "" : ", ") + detail::text_of(x);
-        return all + "}";
-    }
-
-private:
-    static bool holds(const state& s, const output& given) {
-        if (given == s || given.size() != s.size()) return given == s;
-        output in_order = given;
-        std::sort(in_order.begin(), in_order.end());
-        return in_order == s;
-    }
-};
-
-}
-
 // <coterie/check/recorded_models.hpp>
 namespace coterie::inline v0::check {
 
@@ -24859,7 +27314,14 @@ struct recorded_call {
     recorded_value key;
     std::optional<recorded_value> value;
 
+    bool repeats_call = false;
+
     [[nodiscard]] bool has_value() const { return value.has_value() && !value->is_nil(); }
+
+    [[nodiscard]] bool has_result() const { return has_value() && !repeats_call; }
+    [[nodiscard]] bool reports_success() const {
+        return value.has_value() && says_success(value->text());
+    }
 };
 
 inline parsed<std::int64_t> number_of(const recorded_call& c) {
@@ -24948,6 +27410,8 @@ struct calls_of<whole_set_model<recorded_value>> {
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         const recorded_value found = c.value.value_or(recorded_value());
+        if (in.kind != whole_set_call::read && c.has_result())
+            return std::unexpected(recorded_errc::wrong_operation);
         if (in.kind != whole_set_call::read || found.is_nil()) return output();
         if (!found.is_sequence()) return std::unexpected(recorded_errc::wrong_value);
         output all = found.elements();
@@ -24972,6 +27436,8 @@ struct calls_of<queue_model<recorded_value>> {
         return input{queue_call::enqueue, *c.value};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
+        if (in.kind == queue_call::enqueue && c.has_result() && !c.reports_success())
+            return std::unexpected(recorded_errc::wrong_operation);
         return in.kind == queue_call::dequeue && c.has_value() ? c.value : std::nullopt;
     }
     static std::optional<output> refused(const input& in) {
@@ -25000,13 +27466,22 @@ struct calls_of<counter_model> {
         return input{counter_call::add, *which > 4 ? negative : *by};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
-        if (in.kind != counter_call::read || !c.has_value()) return std::nullopt;
+        if (in.kind != counter_call::read) {
+            if (c.has_result()) return std::unexpected(recorded_errc::wrong_operation);
+            return std::nullopt;
+        }
         const auto sum = number_of(c);
         if (!sum.has_value()) return std::unexpected(sum.error());
         return *sum;
     }
     static std::optional<output> refused(const input&) { return std::nullopt; }
 };
+
+inline bool may_be_refusal(const recorded_call& c) {
+    if (!c.has_result() || c.reports_success()) return false;
+    const recorded_value x = c.value.value_or(recorded_value());
+    return x.number().value_or(0) <= 0 && !x.is_sequence() && !x.text().starts_with('{');
+}
 
 template <>
 struct calls_of<mutex_model> {
@@ -25019,7 +27494,10 @@ struct calls_of<mutex_model> {
         if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
         return static_cast<mutex_call>(*which % 2);
     }
-    static parsed<output> answered(input, const recorded_call&) { return true; }
+    static parsed<output> answered(input, const recorded_call& c) {
+        if (may_be_refusal(c)) return std::unexpected(recorded_errc::wrong_value);
+        return true;
+    }
     static std::optional<output> refused(input) { return false; }
 };
 
@@ -25040,7 +27518,10 @@ struct calls_of<lock_model> {
         return input{kind, static_cast<std::uint64_t>(*token)};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
-        if (in.kind != lock_call::acquire) return output{.granted = true};
+        if (in.kind != lock_call::acquire) {
+            if (may_be_refusal(c)) return std::unexpected(recorded_errc::wrong_value);
+            return output{.granted = true};
+        }
         const auto token = number_of(c);
         if (!token.has_value()) return std::unexpected(token.error());
         return output{true, static_cast<std::uint64_t>(*token)};
@@ -25056,8 +27537,10 @@ struct calls_of<recorded_store> {
     using output = recorded_store::output;
 
     static parsed<input> invoked(const recorded_call& c) {
+        if (!c.value.has_value() || !c.value->is_sequence())
+            return std::unexpected(recorded_errc::wrong_value);
         input steps;
-        for (const recorded_value& x : c.value.value_or(recorded_value()).elements()) {
+        for (const recorded_value& x : c.value->elements()) {
             const auto parts = x.elements();
             if (parts.size() != 3) return std::unexpected(recorded_errc::wrong_value);
             const auto which = index_of(parts[0].characters(), store_call_names);
@@ -25103,6 +27586,308 @@ struct calls_of<recorded_objects<M>> {
 
 }
 
+// <coterie/check/detail/event_order.hpp>
+namespace coterie::inline v0::check::detail {
+
+struct event_time {
+    std::int64_t whole = 0, fraction = 0;
+
+    friend std::strong_ordering operator<=>(const event_time&, const event_time&) = default;
+};
+
+inline std::int64_t take_fraction(std::string_view& text) {
+    const std::string_view digits = take_digits(text);
+    std::int64_t fraction = 0;
+    for (std::size_t i = 0; i < 18; ++i)
+        fraction = 10 * fraction + (i < digits.size() ? digits[i] - '0' : 0);
+    return fraction;
+}
+
+inline std::optional<event_time> time_of_number(std::string_view text) {
+    std::string number;
+    if (text.find_first_of("eE") != text.npos && append_decimal_number(number, text)) text = number;
+    event_time t;
+    const bool is_negative = text.starts_with('-');
+    const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), t.whole);
+    text.remove_prefix(static_cast<std::size_t>(stop - text.data()));
+
+    if (take_one_of(text, ".")) t.fraction = take_fraction(text) * (is_negative ? -1 : 1);
+    return error == std::errc() && text.empty() ? std::optional(t) : std::nullopt;
+}
+
+inline std::optional<event_time> time_of_day_in(std::string_view text) {
+
+    const auto has = [&](std::size_t at, std::string_view pattern) {
+        const std::string_view part = text.substr(at, pattern.size());
+        return std::equal(
+            pattern.begin(), pattern.end(), part.begin(), part.end(),
+            [](char p, char c) { return p == '0' ? is_digit(c) : p == '?' || p == c; });
+    };
+    const auto two = [&](std::size_t at) -> std::int64_t {
+        return 10 * (text[at] - '0') + (text[at + 1] - '0');
+    };
+    std::size_t at = 0;
+    while (at < text.size() && !(is_digit(text[at]) && has(at, "00:00:00"))) ++at;
+    if (at == text.size()) return std::nullopt;
+    event_time t{3600 * two(at) + 60 * two(at + 3) + two(at + 6)};
+    if (at >= 11 && has(at - 11, "0000?00?00")) {
+
+        const std::int64_t month = (two(at - 6) + 9) % 12;
+        const std::int64_t year = 100 * two(at - 11) + two(at - 9) - month / 10;
+        t.whole += 86'400 * (365 * year + year / 4 - year / 100 + year / 400 +
+                             (153 * month + 2) / 5 + two(at - 3));
+    }
+    text.remove_prefix(at + 8);
+    if (take_one_of(text, ".,")) t.fraction = take_fraction(text);
+    take_one_of(text, " ");
+    const std::int64_t ahead = text.starts_with('+') ? 60 : -60;
+    if (take_one_of(text, "+-") && has(0, "00"))
+        t.whole -= ahead * (60 * two(0) + (has(2, ":00") ? two(3) : has(2, "00") ? two(2) : 0));
+    return t;
+}
+
+struct event_place {
+    std::size_t event;
+    std::string_view process;
+    bool is_call;
+    std::optional<std::int64_t> index;
+    std::optional<event_time> time;
+    std::size_t line, column;
+};
+
+class event_order {
+public:
+    explicit event_order(std::vector<event_place>& events) : events_(events) {}
+
+    std::expected<bool, recorded_error> sort() {
+        const bool is_indexed = sort_by_index();
+        const auto untimed = std::find_if(events_.begin(), events_.end(), [](const auto& e) {
+            return !e.process.empty() && !e.time.has_value();
+        });
+        if (times_ascend()) {
+            if (is_indexed || untimed == events_.end()) return false;
+            return check_indices();
+        }
+        if (is_one_live_log()) {
+            if (is_indexed) return false;
+            sort_live_log();
+            return true;
+        }
+        if (untimed != events_.end()) return error(recorded_errc::unknown_order, *untimed);
+        return sort_by_time();
+    }
+
+private:
+
+    using key = std::tuple<std::optional<event_time>, int, std::size_t>;
+
+    static std::unexpected<recorded_error> error(recorded_errc code, const event_place& e) {
+        return std::unexpected(recorded_error{code, e.line, e.column});
+    }
+
+    template <class Key>
+    void reorder(std::vector<Key> keys) {
+        std::sort(keys.begin(), keys.end());
+        std::vector<event_place> sorted;
+        sorted.reserve(keys.size());
+        for (const Key& k : keys)
+            sorted.push_back(events_[std::get<std::tuple_size_v<Key> - 1>(k)]);
+        events_ = std::move(sorted);
+    }
+
+    bool sort_by_index() {
+        std::vector<std::pair<std::int64_t, std::size_t>> keys;
+        for (const event_place& e : events_) {
+            if (!e.index.has_value()) return false;
+            keys.emplace_back(*e.index, keys.size());
+        }
+        std::sort(keys.begin(), keys.end());
+        const auto is_same = [](const auto& a, const auto& b) { return a.first == b.first; };
+        if (std::adjacent_find(keys.begin(), keys.end(), is_same) != keys.end()) return false;
+        reorder(std::move(keys));
+        return true;
+    }
+
+    [[nodiscard]] bool times_ascend() const {
+        std::optional<event_time> latest;
+        for (const event_place& e : events_) {
+            if (e.time.has_value() && e.time < latest) return false;
+            latest = std::max(latest, e.time);
+        }
+        return true;
+    }
+
+    [[nodiscard]] std::expected<bool, recorded_error> check_indices() const {
+        std::optional<std::int64_t> last;
+        for (const event_place& e : events_) {
+            if (!e.is_call || e.process.empty() || !e.index.has_value()) continue;
+            if (e.index <= last) return error(recorded_errc::unknown_order, e);
+            last = e.index;
+        }
+        return false;
+    }
+
+    [[nodiscard]] bool is_one_live_log() const {
+        std::map<std::string_view, std::optional<event_time>> known;
+        std::optional<event_time> latest;
+        bool was_call = false, overlaps = false;
+        for (const event_place& e : events_) {
+            if (e.process.empty()) continue;
+            auto& of_process = known[e.process];
+            if (e.time.has_value() && e.time < of_process) return false;
+            of_process = latest = std::max(latest, e.time);
+            overlaps = (std::exchange(was_call, e.is_call) && e.is_call) || overlaps;
+        }
+        return overlaps;
+    }
+
+    void sort_live_log() {
+        std::vector<key> keys;
+        std::optional<event_time> latest;
+        for (const event_place& e : events_) {
+            latest = std::max(latest, e.time);
+            keys.emplace_back(e.is_call || !e.time.has_value() ? latest : e.time, 0, keys.size());
+        }
+        reorder(std::move(keys));
+    }
+
+    std::expected<bool, recorded_error> sort_by_time() {
+        std::map<std::string_view, std::optional<event_time>> last;
+        std::map<std::optional<event_time>, std::string_view> calls_again;
+        bool is_clock = false;
+        for (const event_place& e : events_) {
+            if (e.process.empty()) continue;
+            const auto before = std::exchange(last[e.process], e.time);
+            if (e.time < before) return error(recorded_errc::time_goes_back, e);
+            is_clock = is_clock || (before.has_value() && before < e.time);
+            if (e.is_call && e.time == before &&
+                calls_again.try_emplace(e.time, e.process).first->second != e.process)
+                return error(recorded_errc::equal_times, e);
+        }
+        if (!is_clock) return error(recorded_errc::unknown_order, events_.back());
+        std::vector<key> keys;
+        for (const event_place& e : events_) {
+            const auto again = calls_again.find(e.time);
+            const bool is_between = again != calls_again.end() && again->second == e.process;
+            keys.emplace_back(e.time, is_between ? 1 : e.is_call ? 0 : 2, keys.size());
+        }
+        reorder(std::move(keys));
+        return true;
+    }
+
+    std::vector<event_place>& events_;
+};
+
+}
+
+// <coterie/check/detail/other_lines.hpp>
+namespace coterie::inline v0::check::detail {
+
+inline bool is_comment(std::string_view line) {
+    std::string_view word = take_word(line);
+    if (word.starts_with(';') || word.starts_with("//") || word.starts_with("```")) return true;
+    return !word.empty() && word.find_first_not_of('#') == std::string_view::npos;
+}
+
+inline bool is_log_level(std::string_view word) {
+    return is_one_of(plain_name(word), " trace debug info warn warning error fatal ");
+}
+
+inline bool names_call(std::string_view word) {
+    return is_one_of(plain_name(word.substr(0, word.find_first_of("(=]"))), all_calls);
+}
+
+inline bool resembles_event(std::string_view line) {
+    static constexpr std::string_view blanks = " \t\r,;|";
+    std::string_view rest = line;
+    const std::string_view first = take_word(rest, blanks), second = take_word(rest, blanks),
+                           third = take_word(rest, blanks);
+
+    const bool has_four = !take_word(rest, blanks).empty() && take_word(rest, blanks).empty();
+    const bool may_be_process = line.starts_with(first) && !is_log_level(first) &&
+                                (has_four || std::any_of(first.begin(), first.end(), is_digit));
+    const bool is_prose = is_one_of(second, " a and by: for in no not of on the to ");
+    if (may_be_process && !is_prose && !is_log_level(second) && names_call(third)) return true;
+
+    rest = line;
+    std::string_view before;
+    for (auto word = take_word(rest, blanks); !word.empty(); word = take_word(rest, blanks)) {
+        const bool is_type = before == ":info" || is_one_of(plain_name(before), " invoke ok fail ");
+        if (is_type && names_call(word)) return true;
+        before = word;
+    }
+    return false;
+}
+
+inline bool resembles_map(std::string_view line) {
+    const auto has = [&](std::string_view name) { return line.find(name) != line.npos; };
+    return (has(":process ") && has(":type ")) || (has("\"process\"") && has("\"type\""));
+}
+
+inline std::string shape_of(std::string_view text) {
+    std::string shape;
+    for (char c : text) {
+        c = is_digit(c) ? '0' : c == '\t' || c == '\r' ? ' ' : c;
+        if (!shape.ends_with(c) || (c != '0' && c != ' ')) shape.push_back(c);
+    }
+    return shape;
+}
+
+}
+
+// <coterie/check/detail/plain_text.hpp>
+namespace coterie::inline v0::check::detail {
+
+inline std::string utf8_of_utf16(std::string_view text) {
+    const std::size_t high = text.starts_with("\xfe\xff") ? 0 : 1;
+    const auto unit = [&](std::size_t at) {
+        const auto byte = [&](std::size_t i) {
+            return std::uint32_t{static_cast<unsigned char>(text[i])};
+        };
+        return at + 1 < text.size() ? byte(at + high) << 8 | byte(at + 1 - high) : 0;
+    };
+    std::string all;
+    for (std::size_t at = 2; at < text.size(); at += 2) {
+        std::uint32_t code = unit(at);
+        if (code >> 10 == 0x36 && unit(at + 2) >> 10 == 0x37) {
+            at += 2;
+            code = 0x10000 + ((code - 0xd800) << 10) + (unit(at) - 0xdc00);
+        }
+        append_utf8(all, code);
+    }
+    return all;
+}
+
+inline std::string without_markup(std::string_view text) {
+
+    bool may_have_any = false;
+    for (const char* first : {"\x1b[", "\xc2\xa0", "\xe2\x80", "\xe2\x81", "\xe3\x80", "\xef\xbb"})
+        may_have_any = may_have_any || text.find(first) != std::string_view::npos;
+    if (!may_have_any) return std::string(text);
+    std::string all;
+    all.reserve(text.size());
+    bool is_quoted = false, is_escaped = false;
+    while (!text.empty()) {
+        const char c = text[0];
+        std::size_t size = is_quoted ? 0 : unicode_space_size(text);
+        if (size != 0 && !text.starts_with("\xef\xbb\xbf")) all.push_back(' ');
+        if (c == '\x1b' && !is_quoted && text.starts_with("\x1b[")) {
+            const std::size_t end = text.find_first_not_of("0123456789;", 2);
+            if (end != std::string_view::npos && text[end] >= 'A') size = end + 1;
+        }
+        if (size == 0) {
+            all.push_back(c);
+
+            is_quoted = c != '\n' && c != '\r' && is_quoted != (c == '"' && !is_escaped);
+            is_escaped = c == '\\' && !is_escaped;
+        }
+        text.remove_prefix(size != 0 ? size : 1);
+    }
+    return all;
+}
+
+}
+
 // <coterie/check/recorded_events.hpp>
 namespace coterie::inline v0::check {
 
@@ -25129,16 +27914,30 @@ struct recorded_event {
     bool has_error = false;
 
     std::optional<std::int64_t> index;
+
+    [[nodiscard]] bool is_of_client() const {
+        const std::string_view name = process.text();
+        return name != ":nemesis" && name != "\"nemesis\"" && name != "nemesis";
+    }
 };
 
 struct recorded_events {
     std::vector<recorded_event> events;
 
     std::size_t skipped_lines = 0;
+
+    std::vector<std::string> skipped_fields = {};
+
+    bool is_ordered_by_time = false;
 };
 
 [[nodiscard]] inline std::expected<recorded_events, recorded_error> parse_events(
-    std::string_view text);
+    std::string_view text, const std::vector<std::string>& ignored_fields);
+
+[[nodiscard]] inline std::expected<recorded_events, recorded_error> parse_events(
+    std::string_view text) {
+    return parse_events(text, {});
+}
 
 namespace detail {
 
@@ -25152,9 +27951,32 @@ inline std::optional<event_type> event_type_of(std::string_view word) {
     return static_cast<event_type>(which - std::begin(types));
 }
 
+inline std::string call_named(const recorded_value& value) {
+    const std::string written = value.characters(), plain = plain_name(written);
+    return is_one_of(plain, all_calls) ? plain : written;
+}
+
+inline std::optional<event_time> time_of(const recorded_value& value) {
+    const std::string text = value.characters();
+    if (const auto t = time_of_number(text)) return t;
+
+    const bool has_date = text.size() > 4 && text[4] == '-', has_none = text.find(':') == 2;
+    return has_date || has_none ? time_of_day_in(text) : std::nullopt;
+}
+
+struct found_events {
+    recorded_events all;
+    std::vector<std::optional<event_time>> times;
+    std::vector<other_field> fields;
+};
+
 class event_map_reader {
 public:
-    explicit event_map_reader(std::string_view text, std::size_t line = 1) : in_(text, line) {}
+    event_map_reader(std::string_view text, std::size_t line,
+                     const std::vector<std::string>& ignored)
+        : in_(text, line) {
+        for (const std::string& name : ignored) ignored_.push_back(plain_name(name));
+    }
 
     static bool knows(std::string_view text) {
         edn_reader in(text);
@@ -25170,9 +27992,14 @@ public:
                (next.starts_with('#') && !next.starts_with("# ") && !next.starts_with("##"));
     }
 
-    std::expected<recorded_events, recorded_error> read() {
+    std::expected<found_events, recorded_error> read() {
         while (!in_.error().has_value()) {
             in_.take_left_out();
+            if (in_.rest().starts_with("# ") || in_.rest().starts_with("//")) {
+                ++found_.all.skipped_lines;
+                in_.skip_line();
+                continue;
+            }
             if (in_.take_prefix()) continue;
             const std::string_view next = in_.rest();
             if (next.empty()) break;
@@ -25186,9 +28013,9 @@ public:
             }
         }
         if (!closers_.empty()) in_.fail(recorded_errc::truncated);
-        if (events_.empty()) in_.fail(recorded_errc::no_events, in_.line(), 0);
+        if (found_.all.events.empty()) in_.fail(recorded_errc::no_events, in_.line(), 0);
         if (const auto wrong = in_.error()) return std::unexpected(*wrong);
-        return recorded_events{std::move(events_)};
+        return std::move(found_);
     }
 
 private:
@@ -25209,87 +28036,132 @@ private:
                 in_.fail(recorded_errc::too_deep, e.line, e.column);
             return closers_.push_back(closer);
         }
-        static constexpr std::string_view in_order[] = {"process", "type", "f", "value"};
         std::optional<event_type> type;
+        names_.clear();
+        found_.times.emplace_back();
         for (std::size_t i = 0;; ++i) {
             in_.take_left_out();
             if (in_.take({&closer, 1})) break;
-            std::string name(is_map || i >= std::size(in_order) ? "" : in_order[i]);
-            if (is_map) name = recorded_value::read(in_).value_or(recorded_value()).characters();
-            read_field(name, e, type);
+            read_field(is_map ? "" : in_order[std::min(i, std::size(in_order) - 1)], e, type);
             if (in_.error().has_value()) return;
         }
-        if (!type.has_value() || e.process.is_nil()) {
+
+        const bool hides_next = in_.unread().starts_with(";{") || in_.unread().starts_with("; {");
+        if (!type.has_value() || e.process.is_nil() || hides_next) {
             in_.fail(recorded_errc::not_an_event, e.line, e.column);
             return;
         }
         e.type = *type;
-        events_.push_back(std::move(e));
+        found_.all.events.push_back(std::move(e));
     }
 
-    void read_field(std::string_view name, recorded_event& e, std::optional<event_type>& type) {
-        const bool is_known = name == "process" || name == "type" || name == "f" ||
-                              name == "value" || name == "key" || name == "error" ||
-                              name == "index";
-        if (!is_known) {
-            in_.read(nullptr);
-            return;
+    void read_field(std::string_view given, recorded_event& e, std::optional<event_type>& type) {
+        const std::size_t line = in_.line(), column = in_.column();
+        const auto refuse = [&](recorded_errc code) { in_.fail(code, line, column); };
+        std::string written(given);
+        if (given.empty()) {
+            const auto key = recorded_value::read(in_).value_or(recorded_value());
+
+            if (is_digit(key.text()[0])) return refuse(recorded_errc::not_an_event);
+            written = key.characters();
         }
+        const std::string name = plain_name(written);
+        const bool is_ignored = std::find(ignored_.begin(), ignored_.end(), name) != ignored_.end();
+        const bool is_read = is_one_of(name, " process type f value key error index time ") &&
+                             written.find_first_of("-_") == std::string::npos;
+        if (is_ignored || !is_read) {
+            const std::string_view from = in_.rest();
+            if (!in_.read(nullptr)) return;
+            std::string_view value = from.substr(0, from.size() - in_.unread().size());
+            if (value == "nil" || value == "null") return;
+            if (is_ignored) value = {};
+            return found_.fields.push_back(
+                {found_.all.events.size(), std::move(written), value, line, column});
+        }
+        if (std::find(names_.begin(), names_.end(), name) != names_.end())
+            return refuse(recorded_errc::duplicate_field);
+        names_.push_back(name);
         auto value = recorded_value::read(in_);
         if (!value.has_value()) return;
-        if (name == "process")
+        if (name == "process") {
             e.process = std::move(*value);
-        else if (name == "type")
-            type = event_type_of(value->text());
-        else if (name == "f")
-            e.call = value->characters();
-        else if (name == "value")
+        } else if (name == "type") {
+            type = event_type_of(plain_name(value->characters()));
+        } else if (name == "f") {
+            e.call = call_named(*value);
+        } else if (name == "value") {
             e.value = std::move(value);
-        else if (name == "key")
+        } else if (name == "key") {
             e.key = std::move(value);
-        else if (name == "error")
-            e.has_error = !value->is_nil();
-        else
+        } else if (name == "error") {
+            e.has_error = !is_one_of(value->text(), " nil false \"\" ");
+
+            if (!given.empty() && e.has_error && type <= event_type::ok)
+                refuse(recorded_errc::unknown_field);
+        } else if (name == "index") {
             e.index = value->number();
+        } else if (!value->is_nil()) {
+            found_.times.back() = time_of(*value);
+            if (!found_.times.back().has_value()) refuse(recorded_errc::unreadable_time);
+        }
     }
 
+    static constexpr std::string_view in_order[] = {"process", "type", "f", "value", "error"};
+
     edn_reader in_;
+    std::vector<std::string> ignored_;
+    std::vector<std::string> names_;
     std::string closers_;
-    std::vector<recorded_event> events_;
+    found_events found_;
 };
 
 class event_line_reader {
 public:
-    std::expected<recorded_events, recorded_error> read(std::string_view text) {
+    explicit event_line_reader(bool reads_times) : reads_times_(reads_times) {}
+
+    std::expected<found_events, recorded_error> read(std::string_view text) {
         for (std::size_t number = 1; !text.empty(); ++number) {
             std::size_t end = 0;
             while (end < text.size() && !ends_line(text, end)) ++end;
             const bool is_cut = end == text.size();
             const std::string_view line = text.substr(0, end);
+            if (first_map_.empty() && begins_map(line)) first_map_ = text, map_line_ = number;
             text.remove_prefix(is_cut ? end : end + 1);
-            if (const auto wrong = read_line(line, number); wrong.has_value())
-                return std::unexpected(
-                    recorded_error{is_cut ? recorded_errc::truncated : *wrong, number});
+            last_line_ = number;
+            if (!read_line(line, number, is_cut))
+                return std::unexpected(recorded_error{
+                    is_cut ? recorded_errc::truncated : recorded_errc::not_an_event, number});
         }
-        return std::move(all_);
+
+        const bool has_maps = found_.all.events.empty() && !first_map_.empty();
+        if (foreign_line_ != 0 && (has_maps ? foreign_line_ < map_line_ : true))
+            return std::unexpected(recorded_error{recorded_errc::not_an_event, foreign_line_});
+        if (found_.all.events.empty() && !has_maps)
+            return std::unexpected(recorded_error{recorded_errc::no_events, last_line_});
+        return std::move(found_);
+    }
+
+    [[nodiscard]] std::pair<std::string_view, std::size_t> first_map() const {
+        return {first_map_, map_line_};
     }
 
 private:
-    static constexpr std::string_view blanks = " \t\r";
-
-    static std::string_view take_word(std::string_view& line) {
-        line.remove_prefix(std::min(line.find_first_not_of(blanks), line.size()));
-        const std::string_view word = line.substr(0, line.find_first_of(blanks));
-        line.remove_prefix(word.size());
-        return word;
+    static bool begins_map(std::string_view line) {
+        const std::string_view word = take_word(line);
+        return word.starts_with('{') || word.starts_with("[{") || word.starts_with("({") ||
+               word.starts_with("#jepsen") || word == "[" || word == "(";
     }
 
     static bool is_number(std::string_view word) {
-        return !word.empty() && word.find_first_not_of("0123456789") == std::string_view::npos;
+        return !word.empty() && std::all_of(word.begin(), word.end(), is_digit);
     }
 
     static bool is_name(std::string_view word) {
         return word.starts_with(':') || word.starts_with('"');
+    }
+
+    static bool is_bare_name(std::string_view word) {
+        return word.find_first_of(":,;|#'\"`~@^\\()[]{}") == word.npos && !is_log_level(word);
     }
 
     static bool ends_preamble(std::string_view word) {
@@ -25299,133 +28171,173 @@ private:
                (dot != 0 && dot < word.size() - 1 && word.find_first_of("{[(\"") == word.npos);
     }
 
-    std::optional<recorded_errc> read_line(std::string_view line, std::size_t number) {
+    bool read_line(std::string_view line, std::size_t number, bool is_cut) {
         std::string_view rest = line, before, word = take_word(rest);
-        if (word.empty()) return std::nullopt;
+        if (word.empty()) return true;
+        if (is_comment(line)) return ++found_.all.skipped_lines, true;
         for (; !word.empty(); before = word, word = take_word(rest)) {
-            if (!is_number(word) && !is_name(word)) continue;
             std::string_view after = rest;
             const std::string_view what = take_word(after);
-            if (!is_name(what) && !before.empty()) continue;
             std::string_view after_call = after;
-            const bool has_call = is_name(take_word(after_call));
+            const std::string_view call = take_word(after_call);
             const auto type = event_type_of(what);
+            if (!type.has_value() && !is_name(what)) continue;
             const bool is_message = ends_preamble(before);
-            if (type.has_value() && (is_message || (is_number(word) && has_call)))
+            bool is_event = false;
+            if (is_number(word) || is_name(word)) {
+                is_event = is_name(what) || before.empty()
+                               ? is_message || (is_number(word) && is_name(call))
+                               : names_call(call);
+            } else if (is_message && is_bare_name(word)) {
+
+                is_event = names_call(call)
+                               ? is_name(what) || before.empty() || what != "info"
+                               : type == event_type::invoke && (before.empty() || is_name(call));
+                if (!type.has_value() && is_name(call) && what != ":f" && is_event) return false;
+            }
+            if (type.has_value() && is_event) {
+                begin_ = line.substr(0, line.size() - rest.size());
+                preamble_ = begin_.substr(0, begin_.size() - word.size());
                 return read_event(word, *type, after, number);
-            if (is_message && is_number(word) && is_name(what)) return recorded_errc::not_an_event;
+            }
+            if (is_message && is_number(word) && is_name(what)) return false;
         }
-        ++all_.skipped_lines;
-        return std::nullopt;
+        return skip(line, number, is_cut);
     }
 
-    std::optional<recorded_errc> read_event(std::string_view process, event_type type,
-                                            std::string_view rest, std::size_t number) {
+    bool skip(std::string_view line, std::size_t number, bool is_cut) {
+        ++found_.all.skipped_lines;
+
+        const bool is_indented = line.starts_with(' ') || line.starts_with('\t');
+        const bool is_map =
+            !is_indented && (begins_map(line) || found_.all.events.empty()) && resembles_map(line);
+        const bool is_foreign =
+            is_map || line.find('\0') != std::string_view::npos || resembles_event(line);
+        if (is_foreign && foreign_line_ == 0) foreign_line_ = number;
+        if (begin_.empty()) return true;
+        if (shaped_ != begin_.data()) shape_ = shape_of(begin_) + ' ', shaped_ = begin_.data();
+        const std::string shape = shape_of(line) + ' ';
+        if (shape.starts_with(shape_)) return false;
+        return !is_cut || (!preamble_.empty() && !shape_.starts_with(shape_of(line)));
+    }
+
+    bool read_event(std::string_view process, event_type type, std::string_view rest,
+                    std::size_t number) {
         recorded_event e;
         e.line = number;
         e.type = type;
         e.process = recorded_value::parse(process).value_or(recorded_value());
         edn_reader in(rest, number);
         const auto call = recorded_value::read(in);
-        if (!call.has_value() || e.process.is_nil()) return recorded_errc::not_an_event;
-        e.call = call->characters();
+        if (!call.has_value() || e.process.is_nil()) return false;
+        e.call = call_named(*call);
         e.value = recorded_value::read(in);
-
-        const bool is_strict = type == event_type::invoke || type == event_type::ok;
-        if (is_strict && !e.value.has_value()) return recorded_errc::not_an_event;
-        const std::string_view error = in.rest();
+        const std::string_view tail = in.unread(), error = in.rest();
         e.has_error = !e.value.has_value() || !error.empty();
-        if (is_strict && !error.empty() && *(error.data() - 1) != '\t')
-            return recorded_errc::not_an_event;
-        all_.events.push_back(std::move(e));
-        return std::nullopt;
+
+        if (type == event_type::invoke || type == event_type::ok) {
+            if (!e.value.has_value() || (tail.size() > 1 && tail[0] == ';')) return false;
+
+            if (!error.empty() && (*(error.data() - 1) != '\t' || is_digit(error[0]))) return false;
+        }
+        found_.all.events.push_back(std::move(e));
+        found_.times.push_back(reads_times_ ? time_in(preamble_) : std::nullopt);
+        return true;
     }
 
-    recorded_events all_;
+    static std::optional<event_time> time_in(std::string_view preamble) {
+        if (const auto t = time_of_day_in(preamble)) return t;
+        return time_of_number(take_word(preamble, " \t[]"));
+    }
+
+    bool reads_times_;
+    found_events found_;
+    std::string_view preamble_, begin_;
+    const char* shaped_ = nullptr;
+    std::string shape_;
+    std::string_view first_map_;
+    std::size_t map_line_ = 0, foreign_line_ = 0, last_line_ = 1;
 };
 
-inline std::string utf8_of_utf16(std::string_view text) {
-    const std::size_t high = text.starts_with("\xfe\xff") ? 0 : 1;
-    const auto unit = [&](std::size_t at) {
-        const auto byte = [&](std::size_t i) {
-            return std::uint32_t{static_cast<unsigned char>(text[i])};
-        };
-        return at + 1 < text.size() ? byte(at + high) << 8 | byte(at + 1 - high) : 0;
-    };
-    std::string all;
-    for (std::size_t at = 2; at + 1 < text.size(); at += 2) {
-        std::uint32_t code = unit(at);
-        if (code >= 0xd800 && code < 0xdc00) {
-            at += 2;
-            code = 0x10000 + ((code - 0xd800) << 10) + ((unit(at) - 0xdc00) & 0x3ff);
-        }
-        append_utf8(all, code);
-    }
-    return all;
+inline std::expected<found_events, recorded_error> events_of(
+    std::string_view text, const std::vector<std::string>& ignored) {
+    if (event_map_reader::knows(text)) return event_map_reader(text, 1, ignored).read();
+    event_line_reader lines(std::find(ignored.begin(), ignored.end(), "time") == ignored.end());
+    auto found = lines.read(text);
+    if (!found.has_value() || !found->all.events.empty()) return found;
+    const auto [maps, line] = lines.first_map();
+    found = event_map_reader(maps, line, ignored).read();
+    if (found.has_value()) found->all.skipped_lines += line - 1;
+    return found;
 }
 
-inline std::string without_markup(std::string_view text) {
-    std::string all;
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        if (text.substr(i).starts_with("\x1b[")) {
-            i = text.find_first_not_of("0123456789;", i + 2);
-            if (i == std::string_view::npos) break;
-        } else if (text.substr(i).starts_with("\xc2\xa0")) {
-            all.push_back(' ');
-            ++i;
-        } else {
-            all.push_back(text[i]);
-        }
+inline void take_other_times(found_events& found) {
+    const auto has_time = [](const auto& t) { return t.has_value(); };
+    if (found.fields.empty() || std::any_of(found.times.begin(), found.times.end(), has_time))
+        return;
+    auto times = found.times;
+    std::vector<other_field*> used;
+    for (other_field& f : found.fields) {
+        const bool is_call = found.all.events[f.event].type == event_type::invoke;
+        if (times[f.event].has_value() || !names_time(plain_name(f.name), is_call)) continue;
+        times[f.event] = time_of(recorded_value::parse(f.value).value_or(recorded_value()));
+        if (times[f.event].has_value()) used.push_back(&f);
     }
-    return all;
+    for (std::size_t i = 0; i < times.size(); ++i)
+        if (!times[i].has_value() && found.all.events[i].is_of_client()) return;
+    found.times = std::move(times);
+    for (other_field* const f : used) f->name.clear();
 }
 
-inline std::expected<recorded_events, recorded_error> events_of(std::string_view text) {
-    if (event_map_reader::knows(text)) return event_map_reader(text).read();
-    auto all = event_line_reader().read(text);
-    if (!all.has_value() || !all->events.empty()) return all;
-    const auto begins_map = [&](std::size_t at) {
-        const std::string_view rest = text.substr(at, 2);
-        return rest.starts_with('{') || rest == "[{" || rest == "({";
-    };
-    std::size_t at = 0, line = 1;
-    while (at < text.size() && !begins_map(at)) {
-        while (at < text.size() && !ends_line(text, at)) ++at;
-        if (++at < text.size()) ++line;
+inline std::optional<recorded_error> skip_other_fields(found_events& found) {
+    field_check fields;
+    std::vector<std::string>& names = found.all.skipped_fields;
+    for (const other_field& f : found.fields) {
+        const recorded_event& e = found.all.events[f.event];
+        if (!e.is_of_client() || f.name.empty()) continue;
+        names.push_back(f.name);
+        if (f.value.empty()) continue;
+        const std::string_view value = e.value ? std::string_view(e.value->text()) : "nil";
+        if (e.type == event_type::invoke) fields.add_of_call(f, value, e.key.has_value());
+        if (e.type == event_type::ok)
+            fields.add_of_ok(f, e.call, value, recorded_value::parse(f.value) == e.value);
     }
-    if (at >= text.size()) return std::unexpected(recorded_error{recorded_errc::no_events, line});
-    all = event_map_reader(text.substr(at), line).read();
-    if (all.has_value()) all->skipped_lines = line - 1;
-    return all;
+    std::sort(names.begin(), names.end());
+    names.erase(std::unique(names.begin(), names.end()), names.end());
+    return fields.error();
 }
 
-inline void sort_by_index(std::vector<recorded_event>& events) {
-    const auto is_before = [](const recorded_event& a, const recorded_event& b) {
-        return a.index < b.index;
-    };
-    std::vector<std::int64_t> indices;
+inline std::expected<recorded_events, recorded_error> in_order(found_events found) {
+    std::vector<recorded_event>& events = found.all.events;
+    std::vector<event_place> places;
+    places.reserve(events.size());
     for (const recorded_event& e : events) {
-        if (!e.index.has_value()) return;
-        indices.push_back(*e.index);
+        const std::size_t i = places.size();
+        places.push_back({i, {}, e.type == event_type::invoke, e.index, {}, e.line, e.column});
+        if (e.is_of_client()) places[i].process = e.process.text(), places[i].time = found.times[i];
     }
-    if (std::is_sorted(indices.begin(), indices.end())) return;
-    std::sort(indices.begin(), indices.end());
-    if (std::adjacent_find(indices.begin(), indices.end()) == indices.end())
-        std::sort(events.begin(), events.end(), is_before);
+    const auto by_time = event_order(places).sort();
+    if (!by_time.has_value()) return std::unexpected(by_time.error());
+    std::vector<recorded_event> sorted;
+    sorted.reserve(events.size());
+    for (const event_place& p : places) sorted.push_back(std::move(events[p.event]));
+    events = std::move(sorted);
+    found.all.is_ordered_by_time = *by_time;
+    return std::move(found.all);
 }
 
 }
 
-inline std::expected<recorded_events, recorded_error> parse_events(std::string_view text) {
-    std::string changed, plain;
-    if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
-        text = changed = detail::utf8_of_utf16(text);
-    if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
-    if (text.find("\x1b[") != text.npos || text.find("\xc2\xa0") != text.npos)
-        text = plain = detail::without_markup(text);
-    auto all = detail::events_of(text);
-    if (all.has_value()) detail::sort_by_index(all->events);
-    return all;
+inline std::expected<recorded_events, recorded_error> parse_events(
+    std::string_view text, const std::vector<std::string>& ignored_fields) {
+    const bool is_utf16 = text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
+    const std::string plain = is_utf16 ? detail::without_markup(detail::utf8_of_utf16(text))
+                                       : detail::without_markup(text);
+    auto found = detail::events_of(plain, ignored_fields);
+    if (!found.has_value()) return std::unexpected(found.error());
+    detail::take_other_times(*found);
+    if (const auto wrong = detail::skip_other_fields(*found)) return std::unexpected(*wrong);
+    return detail::in_order(std::move(*found));
 }
 
 }
@@ -25440,6 +28352,9 @@ enum class failed_calls : std::uint8_t {
 
 [[nodiscard]] inline recorded_object object_of(const recorded_events& recorded);
 
+[[nodiscard]] inline std::map<recorded_value, client_id> client_numbers(
+    const recorded_events& recorded);
+
 template <model M>
 [[nodiscard]] std::expected<history_of<M>, recorded_error> history_from(
     const recorded_events& recorded, failed_calls failed = failed_calls::did_not_happen);
@@ -25451,8 +28366,6 @@ parse_register_log(std::string_view text, failed_calls failed = failed_calls::di
     std::string_view text);
 
 namespace detail {
-
-inline bool is_client(const recorded_event& e) { return e.process.characters() != "nemesis"; }
 
 inline bool is_transaction(const recorded_event& e) {
     const auto steps = e.value.value_or(recorded_value()).elements();
@@ -25473,7 +28386,7 @@ inline bool has_named_locks(const recorded_events& recorded) {
     std::map<recorded_value, recorded_value> first;
     bool is_shared = false;
     for (const recorded_event& e : recorded.events) {
-        if (e.type != event_type::invoke || !is_client(e)) continue;
+        if (e.type != event_type::invoke || !e.is_of_client()) continue;
         if (e.key.has_value() || !e.value.has_value() || e.value->is_nil()) return false;
         if (!is_acquire(e.call)) continue;
         is_shared = first.try_emplace(*e.value, e.process).first->second != e.process || is_shared;
@@ -25483,7 +28396,7 @@ inline bool has_named_locks(const recorded_events& recorded) {
 
 inline key_place key_place_of(const recorded_events& recorded) {
     const auto is_in_front = [](const recorded_event& e) {
-        if (e.type != event_type::invoke || e.key.has_value() || !is_client(e)) return true;
+        if (e.type != event_type::invoke || e.key.has_value() || !e.is_of_client()) return true;
         if (is_transaction(e)) return false;
         const auto parts = e.value.value_or(recorded_value()).elements();
         if (e.call != "cas") return parts.size() == 2;
@@ -25498,12 +28411,10 @@ inline recorded_call call_of(const recorded_event& e, key_place place) {
     recorded_call c{e.call, e.key.value_or(recorded_value()), e.value};
     if (e.key.has_value() || place == key_place::apart || !e.value.has_value()) return c;
     if (place == key_place::alone) {
-
-        if (e.type == event_type::invoke) c.key = *e.value;
-        return {c.name, c.key, std::nullopt};
+        return e.type == event_type::invoke ? recorded_call{c.name, *e.value, std::nullopt} : c;
     }
     const auto parts = e.value->elements();
-    if (parts.size() < 2) return c;
+    if (parts.size() < 2 || parts.size() > 3) return c;
     c.key = parts[0];
     c.value = parts[1];
     if (parts.size() == 3) c.value = recorded_value::pair_of(parts[1], parts[2]);
@@ -25512,9 +28423,11 @@ inline recorded_call call_of(const recorded_event& e, key_place place) {
 
 inline bool has_tokens(const recorded_events& recorded) {
     const key_place place = key_place_of(recorded);
+    if (place == key_place::alone) return false;
     bool is_granted = false;
     for (const recorded_event& e : recorded.events) {
-        if (!is_client(e) || (e.type != event_type::invoke && e.type != event_type::ok)) continue;
+        if (!e.is_of_client() || (e.type != event_type::invoke && e.type != event_type::ok))
+            continue;
         const recorded_call c = call_of(e, place);
         const bool acquires = is_acquire(c.name);
         const bool is_invoked = e.type == event_type::invoke;
@@ -25532,11 +28445,11 @@ public:
         : recorded_(&recorded), failed_(failed), place_(key_place_of(recorded)) {}
 
     std::expected<history_of<M>, recorded_error> make() {
-        number_clients();
+        for (const auto& [process, id] : client_numbers(*recorded_)) clients_[process].id = id;
         for (const recorded_event& e : recorded_->events) {
             now_ = std::max(now_ + std::chrono::nanoseconds(1),
                             steady_time(std::chrono::nanoseconds(e.line)));
-            if (!is_client(e)) continue;
+            if (!e.is_of_client()) continue;
             const auto added = add(e, clients_.find(e.process)->second);
             if (!added.has_value())
                 return std::unexpected(recorded_error{added.error(), e.line, e.column});
@@ -25558,30 +28471,27 @@ private:
         const recorded_event* open = nullptr;
         steady_time since;
         operation_id operation = 0;
+        bool has_invoked = false;
     };
 
     static bool is_drain(const recorded_event& e) {
         return std::is_same_v<typename M::input, recorded_queue::input> && e.call == "drain";
     }
 
-    void number_clients() {
-        client_id next = 0;
-        for (const recorded_event& e : recorded_->events) {
-            client& c = clients_[e.process];
-            const std::int64_t number = e.process.number().value_or(-1);
-            if (number < 0) continue;
-            c.id = static_cast<client_id>(number);
-            next = std::max(next, c.id + 1);
-        }
-        for (auto& [process, c] : clients_)
-            if (process.number().value_or(-1) < 0) c.id = next++;
+    bool is_clear(const recorded_value& key) {
+        if (keys_.empty()) has_keys_ = !key.is_nil();
+        if constexpr (!keyed_model<M>)
+            if (!keys_.empty() && keys_.begin()->second != key) return false;
+        return has_keys_ != key.is_nil() &&
+               keys_.try_emplace(key.characters(), key).first->second == key;
     }
 
     parsed<void> add(const recorded_event& e, client& c) {
-        const recorded_call said = call_of(e, place_);
+        recorded_call said = call_of(e, place_);
         if (e.type == event_type::invoke) {
             if (c.open != nullptr) return std::unexpected(recorded_errc::already_open);
-            is_anything_invoked_ = true;
+            if (!is_clear(said.key)) return std::unexpected(recorded_errc::unclear_key);
+            is_anything_invoked_ = c.has_invoked = true;
             c.open = &e;
             c.since = now_;
             if (is_drain(e)) return {};
@@ -25590,18 +28500,21 @@ private:
             c.operation = result_.invoke(c.id, std::move(*in), now_);
             return {};
         }
-        if (c.open != nullptr) return end(e, said, c);
+        if (c.open != nullptr) return end(e, std::move(said), c);
 
-        if (e.type == event_type::info) return {};
+        if (e.type == event_type::info && (c.has_invoked || !is_one_of(e.call, all_calls)))
+            return {};
         return std::unexpected(recorded_errc::nothing_open);
     }
 
-    parsed<void> end(const recorded_event& e, const recorded_call& said, client& c) {
+    parsed<void> end(const recorded_event& e, recorded_call said, client& c) {
         const recorded_event& invoked = *std::exchange(c.open, nullptr);
-        const bool is_same_object = said.key.is_nil() || said.key == call_of(invoked, place_).key;
+        const recorded_call asked = call_of(invoked, place_);
+        said.repeats_call = said.value == asked.value || e.value == invoked.value;
+        const bool is_same_object = said.key.is_nil() || said.key == asked.key;
         if ((!e.call.empty() && e.call != invoked.call) || !is_same_object)
             return std::unexpected(recorded_errc::wrong_operation);
-        if (is_drain(invoked)) return drain(e, said, c);
+        if (is_drain(invoked)) return drain(e, said, asked.key, c);
         if (e.type == event_type::info) return {};
         const auto& in = result_[c.operation].input;
         if (e.type == event_type::ok) {
@@ -25611,7 +28524,7 @@ private:
             return {};
         }
         const bool tells = failed_ == failed_calls::were_refused && !e.has_error &&
-                           (!said.has_value() || e.value == invoked.value);
+                           (!said.has_result() || place_ == key_place::alone);
         auto out = tells ? calls_of<M>::refused(in) : std::nullopt;
         if (out.has_value())
             result_.complete(c.operation, std::move(*out), now_);
@@ -25622,6 +28535,7 @@ private:
 
     parsed<void> drain([[maybe_unused]] const recorded_event& e,
                        [[maybe_unused]] const recorded_call& said,
+                       [[maybe_unused]] const recorded_value& key,
                        [[maybe_unused]] const client& c) {
         if constexpr (std::is_same_v<typename M::input, recorded_queue::input>) {
             if (e.type == event_type::info) return std::unexpected(recorded_errc::unknown_drain);
@@ -25630,7 +28544,7 @@ private:
             if (!taken.is_nil() && !taken.is_sequence())
                 return std::unexpected(recorded_errc::wrong_value);
             for (recorded_value& x : taken.elements())
-                result_.complete(result_.invoke(c.id, {said.key, {}}, c.since), std::move(x), now_);
+                result_.complete(result_.invoke(c.id, {key, {}}, c.since), std::move(x), now_);
         }
         return {};
     }
@@ -25640,10 +28554,24 @@ private:
     key_place place_;
     steady_time now_;
     std::map<recorded_value, client> clients_;
+    std::map<std::string, recorded_value> keys_;
     history_of<M> result_;
-    bool is_anything_invoked_ = false;
+    bool is_anything_invoked_ = false, has_keys_ = false;
 };
 
+}
+
+inline std::map<recorded_value, client_id> client_numbers(const recorded_events& recorded) {
+    std::map<recorded_value, client_id> numbers;
+    client_id next = 0;
+    for (const recorded_event& e : recorded.events) {
+        const std::int64_t number = e.process.number().value_or(-1);
+        numbers[e.process] = static_cast<client_id>(number);
+        if (number >= 0) next = std::max(next, static_cast<client_id>(number) + 1);
+    }
+    for (auto& [process, id] : numbers)
+        if (process.number().value_or(-1) < 0) id = next++;
+    return numbers;
 }
 
 inline recorded_object object_of(const recorded_events& recorded) {
@@ -25651,7 +28579,7 @@ inline recorded_object object_of(const recorded_events& recorded) {
     const detail::key_place place = detail::key_place_of(recorded);
     bool is_store = false, is_set_or_counter = false;
     for (const recorded_event& e : recorded.events) {
-        if (!detail::is_client(e)) continue;
+        if (!e.is_of_client()) continue;
         if (detail::is_transaction(e)) return store;
         const std::string_view call = e.call;
         if (call == "write" || call == "cas") return registers;
@@ -25667,7 +28595,7 @@ inline recorded_object object_of(const recorded_events& recorded) {
     if (!is_set_or_counter) return registers;
 
     for (const recorded_event& e : recorded.events) {
-        if (e.type != event_type::ok || e.call != "read" || !detail::is_client(e)) continue;
+        if (e.type != event_type::ok || e.call != "read" || !e.is_of_client()) continue;
         const auto value = detail::call_of(e, place).value.value_or(recorded_value());
         if (!value.is_nil()) return value.is_sequence() ? set : counter;
     }
@@ -27557,13 +30485,15 @@ struct raft_options {
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (heartbeat_interval.count() <= 0) return "heartbeat_interval: expected more than 0";
-        if (election_timeout < 2 * heartbeat_interval || election_timeout > std::chrono::hours(24))
-            return "election_timeout: expected two heartbeats to a day";
+        if (election_timeout / 2 < heartbeat_interval || election_timeout > std::chrono::hours(24))
+            return "election_timeout: expected twice heartbeat_interval to a day";
         if (max_drift_ppm >= 500'000) return "max_drift_ppm: expected less than 500000";
-        if (max_command_bytes == 0 || max_message_bytes == 0 || max_in_flight == 0 ||
-            max_in_flight_bytes == 0)
-            return "limits of messages: expected more than 0";
+        if (max_command_bytes == 0) return "max_command_bytes: expected more than 0";
+        if (max_message_bytes == 0) return "max_message_bytes: expected more than 0";
+        if (max_in_flight == 0) return "max_in_flight: expected more than 0";
+        if (max_in_flight_bytes == 0) return "max_in_flight_bytes: expected more than 0";
         if (max_uncommitted_bytes == 0) return "max_uncommitted_bytes: expected more than 0";
+        if (max_snapshot_bytes == 0) return "max_snapshot_bytes: expected more than 0";
         if (snapshot_part_bytes == 0) return "snapshot_part_bytes: expected more than 0";
         return nullptr;
     }
@@ -28376,6 +31306,15 @@ struct replicated_options {
 
     std::size_t snapshot_after_bytes = std::size_t{16} << 20;
     bool tells_applied = false;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (const char* const bad = raft.find_bad()) return bad;
+        if (max_under_way == 0) return "max_under_way: expected more than 0";
+        if (max_sessions == 0) return "max_sessions: expected more than 0";
+        if (session_timeout < std::chrono::milliseconds(1))
+            return "session_timeout: expected 1 ms or more";
+        return nullptr;
+    }
 };
 
 enum class replicated_event_kind : std::uint8_t {
@@ -28582,7 +31521,11 @@ basic_raft<C, E, M>::basic_raft(raft_identity identity, raft_options options)
       options_(options),
       random_(identity_.boot, "raft " + identity_.name) {
     COTERIE_ASSERT(!identity_.name.empty() && identity_.name.size() <= max_name);
-    COTERIE_ASSERT(options_.find_bad() == nullptr);
+    COTERIE_DETAIL_REQUIRE_VALID(options_);
+
+    constexpr std::size_t most = ~std::size_t{0} / 2;
+    options_.max_snapshot_bytes = std::min(options_.max_snapshot_bytes, most);
+    options_.max_uncommitted_bytes = std::min(options_.max_uncommitted_bytes, most / 2);
 }
 
 template <replicable C, class E, class M>
@@ -30275,8 +33218,7 @@ basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicat
       raft_(identity, options.raft),
       random_(identity.boot, "replicated " + identity.name),
       machine_(std::move(machine)) {
-    COTERIE_ASSERT(options_.max_under_way > 0 && options_.max_sessions > 0);
-    COTERIE_ASSERT(options_.session_timeout.count() > 0);
+    COTERIE_DETAIL_REQUIRE_VALID(options_);
     patience_ = options_.raft.election_timeout;
 }
 
@@ -31041,7 +33983,11 @@ struct lease_options {
 
 class lease {
 public:
-    explicit constexpr lease(const lease_options& options) noexcept : options_(options) {}
+
+    explicit constexpr lease(const lease_options& options) noexcept : options_(options) {
+        options_.ttl = std::chrono::hours(24);
+        COTERIE_DETAIL_REQUIRE_VALID(options_);
+    }
 
     constexpr void grant(std::uint64_t number, std::chrono::nanoseconds ttl,
                          steady_time asked_at) noexcept {
@@ -31105,12 +34051,14 @@ struct client_options {
 
     std::string marks = "coterie/clients/";
 
-    [[nodiscard]] const char* find_bad() const noexcept {
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (const char* bad = lease.find_bad()) return bad;
         if (servers.empty()) return "servers: expected one at least";
-        if (patience.count() <= 0 || poll_patience.count() <= 0 || timeout.count() <= 0)
-            return "patience: expected more than 0";
-        if (max_transactions == 0 || max_waiting == 0) return "limits: expected more than 0";
+        if (patience.count() <= 0) return "patience: expected more than 0";
+        if (poll_patience.count() <= 0) return "poll_patience: expected more than 0";
+        if (timeout.count() <= 0) return "timeout: expected more than 0";
+        if (max_transactions == 0) return "max_transactions: expected more than 0";
+        if (max_waiting == 0) return "max_waiting: expected more than 0";
         if (marks.empty()) return "marks: expected the beginning of a key";
         return nullptr;
     }
@@ -31134,7 +34082,7 @@ public:
     using message = outgoing<std::string, store_message>;
 
     session(client_options options, rng random)
-        : options_(std::move(options)),
+        : options_(std::move(coterie::detail::checked(options))),
           random_(random),
           lease_(options_.lease),
           next_question_(1 + random_() % first_question) {}
@@ -31639,6 +34587,8 @@ struct lock_options {
     std::string value{};
 
     std::chrono::nanoseconds wait = std::chrono::nanoseconds::max();
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 [[nodiscard]] inline bool is_lock_name(std::string_view name) noexcept {
@@ -31982,6 +34932,17 @@ struct worker_options {
     std::chrono::nanoseconds ahead = std::chrono::seconds(30);
 
     std::chrono::nanoseconds wait = std::chrono::nanoseconds::max();
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+
+        constexpr std::chrono::hours most(24 * 365 * 100);
+        if (count == 0) return "count: expected more than 0";
+        if (max_clock_error.count() < 0 || max_clock_error > most)
+            return "max_clock_error: expected 0 to 100 years";
+        if (ahead.count() <= 0 || ahead > most)
+            return "ahead: expected more than 0 and at most 100 years";
+        return nullptr;
+    }
 };
 
 namespace detail {
@@ -32278,7 +35239,7 @@ public:
     using output = protocol_output<address, message, event>;
 
     client(client_options options, rng random)
-        : session_(checked(std::move(options)), random), random_(random) {}
+        : session_(std::move(options), random), random_(random) {}
 
     std::uint64_t lock(std::string name, lock_options options, steady_time now, output& out) {
         return lock_all({std::move(name)}, std::move(options), now, out);
@@ -32293,7 +35254,7 @@ public:
 
     std::uint64_t claim_worker(worker_options options, wall_time wall, steady_time now,
                                output& out) {
-        if (options.count == 0)
+        if (options.find_bad() != nullptr)
             return answer({.what = event::failed, .error = store_errc::invalid}, out);
         set_wall(wall, now);
         return begin(detail::worker_task(std::move(options), rng(random_())), now, out);
@@ -32352,10 +35313,6 @@ private:
     using task = std::variant<single_request, detail::lock_task, detail::watch_task,
                               detail::registration_task, detail::worker_task>;
 
-    [[nodiscard]] static client_options checked(client_options options) {
-        COTERIE_ASSERT(options.find_bad() == nullptr);
-        return options;
-    }
     struct entry {
         task what;
         std::uint64_t question = 0;
@@ -32406,7 +35363,7 @@ inline std::uint64_t client::lock_all(std::vector<std::string> names, lock_optio
 
     const client_options& o = session_.options();
     const auto patience =
-        options.wait.count() > 0 ? o.timeout : std::min(o.timeout, 2 * o.patience);
+        options.wait.count() > 0 || o.patience > o.timeout / 2 ? o.timeout : 2 * o.patience;
     return begin(detail::lock_task(std::move(names), std::move(options), patience, now), now, out);
 }
 
@@ -32635,6 +35592,16 @@ struct keyspace_limits {
     std::chrono::nanoseconds min_ttl = std::chrono::milliseconds(100);
 
     std::chrono::nanoseconds max_ttl = std::chrono::hours(24);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (max_changes == 0) return "max_changes: expected more than 0";
+        if (max_request_bytes == 0) return "max_request_bytes: expected more than 0";
+        if (max_answer_bytes == 0) return "max_answer_bytes: expected more than 0";
+        if (max_bytes == 0) return "max_bytes: expected more than 0";
+        if (max_ttl.count() <= 0 || max_ttl < min_ttl)
+            return "max_ttl: expected more than 0, and min_ttl or more";
+        return nullptr;
+    }
 };
 
 class keyspace {
@@ -32652,7 +35619,11 @@ public:
     keyspace() = default;
 
     explicit keyspace(const keyspace_limits& limits, std::uint64_t revision = 1)
-        : limits_(limits), revision_(revision), forgotten_(revision) {}
+        : limits_(limits), revision_(revision), forgotten_(revision) {
+        COTERIE_DETAIL_REQUIRE_VALID(limits);
+
+        limits_.min_ttl = std::max(limits_.min_ttl, std::chrono::nanoseconds(1));
+    }
 
     reply apply(const request& q);
 
@@ -33010,6 +35981,14 @@ struct server_options {
     std::chrono::nanoseconds poll_time = std::chrono::seconds(20);
 
     std::chrono::nanoseconds lease_check = std::chrono::milliseconds(100);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (const char* const bad = limits.find_bad()) return bad;
+        if (max_waiting == 0) return "max_waiting: expected more than 0";
+        if (poll_time.count() <= 0) return "poll_time: expected more than 0";
+        if (lease_check.count() <= 0) return "lease_check: expected more than 0";
+        return nullptr;
+    }
 };
 
 struct server_event {
@@ -33061,10 +36040,14 @@ public:
     using error = server_errc;
     using output = protocol_output<address, message, event>;
 
-    explicit server(const server_options& options = {}) : options_(options), own_(options.limits) {}
+    explicit server(const server_options& options = {}) : options_(options), own_(options.limits) {
+        COTERIE_DETAIL_REQUIRE_VALID(options);
+    }
 
     server(const keyspace& keys, const server_options& options)
-        : options_(options), others_(&keys) {}
+        : options_(options), others_(&keys) {
+        COTERIE_DETAIL_REQUIRE_VALID(options);
+    }
 
     [[nodiscard]] const keyspace& keys() const noexcept {
         return others_ != nullptr ? *others_ : own_;
@@ -33690,6 +36673,9 @@ public:
 
     static result<record_log> open(Files& files, std::string directory,
                                    const record_log_options& options = {}) {
+        if (const char* const bad = options.find_bad())
+            return std::unexpected(
+                record_log_error{.code = record_log_errc::bad_option, .file = {}, .option = bad});
         record_log log(files, std::move(directory), options);
         if (const auto done = log.recover(); !done.has_value())
             return std::unexpected(done.error());
@@ -33738,9 +36724,7 @@ private:
     using reader = detail::segment_reader<Files>;
 
     record_log(Files& files, std::string directory, const record_log_options& options)
-        : files_(files, std::move(directory)), options_(options) {
-        COTERIE_ASSERT(options.find_bad() == nullptr);
-    }
+        : files_(files, std::move(directory)), options_(options) {}
 
     [[nodiscard]] std::string path(const segment& s) const { return files_.path(s.first, ".log"); }
     [[nodiscard]] std::string snapshot_path() const { return files_.path(covered_, ".snapshot"); }
@@ -33805,7 +36789,8 @@ auto record_log<Files>::append(std::span<const std::byte> record) -> result<std:
         return std::unexpected(usable.error());
     if (leftovers_.has_value())
         if (const auto done = repair(); !done.has_value()) return std::unexpected(done.error());
-    if (record.size() > options_.max_record_bytes)
+
+    if (record.size() > options_.max_record_bytes || record.size() > options_.max_collected_bytes)
         return detail::log_error(record_log_errc::record_too_large);
     if (collected_.size() + record.size() > options_.max_collected_bytes)
         return detail::log_error(record_log_errc::too_much_collected);
@@ -35141,6 +38126,7 @@ inline std::expected<replicated_server, host_error> add_replicated_server(
     host& node, const std::string& name, const consensus::raft_identity& identity,
     const server_options& options, consensus::replicated_options log,
     callback<void(const server_event&)> on_answer) {
+    COTERIE_DETAIL_REQUIRE_VALID(options);
     log.tells_applied = true;
     const auto keys =
         node.add(name + "-keys", replicated_keys(identity, log, keyspace(options.limits)));
@@ -36498,6 +39484,32 @@ struct swim_options {
 
     bool staggers = true;
 
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (probe_interval.count() <= 0 || probe_interval > std::chrono::hours(24))
+            return "probe_interval: expected more than 0 and at most a day";
+        if (probe_timeout.count() <= 0 || probe_timeout >= probe_interval)
+            return "probe_timeout: expected more than 0 and less than probe_interval";
+        if (indirect_probes > 8) return "indirect_probes: expected at most 8";
+
+        const auto most_intervals =
+            static_cast<std::uint64_t>(std::chrono::seconds(1'000'000) / probe_interval);
+        if (suspicion_multiplier == 0 || suspicion_multiplier > most_intervals)
+            return "suspicion_multiplier: expected 1 to 1000000 s / probe_interval";
+        if (suspicion_max_multiplier == 0 || suspicion_max_multiplier > 100)
+            return "suspicion_max_multiplier: expected 1 to 100";
+        if (confirmations > 7) return "confirmations: expected at most 7";
+        if (health_levels <= 0) return "health_levels: expected more than 0";
+        if (gossip_interval.count() <= 0) return "gossip_interval: expected more than 0";
+        if (gossip_fanout > 8) return "gossip_fanout: expected at most 8";
+        if (max_members == 0) return "max_members: expected more than 0";
+        if (max_packet < 1'060 || max_packet > 1'190) return "max_packet: expected 1060 to 1190";
+        if (max_state_part == 0) return "max_state_part: expected more than 0";
+        if (max_metadata > 512) return "max_metadata: expected at most 512";
+        if (max_broadcast > 512) return "max_broadcast: expected at most 512";
+        if (max_reports > 8) return "max_reports: expected at most 8";
+        return nullptr;
+    }
+
     [[nodiscard]] static swim_options wan() {
         swim_options o;
         o.probe_interval = std::chrono::seconds(5);
@@ -36890,6 +39902,12 @@ struct pause_detector_options {
 
     std::uint32_t missed_ticks = 10;
 
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (tick_interval.count() <= 0) return "tick_interval: expected more than 0";
+        if (missed_ticks == 0) return "missed_ticks: expected more than 0";
+        return nullptr;
+    }
+
     friend bool operator==(const pause_detector_options&, const pause_detector_options&) = default;
 };
 
@@ -36922,7 +39940,7 @@ private:
 
 constexpr pause_detector::pause_detector(const pause_detector_options& options) noexcept
     : tick_interval_(options.tick_interval), longest_gap_(std::chrono::nanoseconds::max()) {
-    COTERIE_ASSERT(options.tick_interval.count() > 0 && options.missed_ticks > 0);
+    COTERIE_DETAIL_REQUIRE_VALID(options);
     if (tick_interval_ <= longest_gap_ / options.missed_ticks)
         longest_gap_ = tick_interval_ * options.missed_ticks;
 }
@@ -36943,6 +39961,7 @@ constexpr bool pause_detector::tick(steady_time now) noexcept {
 }
 
 }
+#include <cmath>
 
 // <coterie/membership/interval_window.hpp>
 namespace coterie::inline v0::membership {
@@ -37203,6 +40222,16 @@ struct phi_accrual_options {
 
     std::chrono::nanoseconds first_interval = std::chrono::seconds(1);
 
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (!(threshold > 0)) return "threshold: expected more than 0";
+        if (window == 0 || window > interval_window::max_limit)
+            return "window: expected 1 to 65536";
+        if (min_deviation.count() <= 0) return "min_deviation: expected more than 0";
+        if (acceptable_pause.count() < 0) return "acceptable_pause: expected 0 or more";
+        if (first_interval.count() < 0) return "first_interval: expected 0 or more";
+        return nullptr;
+    }
+
     friend bool operator==(const phi_accrual_options&, const phi_accrual_options&) = default;
 };
 
@@ -37247,14 +40276,10 @@ phi_accrual(const phi_accrual_options&) -> phi_accrual<>;
 
 template <interval_distribution Distribution>
 phi_accrual<Distribution>::phi_accrual(const phi_accrual_options& options)
-    : score_(score_at<Distribution>(options.threshold)),
+    : score_(score_at<Distribution>(coterie::detail::checked(options).threshold)),
       min_deviation_(static_cast<double>(options.min_deviation.count())),
       acceptable_pause_(static_cast<double>(options.acceptable_pause.count())),
       intervals_(options.window) {
-    COTERIE_ASSERT(options.threshold > 0);
-    COTERIE_ASSERT(options.min_deviation.count() > 0);
-    COTERIE_ASSERT(options.acceptable_pause.count() >= 0);
-    COTERIE_ASSERT(options.first_interval.count() >= 0);
     const auto expected = options.first_interval < interval_window::longest
                               ? options.first_interval
                               : interval_window::longest;
@@ -37319,6 +40344,8 @@ struct heartbeat_monitor_options {
     pause_detector_options ticks = {};
 
     std::uint32_t max_nodes = 10'000;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return ticks.find_bad(); }
 
     friend bool operator==(const heartbeat_monitor_options&,
                            const heartbeat_monitor_options&) = default;
@@ -37765,6 +40792,8 @@ struct stability_limits {
 
     std::chrono::nanoseconds unstable_for = std::chrono::seconds(15);
 
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+
     friend constexpr bool operator==(const stability_limits&, const stability_limits&) = default;
 };
 
@@ -37834,28 +40863,21 @@ namespace coterie::inline v0::membership {
 template <class M>
 basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
     : identity_(std::move(identity)),
-      options_(std::move(options)),
+      options_(std::move(coterie::detail::checked(options))),
       process_(static_cast<std::uint32_t>(coterie::detail::mix64(identity_.boot) >> 32) | 1),
       random_(identity_.boot, "swim"),
       health_(options_.health_levels) {
-    const swim_options& o = options_;
+
+    static_assert(most_helpers == 8 && most_doubts == 8 &&
+                  detail::suspicion_table::max_expected == 7 &&
+                  detail::message_body::room == 1'190 + 10);
     COTERIE_ASSERT(!identity_.name.empty() && identity_.name.size() <= max_member_name);
     COTERIE_ASSERT(identity_.address.size() <= max_member_address);
-    COTERIE_ASSERT(o.max_metadata <= 512 && identity_.metadata.size() <= o.max_metadata);
+    COTERIE_ASSERT(identity_.metadata.size() <= options_.max_metadata);
     COTERIE_ASSERT(identity_.incarnation > 0 && identity_.incarnation < max_incarnation);
-    COTERIE_ASSERT(o.probe_timeout.count() > 0 && o.probe_timeout < o.probe_interval);
-    COTERIE_ASSERT(o.probe_interval <= std::chrono::hours(24));
-    COTERIE_ASSERT(static_cast<double>(o.suspicion_multiplier) *
-                           static_cast<double>(o.probe_interval.count()) <=
-                       1e15 &&
-                   o.suspicion_max_multiplier <= 100);
-    COTERIE_ASSERT(o.gossip_interval.count() > 0 && o.gossip_fanout <= most_helpers);
-    COTERIE_ASSERT(o.indirect_probes <= most_helpers);
-    COTERIE_ASSERT(o.confirmations <= detail::suspicion_table::max_expected);
-    COTERIE_ASSERT(o.suspicion_multiplier > 0 && o.suspicion_max_multiplier > 0);
-    COTERIE_ASSERT(o.max_packet >= 1'060 && o.max_packet <= detail::message_body::room - 10);
-    COTERIE_ASSERT(o.max_broadcast <= 512 && o.max_reports <= most_doubts);
-    COTERIE_ASSERT(o.max_state_part > 0 && o.max_members > 0);
+
+    options_.push_pull_interval =
+        std::clamp(options_.push_pull_interval, nanoseconds(0), nanoseconds::max() / 64);
     sequence_ = static_cast<std::uint32_t>(random_());
     const std::vector<std::byte> profile = encode_own_profile();
     rows_.add(
@@ -38876,7 +41898,100 @@ using swim = basic_swim<>;
 
 #endif
 
+#if defined(COTERIE_WITH_PLACEMENT)
+#include <cmath>
+
+#endif
+
 #if defined(COTERIE_WITH_PLACEMENT) || defined(COTERIE_WITH_REPLICATION)
+
+// <coterie/placement/token.hpp>
+namespace coterie::inline v0::placement {
+
+namespace detail {
+
+template <class T, class... Others>
+concept one_of = (std::same_as<std::remove_cvref_t<T>, Others> || ...);
+
+template <class T>
+concept key_byte = one_of<T, char, char8_t, signed char, unsigned char, std::byte>;
+
+template <class T>
+concept integer_key = std::integral<T> && sizeof(T) <= 8 && !one_of<T, bool, char, wchar_t>;
+
+template <class T>
+concept c_string_key = one_of<std::decay_t<T>, char*, const char*, char8_t*, const char8_t*>;
+
+template <class T>
+concept byte_array_key = std::is_bounded_array_v<T> && key_byte<std::remove_extent_t<T>>;
+
+template <class T>
+concept byte_range_key = requires(const T& key) {
+    { key.size() } -> std::convertible_to<std::size_t>;
+    { *key.data() } -> key_byte;
+};
+
+template <class Byte>
+constexpr std::uint64_t stable_hash(const Byte* bytes, std::size_t size,
+                                    std::uint64_t seed) noexcept {
+    std::uint64_t hash = coterie::detail::mix64(seed ^ size);
+    std::uint64_t word = 0;
+    for (std::size_t i = 0; i < size; ++i) {
+        word = word << 8 | static_cast<unsigned char>(bytes[i]);
+        if (i % 8 == 7 || i + 1 == size)
+            hash = coterie::detail::mix64(hash ^ std::exchange(word, 0)) + 0x9E37'79B9'7F4A'7C15;
+    }
+    return hash;
+}
+
+}
+
+template <class T>
+concept placement_key = detail::integer_key<T> || detail::c_string_key<T> ||
+                        detail::byte_array_key<T> || detail::byte_range_key<T>;
+
+template <placement_key Key>
+[[nodiscard]] constexpr std::uint64_t key_token(const Key& key) noexcept {
+
+    constexpr std::uint64_t seed = 0x6A09'E667'F3BC'C909;
+    if constexpr (detail::integer_key<Key>) {
+        std::byte bytes[8]{};
+        coterie::detail::store<std::endian::big>(static_cast<std::uint64_t>(key), bytes);
+        return detail::stable_hash(bytes, sizeof(bytes), seed);
+    } else if constexpr (detail::c_string_key<Key>) {
+        constexpr std::size_t most = std::is_bounded_array_v<Key> ? std::extent_v<Key> : SIZE_MAX;
+        std::size_t size = 0;
+        while (size < most && key[size] != 0) ++size;
+        return detail::stable_hash(key, size, seed);
+    } else if constexpr (detail::byte_array_key<Key>) {
+        return detail::stable_hash(key, std::extent_v<Key>, seed);
+    } else {
+        return detail::stable_hash(key.data(), static_cast<std::size_t>(key.size()), seed);
+    }
+}
+
+class hash_token {
+public:
+    constexpr hash_token() = default;
+
+    template <std::convertible_to<std::uint64_t> Hash>
+
+    constexpr hash_token(const Hash& hash) noexcept : value_(static_cast<std::uint64_t>(hash)) {
+        if constexpr (std::integral<Hash> && sizeof(Hash) <= 4) {
+            constexpr std::uint64_t literals = std::uint64_t{1} << 20;
+            const bool is_literal =
+                std::same_as<Hash, int> && (value_ < literals || 0 - value_ < literals);
+            if (!is_literal) value_ = coterie::detail::mix64(value_ & 0xFFFF'FFFF);
+        }
+    }
+
+    [[nodiscard]] constexpr std::uint64_t value() const noexcept { return value_; }
+
+private:
+    std::uint64_t value_ = 0;
+};
+
+}
 
 // <coterie/placement/node.hpp>
 namespace coterie::inline v0::placement {
@@ -38926,14 +42041,7 @@ enum class placement_errc : std::uint8_t {
 namespace detail {
 
 constexpr std::uint64_t hash_of_name(std::string_view name, std::uint64_t seed) noexcept {
-    std::uint64_t hash = coterie::detail::mix64(seed ^ name.size());
-    std::uint64_t word = 0;
-    for (std::size_t i = 0; i < name.size(); ++i) {
-        word = word << 8 | static_cast<unsigned char>(name[i]);
-        if (i % 8 == 7 || i + 1 == name.size())
-            hash = coterie::detail::mix64(hash ^ std::exchange(word, 0)) + 0x9E37'79B9'7F4A'7C15;
-    }
-    return hash;
+    return stable_hash(name.data(), name.size(), seed);
 }
 
 inline std::expected<std::vector<node>, placement_errc> sorted(std::vector<node> nodes) {
@@ -39171,6 +42279,12 @@ struct ring_options {
     std::uint32_t points = 128;
 
     std::uint64_t seed = 0;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (copies < 1 || copies > 16) return "copies: expected 1 to 16";
+        if (points < 1 || points > 65'536) return "points: expected 1 to 65,536";
+        return nullptr;
+    }
 };
 
 struct moved_range;
@@ -39185,21 +42299,36 @@ public:
 
     [[nodiscard]] std::size_t points() const noexcept { return points_.size(); }
 
-    [[nodiscard]] std::span<const node_index> replicas(std::uint64_t hash) const noexcept {
-        return list_at(arc_of(hash));
+    template <placement_key Key>
+    [[nodiscard]] std::span<const node_index> replicas_of_key(const Key& key) const noexcept {
+        return replicas(key_token(key));
     }
 
-    [[nodiscard]] node_index owner(std::uint64_t hash) const noexcept {
-        return lists_[arc_of(hash) * copies_];
+    template <placement_key Key>
+    [[nodiscard]] node_index owner_of_key(const Key& key) const noexcept {
+        return owner(key_token(key));
     }
 
-    [[nodiscard]] std::uint64_t same_until(std::uint64_t hash) const noexcept {
-        const std::uint64_t end = points_[arc_of(hash)].at;
-        return hash <= end ? end : std::numeric_limits<std::uint64_t>::max();
+    template <placement_key Key>
+    [[nodiscard]] std::vector<node_index> preference_list_of_key(const Key& key,
+                                                                 std::size_t count) const {
+        return preference_list(key_token(key), count);
     }
 
-    [[nodiscard]] std::vector<node_index> preference_list(std::uint64_t hash,
-                                                          std::size_t count) const;
+    [[nodiscard]] std::span<const node_index> replicas(hash_token hash) const noexcept {
+        return list_at(arc_of(hash.value()));
+    }
+
+    [[nodiscard]] node_index owner(hash_token hash) const noexcept {
+        return lists_[arc_of(hash.value()) * copies_];
+    }
+
+    [[nodiscard]] std::uint64_t same_until(hash_token hash) const noexcept {
+        const std::uint64_t end = points_[arc_of(hash.value())].at;
+        return hash.value() <= end ? end : std::numeric_limits<std::uint64_t>::max();
+    }
+
+    [[nodiscard]] std::vector<node_index> preference_list(hash_token hash, std::size_t count) const;
 
     friend bool operator==(const hash_ring&, const hash_ring&) = default;
 
@@ -39238,8 +42367,7 @@ private:
 
 inline std::expected<hash_ring, placement_errc> hash_ring::make(std::vector<node> nodes,
                                                                 ring_options options) {
-    if (options.copies < 1 || options.copies > 16 || options.points < 1 || options.points > 65'536)
-        return std::unexpected(placement_errc::invalid_option);
+    if (options.find_bad() != nullptr) return std::unexpected(placement_errc::invalid_option);
     auto sorted = detail::sorted(std::move(nodes));
     if (!sorted.has_value()) return std::unexpected(sorted.error());
     double count = 0;
@@ -39290,13 +42418,14 @@ inline void hash_ring::add_lists() {
     }
 }
 
-inline std::vector<node_index> hash_ring::preference_list(std::uint64_t hash,
+inline std::vector<node_index> hash_ring::preference_list(hash_token hash,
                                                           std::size_t count) const {
     std::vector<node_index> order;
     if (count == 0) return order;
     std::vector<bool> is_passed(nodes_.size());
     detail::list_watch list(where_, count);
-    for (std::size_t i = arc_of(hash); !list.is_known(); i = i + 1 == points_.size() ? 0 : i + 1) {
+    for (std::size_t i = arc_of(hash.value()); !list.is_known();
+         i = i + 1 == points_.size() ? 0 : i + 1) {
         const node_index n = points_[i].owner;
         if (is_passed[n]) continue;
         is_passed[n] = true;
@@ -39327,9 +42456,14 @@ public:
     }
     explicit bounded_loads(const hash_ring&& ring, double factor = 1.25) = delete;
 
-    node_index add(std::uint64_t hash) {
+    template <placement_key Key>
+    node_index add_key(const Key& key) {
+        return add(key_token(key));
+    }
+
+    node_index add(hash_token hash) {
         ++total_;
-        std::size_t at = ring_->arc_of(hash);
+        std::size_t at = ring_->arc_of(hash.value());
         while (is_full(ring_->points_[at].owner)) at = at + 1 == ring_->points() ? 0 : at + 1;
         const node_index n = ring_->points_[at].owner;
         ++loads_[n];
@@ -39378,6 +42512,12 @@ namespace coterie::inline v0::placement {
     return static_cast<std::uint32_t>(bucket);
 }
 
+template <placement_key Key>
+[[nodiscard]] constexpr std::uint32_t jump_hash_of_key(const Key& key,
+                                                       std::uint32_t buckets) noexcept {
+    return jump_hash(key_token(key), buckets);
+}
+
 }
 
 // <coterie/placement/maglev.hpp>
@@ -39394,9 +42534,14 @@ public:
 
     [[nodiscard]] const std::vector<node_index>& entries() const noexcept { return entries_; }
 
-    [[nodiscard]] node_index owner(std::uint64_t hash) const noexcept {
+    template <placement_key Key>
+    [[nodiscard]] node_index owner_of_key(const Key& key) const noexcept {
+        return owner(key_token(key));
+    }
+
+    [[nodiscard]] node_index owner(hash_token hash) const noexcept {
         return entries_[static_cast<std::size_t>(
-            coterie::detail::multiply(hash, entries_.size()).high)];
+            coterie::detail::multiply(hash.value(), entries_.size()).high)];
     }
 
 private:
@@ -39570,6 +42715,17 @@ public:
     }
 
     [[nodiscard]] const std::vector<node>& nodes() const noexcept { return nodes_; }
+
+    template <placement_key Key>
+    [[nodiscard]] node_index owner_of_key(const Key& key) const noexcept {
+        return owner(key_token(key));
+    }
+
+    template <placement_key Key>
+    [[nodiscard]] std::vector<node_index> preference_list_of_key(const Key& key,
+                                                                 std::size_t count) const {
+        return preference_list(key_token(key), count);
+    }
 
     [[nodiscard]] node_index owner(std::uint64_t hash) const noexcept {
         node_index best = 0;
@@ -40691,6 +43847,14 @@ struct read_options {
     bool is_own = false;
 
     std::chrono::nanoseconds timeout{0};
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (r == 0 && (quorum::is_serial(level) || level == quorum::consistency_level::any))
+            return "level: expected neither any nor a serial level";
+        if (is_atomic && is_sloppy) return "is_sloppy: expected false with is_atomic";
+        if (is_atomic && max_age.count() > 0) return "max_age: expected 0 with is_atomic";
+        return nullptr;
+    }
 };
 
 struct write_options {
@@ -40705,6 +43869,14 @@ struct write_options {
     bool is_sloppy = false;
 
     std::chrono::nanoseconds timeout{0};
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (w == 0 && quorum::is_serial(level)) return "level: expected no serial level";
+        if (is_atomic && is_sloppy) return "is_sloppy: expected false with is_atomic";
+        if (is_atomic && level == quorum::consistency_level::any)
+            return "level: expected another level than any with is_atomic";
+        return nullptr;
+    }
 };
 
 enum class not_sent : std::uint8_t {
@@ -40738,6 +43910,14 @@ struct coordinator_options {
     std::size_t max_requests = 4096;
 
     channel via = channel::datagram;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (timeout.count() <= 0) return "timeout: expected more than 0";
+        if (speculate_at >= 1000) return "speculate_at: expected less than 1000";
+        if (hint_after.count() < 0) return "hint_after: expected 0 or more";
+        if (max_requests == 0 || max_requests > 65'536) return "max_requests: expected 1 to 65536";
+        return nullptr;
+    }
 };
 
 struct coordinator_status {
@@ -41582,14 +44762,19 @@ struct leader_follower_options {
             return "acknowledging_followers: expected more than 0";
         if (acknowledges_at_once && mode != shipping_mode::asynchronous)
             return "acknowledges_at_once: expected the asynchronous mode";
-        if (heartbeat_interval.count() <= 0 || answer_timeout < heartbeat_interval)
-            return "answer_timeout: expected a heartbeat_interval or more, and that more than 0";
-        if (max_command_bytes == 0 || max_message_bytes == 0 || max_in_flight_bytes == 0 ||
-            max_snapshot_bytes == 0 || snapshot_part_bytes == 0)
-            return "limits of messages: expected more than 0";
-        if (max_waiting_bytes == 0 || max_log_bytes / 4 < max_waiting_bytes ||
-            max_log_bytes / 4 < kept_bytes)
-            return "max_log_bytes: expected four times max_waiting_bytes and kept_bytes, or more";
+        if (heartbeat_interval.count() <= 0) return "heartbeat_interval: expected more than 0";
+        if (answer_timeout < heartbeat_interval)
+            return "answer_timeout: expected heartbeat_interval or more";
+        if (max_command_bytes == 0) return "max_command_bytes: expected more than 0";
+        if (max_message_bytes == 0) return "max_message_bytes: expected more than 0";
+        if (max_in_flight_bytes == 0) return "max_in_flight_bytes: expected more than 0";
+        if (max_waiting_bytes == 0) return "max_waiting_bytes: expected more than 0";
+        if (max_snapshot_bytes == 0) return "max_snapshot_bytes: expected more than 0";
+        if (snapshot_part_bytes == 0) return "snapshot_part_bytes: expected more than 0";
+        if (max_log_bytes / 4 < max_waiting_bytes)
+            return "max_log_bytes: expected four times max_waiting_bytes or more";
+        if (max_log_bytes / 4 < kept_bytes)
+            return "max_log_bytes: expected four times kept_bytes or more";
         return nullptr;
     }
 };
@@ -43218,6 +46403,15 @@ struct reconcile_options {
     std::size_t max_running = 64;
 
     unsigned hash_bytes = 4;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (timeout.count() <= 0) return "timeout: expected more than 0";
+        if (attempts == 0) return "attempts: expected more than 0";
+        if (max_message == 0) return "max_message: expected more than 0";
+        if (max_items == 0) return "max_items: expected more than 0";
+        if (hash_bytes == 0 || hash_bytes > 8) return "hash_bytes: expected 1 to 8";
+        return nullptr;
+    }
 };
 
 struct reconcile_status {
@@ -43298,9 +46492,7 @@ public:
           options_(options),
           cluster_(hash_of_cluster(secret)),
           next_(coterie::detail::mix64(boot)) {
-        COTERIE_ASSERT(options.timeout.count() > 0 && options.attempts > 0);
-        COTERIE_ASSERT(options.max_message > 0 && options.max_items > 0);
-        COTERIE_ASSERT(options.hash_bytes > 0 && options.hash_bytes <= 8);
+        COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
     [[nodiscard]] const fingerprint_tree<IdSize>& items() const noexcept { return items_; }
@@ -43458,7 +46650,8 @@ std::expected<void, reconcile_errc> range_reconciler<IdSize, Address>::receive(c
     }
     if (!s->differences.take(items_, m, found_)) return refuse(error::malformed);
 
-    if (s->differences.waiting() > options_.max_message + 65'536)
+    if (const std::size_t waiting = s->differences.waiting();
+        waiting > 65'536 && waiting - 65'536 > options_.max_message)
         end(*s, reconcile_news::failed, out);
     else
         go_on(*s, now, out);
@@ -43576,6 +46769,17 @@ struct replica_options {
 
     std::chrono::nanoseconds page_interval = std::chrono::milliseconds(200);
     std::size_t page = 256;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (grace.count() < 0) return "grace: expected 0 or more";
+        if (max_waiting == 0) return "max_waiting: expected more than 0";
+        if (hint_retry.count() <= 0) return "hint_retry: expected more than 0";
+        if (hint_rate == 0) return "hint_rate: expected more than 0";
+        if (max_comparisons == 0) return "max_comparisons: expected more than 0";
+        if (compare_retry.count() <= 0) return "compare_retry: expected more than 0";
+        if (page == 0) return "page: expected more than 0";
+        return nullptr;
+    }
 };
 
 struct replica_status {
@@ -43828,7 +47032,7 @@ basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> i
                                                            const coordinator_options& options,
                                                            any_wall_clock clock)
     : identity_(std::move(identity)),
-      options_(options),
+      options_(coterie::detail::checked(options)),
       clock_({}, std::move(clock)),
       writer_{.id = number_of(identity_.name), .incarnation = identity_.boot},
       view_(std::move(view)),
@@ -43836,9 +47040,6 @@ basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> i
       sequence_(coterie::detail::mix64(identity_.boot) >> 18),
       slow_(options.speculate_at == 0 ? 990 : options.speculate_at, std::chrono::milliseconds(10)) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
-    COTERIE_ASSERT(options.timeout.count() > 0 && options.hint_after.count() >= 0);
-    COTERIE_ASSERT(options.speculate_at < 1000);
-    COTERIE_ASSERT(options.max_requests > 0 && options.max_requests <= 65'536);
     set_ring(ring_view(view_));
 }
 
@@ -44090,8 +47291,8 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     if (q.has_seen) q.seen = *seen;
     if (options.is_own && !keep_own(q)) return refuse(q, not_sent::unavailable);
     if (q.is_sloppy) q.reserved = slots::all(2 * q.size) - slots::all(q.size);
-    if (!demand(q, q.needs, options.r, options.pr, options.level, false) ||
-        (options.is_atomic && (options.is_sloppy || options.max_age.count() > 0)) ||
+    if (options.find_bad() != nullptr ||
+        !demand(q, q.needs, options.r, options.pr, options.level, false) ||
         (options.max_age.count() > 0 && q.size > 1 && q.needs.missing({}).first == 1))
         return refuse(q, not_sent::invalid_option);
     if (options.is_atomic && !Mistakes::has(replication_mistake::no_write_back))
@@ -44140,7 +47341,9 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
                   Mistakes::has(replication_mistake::strict_counts_fallbacks);
     q.is_atomic = false;
     q.repair = read_repair::none;
-    if (options.is_atomic && q.is_sloppy) return std::unexpected(not_sent::invalid_option);
+    if (options.find_bad() != nullptr ||
+        (options.is_atomic && Mistakes::has(replication_mistake::strict_counts_fallbacks)))
+        return std::unexpected(not_sent::invalid_option);
     if (q.is_sloppy) q.reserved = slots::all(2 * q.size) - slots::all(q.size);
     if (!demand(q, q.needs, options.w, options.pw, options.level, true))
         return std::unexpected(not_sent::invalid_option);
@@ -44743,7 +47946,9 @@ basic_leader_follower<M>::basic_leader_follower(leader_follower_identity identit
                                                 leader_follower_options options)
     : identity_(std::move(identity)), options_(options) {
     COTERIE_ASSERT(!identity_.name.empty());
-    COTERIE_ASSERT(options_.find_bad() == nullptr);
+    COTERIE_DETAIL_REQUIRE_VALID(options_);
+
+    options_.answer_timeout = std::min(options_.answer_timeout, options_.answer_timeout.max() / 4);
 }
 
 template <class M>
@@ -46088,7 +49293,7 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
                                                    const replica_options& options,
                                                    any_wall_clock clock)
     : identity_(std::move(identity)),
-      options_(options),
+      options_(coterie::detail::checked(options)),
       clock_({}, std::move(clock)),
       view_(std::move(view)),
 
@@ -46097,9 +49302,8 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
               Mistakes::has(replication_mistake::range_from_one) ? 16 : options.least_w),
       items_(identity_.boot, identity_.secret, {.timeout = options.compare_retry}) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
-    COTERIE_ASSERT(options.grace.count() >= 0 && options.hint_retry.count() > 0);
-    COTERIE_ASSERT(options.hint_rate > 0 && options.page > 0);
-    COTERIE_ASSERT(options.max_comparisons > 0 && options.compare_retry.count() > 0);
+
+    options_.compare_retry = std::min(options_.compare_retry, std::chrono::nanoseconds::max() / 64);
     ranges_.set_view(view_);
 }
 
@@ -46640,6 +49844,10 @@ struct replicated_map_options {
     coordinator_options requests{};
     replica_options copies{};
 
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (const char* const bad = requests.find_bad()) return bad;
+        return copies.find_bad();
+    }
 };
 
 struct replicated_map_status {
@@ -47442,21 +50650,49 @@ inline constexpr duration_unit duration_units[] = {
     return number;
 }
 
+[[nodiscard]] constexpr std::size_t count_decimal(std::string_view text) noexcept {
+    const std::size_t digits = count_digits(text);
+    if (digits == 0 || !text.substr(digits).starts_with('.')) return digits;
+    const std::size_t decimals = count_digits(text.substr(digits + 1));
+    return decimals == 0 ? digits : digits + 1 + decimals;
+}
+
+[[nodiscard]] constexpr std::expected<std::uint64_t, parse_error> read_decimal(
+    std::string_view text, std::uint64_t factor, std::uint64_t most) noexcept {
+    const std::size_t digits = count_digits(text);
+    const auto whole = read_number(text, digits, most / factor);
+    if (!whole.has_value()) return whole;
+    if (const std::size_t size = count_decimal(text); size != text.size())
+        return std::unexpected(parse_error{parse_errc::invalid_character, size});
+
+    std::uint64_t fraction = 0;
+    for (std::size_t i = text.size() - 1; i > digits; --i) {
+        fraction += static_cast<std::uint64_t>(text[i] - '0') * factor;
+        if (fraction % 10 != 0) return std::unexpected(parse_error{parse_errc::out_of_range, i});
+        fraction /= 10;
+    }
+    if (*whole * factor + fraction > most)
+        return std::unexpected(parse_error{parse_errc::out_of_range, digits});
+    return *whole * factor + fraction;
+}
+
 }
 
 constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
     std::string_view text) noexcept {
     const std::size_t sign = text.starts_with('-') ? 1 : 0;
     const std::string_view magnitude = text.substr(sign);
-    const std::size_t digits = detail::count_digits(magnitude);
+    const std::size_t digits = detail::count_decimal(magnitude);
     for (const detail::duration_unit& unit : detail::duration_units) {
         if (magnitude.substr(digits) != unit.name) continue;
-        const auto most = static_cast<std::uint64_t>(max_text_duration.count() / unit.nanoseconds);
-        const auto number = detail::read_number(magnitude, digits, most);
+        const auto number = detail::read_decimal(
+            magnitude.substr(0, digits), static_cast<std::uint64_t>(unit.nanoseconds),
+            static_cast<std::uint64_t>(max_text_duration.count()));
         if (!number.has_value())
             return std::unexpected(
-                parse_error{number.error().code, number.error().position + sign});
-        const std::int64_t count = static_cast<std::int64_t>(*number) * unit.nanoseconds;
+                parse_error{digits == 0 ? parse_errc::invalid_character : number.error().code,
+                            number.error().position + sign});
+        const auto count = static_cast<std::int64_t>(*number);
         return std::chrono::nanoseconds(sign != 0 ? -count : count);
     }
     return std::unexpected(
@@ -47720,6 +50956,8 @@ struct trace_options {
     std::size_t keep = 10'000'000;
 
     std::size_t max_text = 1024;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 class trace {
@@ -48253,6 +51491,13 @@ struct ntp_discipline {
     std::chrono::nanoseconds step_above = std::chrono::milliseconds(128);
 
     drift max_slew = ppm(500);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (interval < std::chrono::milliseconds(1)) return "interval: expected 1 ms or more";
+        if (precision.count() < 0) return "precision: expected 0 or more";
+        if (max_slew.parts_per_billion < 0) return "max_slew: expected 0 or more";
+        return nullptr;
+    }
 };
 
 class node_clock {
@@ -48376,11 +51621,8 @@ inline constexpr std::uint64_t max_drift = 400'000'000;
                                                                  std::uint64_t most) noexcept {
     for (const scaled_unit& unit : units) {
         if (!strip_end(text, unit.name)) continue;
-        const std::size_t digits = count_digits(text);
-        if (digits != text.size()) return {};
-        const auto number = read_number(text, digits, most / unit.factor);
-        if (!number.has_value()) return {};
-        return *number * unit.factor;
+        const auto number = read_decimal(text, unit.factor, most);
+        return number.has_value() ? std::optional(*number) : std::nullopt;
     }
     return {};
 }
@@ -48397,23 +51639,9 @@ constexpr void append_scaled(Out& out, std::uint64_t number, std::span<const sca
 [[nodiscard]] constexpr std::optional<probability> read_probability(
     std::string_view text) noexcept {
     if (!strip_end(text, "%")) return {};
-    const std::size_t digits = count_digits(text);
-    const auto whole = read_number(text, digits, 100);
-    if (!whole.has_value()) return {};
-    auto millionths = static_cast<std::uint32_t>(*whole * 10'000);
-    std::string_view decimals = text.substr(digits);
-    if (!decimals.empty()) {
-        if (decimals.front() != '.' || decimals.size() == 1 || decimals.size() > 5) return {};
-        decimals.remove_prefix(1);
-        if (count_digits(decimals) != decimals.size()) return {};
-        std::uint32_t unit = 1'000;
-        for (const char c : decimals) {
-            millionths += static_cast<std::uint32_t>(c - '0') * unit;
-            unit /= 10;
-        }
-    }
-    if (millionths > 1'000'000) return {};
-    return probability{millionths};
+    const auto millionths = read_decimal(text, 10'000, 1'000'000);
+    if (!millionths.has_value()) return {};
+    return probability{static_cast<std::uint32_t>(*millionths)};
 }
 
 template <class Out>
@@ -48709,15 +51937,19 @@ struct script_word {
     std::size_t column;
 };
 
+[[nodiscard]] constexpr std::size_t blank_size(std::string_view text) noexcept {
+    if (text.starts_with(' ') || text.starts_with('\t')) return 1;
+    return text.starts_with("\xC2\xA0") ? 2 : text.starts_with("\xEF\xBB\xBF") ? 3 : 0;
+}
+
 [[nodiscard]] constexpr std::vector<script_word> words_of(std::string_view line) {
-    constexpr std::string_view blank = " \t\r";
     line = line.substr(0, line.find('#'));
     std::vector<script_word> words;
-    for (std::size_t at = line.find_first_not_of(blank); at != std::string_view::npos;
-         at = line.find_first_not_of(blank, at)) {
-        const std::size_t end = std::min(line.find_first_of(blank, at), line.size());
-        words.push_back({line.substr(at, end - at), at + 1});
-        at = end;
+    for (std::size_t at = 0; at < line.size();) {
+        std::size_t end = at;
+        while (end < line.size() && blank_size(line.substr(end)) == 0) ++end;
+        if (end != at) words.push_back({line.substr(at, end - at), at + 1});
+        at = end + blank_size(line.substr(end));
     }
     return words;
 }
@@ -48929,12 +52161,12 @@ template <class Use>
 constexpr std::optional<script_error> for_each_line(std::string_view text, Use use) {
     if (text.size() > max_script_text) return script_error{script_errc::too_long, 1, 1};
     for (std::size_t line = 1;; ++line) {
-        const std::size_t end = text.find('\n');
+        const std::size_t end = text.find_first_of("\r\n");
         const std::vector<script_word> words = words_of(text.substr(0, end));
         if (!words.empty())
             if (const std::optional<script_error> error = use(words, line)) return error;
         if (end == std::string_view::npos) return {};
-        text.remove_prefix(end + 1);
+        text.remove_prefix(end + (text.substr(end).starts_with("\r\n") ? 2 : 1));
     }
 }
 
@@ -49106,6 +52338,8 @@ struct shrink_options {
     trace::node_id min_nodes = 1;
 
     std::uint64_t min_operations = 0;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 struct shrunk_failure {
@@ -49291,6 +52525,7 @@ shrunk_failure shrink(const S& s, scenario_setup setup, scenario_result result,
 #endif
 
 #if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
+#include <cmath>
 
 // <coterie/trace/label_space.hpp>
 namespace coterie::inline v0::trace::detail {
@@ -49738,6 +52973,8 @@ struct diagram_options {
     std::size_t max_events = 2000;
 
     double max_width = 10'000;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 namespace detail {
@@ -50907,6 +54144,8 @@ struct explore_options {
     trace::trace* recorder = nullptr;
 
     std::string diagram{};
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return shrink.find_bad(); }
 };
 
 struct found_failure {
@@ -51415,7 +54654,6 @@ private:
 };
 
 }
-#include <exception>
 
 // <coterie/sim/task.hpp>
 namespace coterie::inline v0::sim {
@@ -51969,6 +55207,8 @@ class any_network;
 struct world_options {
 
     wall_time start = wall_time(std::chrono::sys_days(std::chrono::year(2026) / 1 / 1));
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 class world final : detail::event_target {
@@ -52283,7 +55523,7 @@ inline void world::thaw_clock(trace::node_id id) {
 }
 
 inline void world::discipline_clock(trace::node_id id, const ntp_discipline& how) {
-    COTERIE_ASSERT(how.interval >= std::chrono::milliseconds(1));
+    COTERIE_DETAIL_REQUIRE_VALID(how);
     correct_clock(id, how, ++disciplines_[id]);
 }
 
@@ -52927,6 +56167,8 @@ struct host_limits {
     std::size_t max_message = std::size_t{16} << 20;
 
     std::size_t max_queue = std::size_t{32} << 20;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
 namespace detail {
@@ -53283,6 +56525,15 @@ struct nemesis_profile {
     probability disk_failing = percent(50);
 
     bool minority_down = true;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (between.count() < 0) return "between: expected 0 or more";
+        if (lasting.count() < 0) return "lasting: expected 0 or more";
+        if (weights.drift > 0 &&
+            (drift.parts_per_billion < 0 || drift.parts_per_billion >= 500'000'000))
+            return "drift: expected 0 or more, and less than 500000 ppm";
+        return nullptr;
+    }
 };
 
 template <random_bit_generator G>
@@ -53710,6 +56961,7 @@ private:
 template <random_bit_generator G>
 fault_script draw_script(const nemesis_profile& profile, std::span<const std::string> nodes,
                          G&& random) {
+    COTERIE_DETAIL_REQUIRE_VALID(profile);
     return detail::script_drawer(profile, nodes, random).draw();
 }
 
