@@ -140,6 +140,8 @@ TEST_CASE("Long texts are cut between characters") {
         t.record(at(0), trace_kind::note, 0, trace::no_node, 0, text);
         return t[t.size() - 1].text;
     };
+    t.name_node(0, "1234é");
+    CHECK(t.name(0) == "1234");
     CHECK(kept("12345") == "12345");
     CHECK(kept("123456") == "12345");
     CHECK(kept("1234é") == "1234");

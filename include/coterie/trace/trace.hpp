@@ -138,7 +138,7 @@ public:
     void name_node(node_id node, std::string_view name) {
         count_node(node);
         if (names_.size() <= node) names_.resize(node + std::size_t{1});
-        names_[node] = name.substr(0, options_.max_text);
+        names_[node] = cut(name);
         hash_.add({tag_name, node}, name);
     }
 
