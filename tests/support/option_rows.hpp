@@ -78,22 +78,22 @@ void check_bad(const option_rows<Options>& table, Check check_refusal) {
     for (const auto& [path, options] : table.rows) {
         INFO("set alone: " << path);
         REQUIRE(options.find_bad() != nullptr);
-        const std::string text = options.find_bad();
+        const std::string message = options.find_bad();
         const std::string field = path.substr(path.rfind('.') + 1);
-        const std::size_t expected = text.find(": expected ");
-        INFO(text);
+        const std::size_t expected = message.find(": expected ");
+        INFO(message);
         REQUIRE(expected != std::string::npos);
-        CHECK((text.substr(0, expected) == field ||
-               text.find(' ' + field, expected) != std::string::npos));
-        check_refusal(options, text);
+        CHECK((message.substr(0, expected) == field ||
+               message.find(' ' + field, expected) != std::string::npos));
+        check_refusal(options, message);
     }
 }
 
 /// The same, where `take(options)` must abort with the text of find_bad().
 template <class Options, class Take>
 void check_aborts(const option_rows<Options>& table, Take take) {
-    check_bad(table, [&](const Options& options, const std::string& text) {
-        CHECK(broken_precondition([&] { take(options); }) == text);
+    check_bad(table, [&](const Options& options, const std::string& message) {
+        CHECK(broken_precondition([&] { take(options); }) == message);
     });
 }
 
