@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -94,6 +95,19 @@ TEST_CASE("an update of a key keeps the other keys, whatever its function return
     }
     SECTION("a changed copy is assigned") {
         CHECK(after_update(m, [&](tags& t) { t = copy; }) == "home: b;news: news;");
+    }
+    SECTION("an addition is removed again in a copy, and its delta is returned") {
+        CHECK(after_update(m, [](tags& t) {
+                  auto added = t.add(here, "c");
+                  tags without = t;
+                  without.remove(here, "c");
+                  t = without;
+                  return added;
+              }) == "home: home;news: news;");
+    }
+    SECTION("an error is returned as an optional") {
+        CHECK(after_update(m, [](tags&) { return std::optional(crdt_errc::dots_exhausted); }) ==
+              describe(crdt_errc::dots_exhausted));
     }
     SECTION("a changed copy is returned") {
         CHECK(after_update(m, [&](tags&) { return copy; }) == "home: b;news: news;");

@@ -234,8 +234,12 @@ private:
         if (!(state_.store.select(shared) == rows.since(theirs.without(shared))))
             return log->refuse(crdt_errc::reused_dot);
         if (log->writer() == nullptr) return merge_logged(rows, theirs);
-        // The context of a value in a map is that of a whole map. Only the events of this key are taken from it.
+        // The context of a value in a map is that of a whole map. Only the events of this key are taken from it:
+        // those that are alive in either, and those that the writer has made on a copy.
         events.merge(alive_of(theirs));
+        theirs.without(state_.context).for_each_range([&](const dot_range<Replica>& r) {
+            if (r.replica == *log->writer()) events.insert_range(r);
+        });
         merge_logged(rows, events);
     }
 

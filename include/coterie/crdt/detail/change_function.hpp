@@ -23,12 +23,20 @@ inline constexpr bool is_expected = false;
 template <class T, class Error>
 inline constexpr bool is_expected<std::expected<T, Error>> = true;
 
+/// A lambda whose parameter is a copy of the value. A deduced `auto&` or `auto&&` does not fit these signatures.
+template <class F, class Result, class Value>
+concept takes_a_copy = requires { static_cast<Result (F::*)(Value) const>(&F::operator()); } ||
+                       requires { static_cast<Result (F::*)(Value)>(&F::operator()); };
+
 /// Calls `f(value)`.
 template <class Value, class F>
 change_result<Value> call_change(F& f, Value& value) {
     using result = std::invoke_result_t<F&, Value&>;
     using plain = std::remove_cvref_t<result>;
-    if constexpr (std::convertible_to<result, std::expected<Value, crdt_errc>>) {
+    constexpr bool returns_value = std::convertible_to<result, std::expected<Value, crdt_errc>>;
+    static_assert(returns_value || !takes_a_copy<std::remove_const_t<F>, result, Value>,
+                  "the function of an update changes a copy of the value: take it by reference");
+    if constexpr (returns_value) {
         std::expected<Value, crdt_errc> returned = f(value);
         if (!returned.has_value()) return std::unexpected(returned.error());
         return std::optional<Value>(std::move(*returned));
@@ -38,8 +46,10 @@ change_result<Value> call_change(F& f, Value& value) {
         const plain returned = f(value);
         if (!returned.has_value()) return std::unexpected(returned.error());
         return {};
-    } else if constexpr (std::same_as<plain, crdt_errc>) {
-        return std::unexpected(f(value));
+    } else if constexpr (std::convertible_to<result, std::optional<crdt_errc>>) {
+        const std::optional<crdt_errc> error = f(value);
+        if (error.has_value()) return std::unexpected(*error);
+        return {};
     } else {
         (void)f(value);
         return {};
