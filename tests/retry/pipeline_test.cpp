@@ -8,6 +8,7 @@
 #include <set>
 #include <stdexcept>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
@@ -359,6 +360,14 @@ TEST_CASE("without time for the first attempt no gate is asked, whatever the typ
         CHECK((!e.error.error && e.error.refused_by == retry::refused_by_deadline));
     }
     CHECK(b.bucket.tokens(start) == 3);
+
+    const auto late_error = [&]<class E>(E) {
+        const auto operation = [](attempt) -> std::expected<int, E> { return 1; };
+        const auto classify = [](const E&) { return error_class::transient; };
+        return retry::retry_call(policy, passed, b.here, operation, classify).error().error;
+    };
+    CHECK(late_error(std::error_code()) == std::errc::timed_out);
+    CHECK(late_error(std::errc()) == std::errc::timed_out);
 
     // Without a pipeline only the operation can make such an error.
     CHECK(retry::retry_call(

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <expected>
 #include <optional>
+#include <system_error>
 #include <type_traits>
 #include <utility>
 
@@ -55,7 +56,7 @@ struct failure {
 /// The last error of a call, and why there was no further attempt.
 template <class E>
 struct retry_error {
-    /// The error of the last attempt. If `attempts` is 0, it is `E()` and says nothing.
+    /// The error of the last attempt. If `attempts` is 0, it is `E()`, or `timed_out` for std::errc and std::error_code.
     E error;
     stop_reason reason;
     /// The number of attempts. It is 0 if the deadline left no time for the first one.
@@ -88,7 +89,16 @@ using retried =
 /// Makes the error of a call that had no time for an attempt.
 template <class E>
 struct too_late {
-    static constexpr retry_error<E> error() { return {E(), stop_reason::deadline, 0}; }
+    static constexpr retry_error<E> error() {
+        // The default value of these two means success.
+        if constexpr (std::is_same_v<E, std::error_code>) {
+            return {std::make_error_code(std::errc::timed_out), stop_reason::deadline, 0};
+        } else if constexpr (std::is_same_v<E, std::errc>) {
+            return {std::errc::timed_out, stop_reason::deadline, 0};
+        } else {
+            return {E(), stop_reason::deadline, 0};
+        }
+    }
 };
 
 /// The value of a result, in another kind of result.
