@@ -112,7 +112,7 @@ def main() -> None:
         present = f'(coterie::test::planted_mistake == "{what}")'
         texts[name] = texts[name].replace(right, wrong.replace("@", present))
     # What depends on the mistake is no constant.
-    texts["lease.hpp"] = texts["lease.hpp"].replace("constexpr ", "")
+    texts["lease.hpp"] = texts["lease.hpp"].replace("constexpr ", "").replace("const char* find_bad", "constexpr const char* find_bad")
     out.mkdir(parents=True, exist_ok=True)
     for name, text in texts.items():
         (out / name).write_text(text.replace("#pragma once\n", "#pragma once\n" + PRESENT.split("\n", 1)[1], 1))
