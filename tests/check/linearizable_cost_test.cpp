@@ -29,10 +29,10 @@ namespace {
 
 /// `make(n)` gives the function that makes the operations of a history of n.
 template <class M, class Make>
-void check_growth(test::history_shape shape, Make make,
-                  check::answer expected = check::answer::yes) {
+void check_growth(test::history_shape shape, Make make, check::answer expected = check::answer::yes,
+                  std::size_t least = 2'000) {
     std::vector<std::uint64_t> costs;
-    for (const std::size_t n : {2'000U, 20'000U}) {
+    for (const std::size_t n : {least, 10 * least}) {
         rng random(1, "growth");
         shape.operations = n;
         const auto h = test::long_history<M>(random, shape, make(n));
@@ -69,6 +69,47 @@ TEST_CASE("the cost of a set grows like its history") {
     check_growth<set>({.slack = 100, .unknown = 0.1}, calls(false, false));
     check_growth<set>({.slack = 100}, calls(false, true), check::answer::no);
     check_growth<set>(in_turn, calls(true, false));
+    check_growth<set>({.slack = 10, .unknown = 0.01}, calls(true, false));
+}
+
+TEST_CASE("the cost of a set with concurrent removals and reads grows like its history") {
+    using set = check::whole_set_model<std::size_t>;
+    // Each element is removed three writes after its add. The read at `stale` percent still has an old one.
+    const auto calls = [](std::size_t values, std::size_t stale) {
+        return [=](std::size_t n) {
+            return
+                [=, all = set::state()](std::size_t i, set::input& in, set::output& out) mutable {
+                    const std::size_t writes = i - i / 50, newest = writes / 2;
+                    if (i % 50 == 49) {
+                        out = all;
+                        if (i + 1 == n / 100 * stale) out.push_back((newest - 10) % values);
+                    } else if (writes % 2 == 0) {
+                        in = {check::whole_set_call::add, newest % values};
+                    } else {
+                        in = {check::whole_set_call::remove, (newest - 1) % values};
+                    }
+                    (void)set().step(all, in, nullptr);
+                };
+        };
+    };
+    check_growth<set>({.slack = 10, .unknown = 0.001}, calls(1'000'000, 0));
+    check_growth<set>({.slack = 10, .unknown = 0.001}, calls(5, 0));
+    for (const std::size_t stale : {10U, 50U, 100U})
+        check_growth<set>({.slack = 10}, calls(1'000'000, stale), check::answer::no);
+}
+
+TEST_CASE("the cost of the blame grows like the history, even if much of it is to blame") {
+    using one_register = check::register_model<std::size_t>;
+    // Each earlier write of the stale value would explain the last read, if its outcome were unknown.
+    const auto calls = [](std::size_t n) {
+        return [=](std::size_t i, one_register::input& in, one_register::output& out) {
+            if (i % 2 == 0)
+                in = {check::register_call::write, i / 2 % 5};
+            else
+                out.value = (i + 1 == n ? i / 2 + 1 : i / 2) % 5;
+        };
+    };
+    check_growth<one_register>(in_turn, calls, check::answer::no, 500);
 }
 
 TEST_CASE("the cost of a queue grows like its history") {

@@ -72,15 +72,16 @@ TEST_CASE("a queue of different values has the verdict of the search") {
 TEST_CASE("a set has the verdict of the search, with removals and without") {
     using set = check::whole_set_model<std::size_t>;
     rng random(test::seed(), "set");
-    const auto compare = [&](int rounds, std::size_t operations, std::size_t values) {
+    const auto compare = [&](int rounds, std::size_t operations, std::size_t values, double writes,
+                             double removing) {
         compare_verdicts<set>(random, rounds, [&] {
             set::state s;
-            const double removals = bernoulli(random, 0.5) ? 0 : 0.1;
+            const double removals = bernoulli(random, 0.2) ? 0 : removing;
             auto shape = any_shape(random, operations);
             shape.unknown /= static_cast<double>(operations) / 12;
             return test::long_history<set>(
                 random, shape, [&](std::size_t, set::input& in, set::output& out) {
-                    if (bernoulli(random, 0.6))
+                    if (bernoulli(random, writes))
                         in = {bernoulli(random, removals) ? check::whole_set_call::remove
                                                           : check::whole_set_call::add,
                               uniform_below(random, values)};
@@ -89,6 +90,8 @@ TEST_CASE("a set has the verdict of the search, with removals and without") {
                 });
         });
     };
-    compare(2000, 12, 8);
-    compare(100, 200, 400);
+    compare(2000, 12, 8, 0.6, 0.05);
+    compare(2000, 16, 2, 0.6, 0.5);
+    compare(1000, 40, 4, 0.7, 0.5);
+    compare(100, 200, 400, 0.6, 0.1);
 }

@@ -109,8 +109,17 @@ public:
         const operation_id stuck = stuck_;
         // A search that takes much longer than the one that said no is not worth it, nor are many of them.
         std::uint64_t each = 4 * steps_ + 100'000;
-        left.steps = std::min(left.steps, 20 * each);
+        // In a long history, a part that takes many long searches is too large to read anyway.
+        const std::uint64_t long_ones = std::clamp<std::size_t>(20'000 / ids_.size(), 4, 20);
+        left.steps = std::min(left.steps, long_ones * 4 * steps_ + 2'000'000);
+        // Each search passes through all operations before its first step.
+        searches_left_ = 64 + 200'000 / ids_.size();
         left.steps -= std::min<std::uint64_t>(left.steps, 2 * ids_.size());  // of suspects_of()
+        // Without its other reads, the stand-in of a set ignores the elements that are right in this one.
+        if constexpr (knows_missing<stand_in<M>>)
+            for (std::size_t i = 0; i < ids_.size(); ++i)
+                if (ids_[i] != stuck && only_reads(*model_, (*history_)[ids_[i]].input, nullptr))
+                    is_held_[i] = false;
         std::vector<std::size_t> suspects =
             with_stand_in([&](const auto& m) { return suspects_of(stuck, m); });
         is_held_.assign(ids_.size(), false);
@@ -163,7 +172,7 @@ private:
             intervals.push_back({op.invoked, op.ended, is_held_[i]});
         }
         const timeline line(intervals);
-        search<S> s(*history_, m, ids, line);
+        search<S> s(*history_, m, ids, line, searches_left_ != 0);
         const answer found = s.run(steps, left.bytes);
         steps_ = s.steps();
         lacks_bytes_ = s.lacks_bytes();
@@ -212,6 +221,8 @@ private:
     std::vector<std::size_t> suspects_of(operation_id stuck, const S& m) const {
         const history_of<M>& h = *history_;
         const auto decides = [&](const auto& op) {
+            if constexpr (knows_missing<S>)
+                if (const auto is_suspect = m.is_suspect(op.input)) return *is_suspect;
             typename S::state s = m.initial();
             if (!m.step(s, op.input, &*op.output)) return false;
             if constexpr (growing_model<S>)
@@ -222,8 +233,8 @@ private:
         };
         std::vector<std::tuple<int, steady_time, std::size_t>> ranked;
         for (std::size_t i = 0; i < ids_.size(); ++i) {
-            if (!is_held_[i]) continue;
             const auto& op = h[ids_[i]];
+            if (op.result != outcome::completed) continue;
             const bool is_later = op.invoked > h[stuck].ended;
             const int rank = ids_[i] == stuck ? 3 : is_later ? 0 : decides(op) ? 2 : 1;
             ranked.emplace_back(rank, op.invoked, i);
@@ -262,7 +273,7 @@ private:
         for (std::size_t k = 0; k < n; ++k) is_held_[suspects[k]] = true;
         const answer found = run(each, left);
         for (std::size_t k = 0; k < n; ++k) is_held_[suspects[k]] = false;
-        is_spent_ = is_last && found == answer::unknown;
+        is_spent_ = --searches_left_ == 0 || (is_last && found == answer::unknown);
         // Where one search is too hard, the next ones mostly are.
         if (found == answer::unknown) each = std::max<std::uint64_t>(each / 2, 10'000);
         return found;
@@ -323,7 +334,8 @@ private:
     std::vector<operation_id> ids_;
     std::vector<bool> is_held_;  // of each: whether its outcome is held against the model
     std::uint64_t steps_ = 0;
-    operation_id stuck_ = 0;  // of the last search, what no order comes past
+    std::size_t searches_left_ = 0;  // to find what is to blame
+    operation_id stuck_ = 0;         // of the last search, what no order comes past
     bool is_minimal_ = true;
     bool is_spent_ = false;  // whether there are no more steps to find what is to blame
     bool lacks_bytes_ = false;

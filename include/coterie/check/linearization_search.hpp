@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <coterie/check/configurations.hpp>
+#include <coterie/check/detail/stand_in.hpp>
 #include <coterie/check/history.hpp>
 #include <coterie/check/model.hpp>
 #include <coterie/check/state_table.hpp>
@@ -31,8 +32,9 @@ bool only_reads(const M& m, const typename M::input& input, const typename M::ou
 template <model M>
 class search {
 public:
+    /// A frugal search counts a whole step for a look at a slot, if there are many.
     search(const history_of<M>& h, const M& m, const std::vector<operation_id>& ids,
-           const timeline& line)
+           const timeline& line, bool is_frugal = false)
         : history_(&h),
           model_(&m),
           states_(m),
@@ -44,7 +46,8 @@ public:
           resets_before_return_(resets_before_return()),
           next_reads_(next_reads()),
           state_(states_.number_of(m.initial())),
-          farthest_(place_.position()) {}
+          farthest_(place_.position()),
+          slots_a_look_(is_frugal ? 1 : 16) {}
 
     answer run(std::uint64_t steps, std::size_t bytes) {
         while (!place_.is_at_end()) {
@@ -122,7 +125,7 @@ private:
             if (steps_to(scratch_, state_, required)) take(required);
         } else {
             const index pass = n - 2 * returning - 1, slot = pass % line_->slots();
-            if (slot >= slots_a_step && slot % 16 == 0) ++steps_;
+            if (slot >= slots_a_step && slot % slots_a_look_ == 0) ++steps_;
             const index op = place_.waiting_in(slot);
             if (op == none || op == required || has_twin_waiting(slot) || can_wait(op)) return;
             if (!steps_to(scratch_, state_, op)) return;
@@ -236,12 +239,29 @@ private:
             for (index slot = 0; slot < line_->returning(); ++slot) {
                 const index other = place_.waiting_in(slot);
                 if (other == none) continue;
-                const auto& o = operation(other);
-                if (model_->can_enable(input, o.input, &*o.output)) return false;
+                if (is_next_for(other, op)) return false;
             }
             return true;
         } else {
             return false;
+        }
+    }
+
+    /// Whether an operation of unknown outcome is worth taking for an open one. If a read misses several, one order of
+    /// them is enough: that of their slots.
+    [[nodiscard]] bool is_next_for(index open, index op) const {
+        const auto& o = operation(open);
+        if constexpr (knows_missing<M>) {
+            const auto is_missing = [&](index x) {
+                return x != none &&
+                       model_->is_missing(states_[state_], operation(x).input, *o.output);
+            };
+            if (!is_read(open) || !is_missing(op)) return false;
+            for (index slot = line_->slot(op); slot-- > line_->returning();)
+                if (is_missing(place_.waiting_in(slot))) return false;
+            return true;
+        } else {
+            return model_->can_enable(operation(op).input, o.input, &*o.output);
         }
     }
 
@@ -327,6 +347,7 @@ private:
     std::uint64_t steps_ = 0;
     index state_;
     index farthest_;      // the position that some order comes to
+    index slots_a_look_;  // how many looks at slots count as a step
     index stuck_ = none;  // a read that ended the search there, if one did
     index resets_taken_ = 0;
     index tried_ = 0;

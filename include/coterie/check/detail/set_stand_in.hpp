@@ -2,6 +2,7 @@
 #pragma once
 
 // The stand-in of whole_set_model. A set without removals needs no search, because its reads fix the order.
+// With removals, it leaves out the elements and the calls that set_gaps.hpp can do without.
 
 #include <algorithm>
 #include <cstddef>
@@ -9,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/check/detail/set_gaps.hpp>
 #include <coterie/check/detail/shared_array.hpp>
 #include <coterie/check/detail/stand_in.hpp>
 #include <coterie/check/whole_set_model.hpp>
@@ -31,13 +33,14 @@ struct stand_in<whole_set_model<T>> : whole_set_model<T> {
     };
 
     stand_in(const whole_set_model<T>& /*unused*/, object_calls<whole_set_model<T>> calls)
-        : calls_(std::move(calls)) {
+        : calls_(std::move(calls)), element_of_(calls_.size()) {
         for (const auto& c : calls_)
             if (c.input->kind != whole_set_call::read) elements_.add(c.input->value);
         elements_.finish();
         for (std::size_t i = 0; i < calls_.size(); ++i) {
-            if (calls_[i].input->kind != whole_set_call::read || calls_[i].output == nullptr)
-                continue;
+            const bool is_read = calls_[i].input->kind == whole_set_call::read;
+            element_of_[i] = is_read ? ignored : elements_.of(calls_[i].input->value);
+            if (!is_read || calls_[i].output == nullptr) continue;
             std::vector<std::size_t> found;
             for (const T& x : *calls_[i].output) found.push_back(elements_.of(x));
             std::sort(found.begin(), found.end());
@@ -46,6 +49,9 @@ struct stand_in<whole_set_model<T>> : whole_set_model<T> {
                 (found.empty() || found.back() != elements_.size());
             reads_.push_back({calls_[i].output, i, std::move(found), is_possible});
         }
+        const auto removes = [](const auto& c) { return c.input->kind == whole_set_call::remove; };
+        has_removals_ = std::any_of(calls_.begin(), calls_.end(), removes);
+        if (has_removals_) simplify();
     }
 
     [[nodiscard]] state initial() const { return {}; }
@@ -56,11 +62,11 @@ struct stand_in<whole_set_model<T>> : whole_set_model<T> {
         if (in.kind == whole_set_call::read) {
             if (out == nullptr) return true;
             const read& r = read_with(reads_, *out);
-            return r.is_possible && s.size == out->size() && r.includes(s);
+            return r.is_possible && s.size == r.elements.size() && r.includes(s);
         }
-        const std::size_t x = elements_.of(in.value);
+        const std::size_t x = element_of(in);
         const bool adds = in.kind == whole_set_call::add;
-        if (adds == (s.has.find(x) != nullptr)) return true;
+        if (x == ignored || adds == (s.has.find(x) != nullptr)) return true;
         s.has.assign(x, adds ? std::optional(true) : std::nullopt);
         s.size = adds ? s.size + 1 : s.size - 1;
         s.newest = adds ? std::optional(x) : std::nullopt;
@@ -72,14 +78,28 @@ struct stand_in<whole_set_model<T>> : whole_set_model<T> {
                                    const output& out) const {
         constexpr std::size_t few = 64;
         const read& r = read_with(reads_, out);
-        if (out.size() <= few) return r.includes(s);
-        return s.size <= out.size() && (!s.newest.has_value() || r.has(*s.newest));
+        if (r.elements.size() <= few) return r.includes(s);
+        return s.size <= r.elements.size() && (!s.newest.has_value() || r.has(*s.newest));
     }
 
     [[nodiscard]] bool can_enable(const input& in, const input& other, const output* out) const {
         if (other.kind != whole_set_call::read || out == nullptr) return false;
-        return in.kind == whole_set_call::remove ||
-               read_with(reads_, *out).has(elements_.of(in.value));
+        const std::size_t x = element_of(in);
+        return x != ignored && (in.kind == whole_set_call::add) == read_with(reads_, *out).has(x);
+    }
+
+    /// Returns whether an add or a remove settles a difference between a state and what a read gives.
+    [[nodiscard]] bool is_missing(const state& s, const input& in, const output& out) const {
+        const std::size_t x = element_of(in);
+        const bool adds = in.kind == whole_set_call::add;
+        return x != ignored && adds != (s.has.find(x) != nullptr) &&
+               adds == read_with(reads_, out).has(x);
+    }
+
+    /// Returns whether a call is a write that the reads may contradict. Returns nothing if only a step can tell.
+    [[nodiscard]] std::optional<bool> is_suspect(const input& in) const {
+        if (!has_removals_ && in.kind != whole_set_call::read) return std::nullopt;
+        return element_of(in) != ignored;
     }
 
     /// Without removals, the reads happen in the order of their sizes. The adds of an element come after every read that
@@ -92,9 +112,10 @@ struct stand_in<whole_set_model<T>> : whole_set_model<T> {
         };
         std::vector<element> all(elements_.size());
         bool has_removals = false;
-        for (const auto& c : calls_) {
-            if (c.input->kind == whole_set_call::read) continue;
-            element& e = all[elements_.of(c.input->value)];
+        for (std::size_t i = 0; i < calls_.size(); ++i) {
+            if (element_of_[i] == ignored) continue;
+            const auto& c = calls_[i];
+            element& e = all[element_of_[i]];
             if (c.input->kind == whole_set_call::remove) e.is_removed = has_removals = true;
             e.first_call = std::min(e.first_call, c.invoked);
             e.first_return = std::min(e.first_return, c.ended);
@@ -148,9 +169,58 @@ private:
         }
     };
 
+    static constexpr std::size_t ignored = ~std::size_t{0};
+
+    /// Requires: it is the very input of one of the calls.
+    [[nodiscard]] std::size_t element_of(const input& in) const {
+        const auto at = std::partition_point(calls_.begin(), calls_.end(),
+                                             [&](const auto& c) { return c.input < &in; });
+        return element_of_[static_cast<std::size_t>(at - calls_.begin())];
+    }
+
+    /// Ignores the writes that are overwritten, and the elements that are right whenever the reads happen.
+    void simplify() {
+        std::vector<std::size_t> by_time(calls_.size());
+        for (std::size_t i = 0; i < by_time.size(); ++i) by_time[i] = i;
+        const auto is_earlier = [&](std::size_t a, std::size_t b) {
+            return calls_[a].invoked < calls_[b].invoked;
+        };
+        if (!std::is_sorted(by_time.begin(), by_time.end(), is_earlier))
+            std::sort(by_time.begin(), by_time.end(), is_earlier);
+        set_gaps gaps(elements_.size());
+        std::vector<std::vector<std::size_t>> calls_on(elements_.size());
+        for (const std::size_t i : by_time) {
+            const auto& c = calls_[i];
+            if (element_of_[i] != ignored) {
+                calls_on[element_of_[i]].push_back(i);
+            } else if (c.output != nullptr) {
+                const read& r = read_with(reads_, *c.output);
+                if (!r.is_possible) return;
+                gaps.add_read(c.invoked, c.ended, r.elements);
+            }
+        }
+        std::vector<bool> is_settled;
+        std::vector<set_write> writes;
+        for (const std::vector<std::size_t>& on : calls_on) {
+            writes.clear();
+            for (const std::size_t i : on) {
+                const auto& c = calls_[i];
+                writes.push_back({c.invoked, c.ended, c.input->kind == whole_set_call::add,
+                                  c.output != nullptr});
+            }
+            is_settled.push_back(gaps.settle(is_settled.size(), writes));
+            for (std::size_t k = 0; k < on.size(); ++k)
+                if (is_settled.back() || writes[k].is_overwritten) element_of_[on[k]] = ignored;
+        }
+        for (read& r : reads_)
+            std::erase_if(r.elements, [&](std::size_t x) { return is_settled[x]; });
+    }
+
     object_calls<whole_set_model<T>> calls_;
+    std::vector<std::size_t> element_of_;  // of each call; `ignored` if it has no effect
     value_index<T> elements_;
     std::vector<read> reads_;
+    bool has_removals_ = false;
 };
 
 }  // namespace coterie::inline v0::check::detail

@@ -46,6 +46,15 @@ struct stand_in {};
 template <class M>
 concept has_stand_in = model<stand_in<M>>;
 
+/// A stand-in with `is_missing(s, input, output)`: whether a call is one of those that it takes to get from a state to
+/// what a read gives. The order of these calls must not matter. `is_suspect(input)` ranks a call for the blame.
+template <class S>
+concept knows_missing =
+    requires(const S& m, const S::state& s, const S::input& in, const S::output& out) {
+        m.is_missing(s, in, out);
+        m.is_suspect(in);
+    };
+
 /// Numbers values by their order. It points to them, and does not copy them.
 template <class T>
 class value_index {
@@ -91,6 +100,20 @@ struct stand_in<independent<Key, M>> : independent<Key, stand_in<M>> {
         requires requires(const stand_in<M>& one) { one.decide(); }
     {
         return this->each.decide();
+    }
+
+    template <class State, class Input>
+    [[nodiscard]] bool is_missing(const State& s, const Input& in, const M::output& out) const
+        requires knows_missing<stand_in<M>>
+    {
+        return this->each.is_missing(s, in.call, out);
+    }
+
+    template <class Input>
+    [[nodiscard]] std::optional<bool> is_suspect(const Input& in) const
+        requires knows_missing<stand_in<M>>
+    {
+        return this->each.is_suspect(in.call);
     }
 
 private:
