@@ -171,12 +171,24 @@ std::string with_plain_spaces(std::string_view text) {
     return out;
 }
 
+bool is_table_frame(std::string_view line) {
+    if (line.starts_with("+-") || line.starts_with("+="))
+        return line.find_first_not_of("+-= ") == line.npos;
+    const bool is_bracketed = line.starts_with('(');
+    const std::size_t start = is_bracketed ? 1 : 0;
+    const std::size_t end = line.find_first_not_of("0123456789", start);
+    if (end == start || end == line.npos || !line.substr(end).starts_with(" row")) return false;
+    const std::string_view rest =
+        line.substr(end + (line.substr(end).starts_with(" rows") ? 5 : 4));
+    return is_bracketed ? rest == ")" || rest == " affected)" : rest.starts_with(" in set");
+}
+
 std::string for_terminal(std::string_view text) {
     std::string out;
     while (!text.empty()) {
         const auto c = coterie::detail::first_character(text);
-        const bool is_control = (c.code < 0x20 && c.code != '\n' && c.code != '\t') ||
-                                (c.code >= 0x7F && c.code < 0xA0);
+        const bool is_control =
+            coterie::detail::must_be_escaped(c.code) && c.code != '\n' && c.code != '\t';
         if (!c.is_valid)
             coterie::detail::append_escape(out, static_cast<unsigned char>(text.front()));
         else if (is_control)

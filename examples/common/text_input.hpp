@@ -36,8 +36,11 @@ void for_each_text_line(std::istream& in, const std::function<void(std::string_v
 /// from a web page or a spreadsheet has them.
 [[nodiscard]] std::string with_plain_spaces(std::string_view text);
 
-/// Replaces control characters and invalid UTF-8 by visible escapes such as \x1B. Newlines, tabs and all other text
-/// stay, so a second call changes nothing.
+/// Returns whether a line is one that a database client prints around a table: "+----+", "(2 rows)", "2 rows in set".
+[[nodiscard]] bool is_table_frame(std::string_view line);
+
+/// Replaces control characters, bidirectional controls and invalid UTF-8 by visible escapes such as \x1B. Newlines, tabs
+/// and all other text stay, so a second call changes nothing.
 [[nodiscard]] std::string for_terminal(std::string_view text);
 
 }  // namespace examples

@@ -91,6 +91,13 @@ int run(int argc, char** argv) {
                    policy.base_ms);
         return bad_input;
     }
+    const auto warn_if_given = [&](const char* option) {
+        if (app.count(option) != 0)
+            fmt::print(stderr, "herd: warning: {} has no effect with --policy {}\n", option,
+                       policy.backoff);
+    };
+    if (policy.backoff == "at-once") warn_if_given("--base");
+    if (policy.backoff == "at-once" || policy.backoff == "constant") warn_if_given("--cap");
     options.stands_still = std::chrono::seconds(outage);
 
     const auto policies =

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Finds the ids in what people paste or export: quoted ids, lists, JSON arrays and CSV tables.
+// Finds the ids in what people paste or export: quoted ids, lists, JSON and tables.
 
 #include <cstddef>
 #include <string>
@@ -14,16 +14,27 @@ namespace id_tool {
 /// breaks separate items. A number with thousands separators stays one item, so that no part of it passes for an id.
 [[nodiscard]] std::vector<std::string> ids_in(std::string_view text);
 
+/// What one line of the input has.
+struct line_content {
+    std::vector<std::string> ids;
+    bool is_bad_row = false;  ///< A cell too few or too many hides which cell is the id.
+    bool is_doubtful_header =
+        false;  ///< The line is one name, such as `order_id`, which may also be a bad id.
+};
+
 /// Reads the lines of one input. After a header with columns such as `id` or `order_id`, it takes only
 /// those columns.
 class id_lines {
 public:
-    /// Returns the ids of the next line.
-    [[nodiscard]] std::vector<std::string> read(std::string_view line);
+    [[nodiscard]] line_content read(std::string_view line);
 
 private:
+    [[nodiscard]] line_content read_row(std::string_view line) const;
+
+    bool has_data_ = false;
     std::vector<std::string> header_;
     std::string separator_;             // of a table with several columns
+    std::size_t width_ = 0;             // the number of its columns
     std::vector<std::size_t> columns_;  // those of its columns that hold ids
 };
 

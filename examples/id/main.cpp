@@ -107,11 +107,8 @@ std::optional<examples::id::sys_milliseconds> read_day(const std::string& text) 
     return std::chrono::sys_days(date);
 }
 
-/// Answers one text. Returns whether it was an id.
-bool answer(std::string_view text, const question& q, style how) {
-    const auto clock = std::chrono::system_clock::now();
-    const auto now = q.now.value_or(std::chrono::floor<std::chrono::milliseconds>(clock));
-    const id_tool::verdict v = id_tool::identify(text, q.kind, now);
+/// Prints the verdict on one text. Returns whether it was an id.
+bool print_verdict(std::string_view text, const id_tool::verdict& v, style how) {
     if (how == style::json) {
         ordered_json json{{"text", visible(text)}};
         if (v.refused) {
@@ -144,6 +141,12 @@ bool answer(std::string_view text, const question& q, style how) {
     return true;
 }
 
+bool answer(std::string_view text, const question& q, style how) {
+    const auto clock = std::chrono::system_clock::now();
+    const auto now = q.now.value_or(std::chrono::floor<std::chrono::milliseconds>(clock));
+    return print_verdict(text, id_tool::identify(text, q.kind, now), how);
+}
+
 int explain(const std::vector<std::string>& arguments, const question& q, bool json, bool draw) {
     std::vector<std::string> texts;
     for (const std::string& argument : arguments) {
@@ -159,9 +162,20 @@ int explain(const std::vector<std::string>& arguments, const question& q, bool j
         any = any || !some.empty();
     };
     answer_all(texts);
-    if (id_tool::id_lines lines; arguments.empty())
-        examples::for_each_text_line(std::cin,
-                                     [&](std::string_view line) { answer_all(lines.read(line)); });
+    id_tool::id_lines lines;
+    const auto answer_line = [&](std::string_view line) {
+        const id_tool::line_content found = lines.read(line);
+        answer_all(found.ids);
+        if (found.is_doubtful_header)
+            fmt::print(stderr, "id: {}: skipped as a header\n", visible(line));
+        if (!found.is_bad_row) return;
+        const id_tool::refusal why{"row of the table", "expected as many cells as the header has",
+                                   line.size()};
+        print_verdict(line, {.candidates = {}, .refused = why}, how);
+        all_good = false;
+        any = true;
+    };
+    if (arguments.empty()) examples::for_each_text_line(std::cin, answer_line);
     if (!any) {
         fmt::print(
             stderr,

@@ -101,10 +101,41 @@ std::vector<name_word> words_of(std::string_view name) {
 
 bool names_delay(const std::vector<name_word>& words, std::size_t i) {
     return is_among(words[i].text,
-                    " latency latencies lat clat latenz delay delays rtt duration durations "
+                    " latency latencies lat clat latenz latence latencia delay delays rtt duration "
+                    "durations "
                     "elapsed ping responsetime ") ||
            (i > 0 && is_among(words[i].text, " time times ") &&
             is_among(words[i - 1].text, " response trip roundtrip "));
+}
+
+/// Returns whether a word is common in headers and surely no unit.
+bool is_plain_word(std::string_view word) {
+    return std::ranges::all_of(word, is_digit) ||
+           is_among(
+               word,
+               " value values time times t x y sample measured measurement measurements data "
+               "result results "
+               "report run test benchmark took read write get put one way avg mean in of the ");
+}
+
+/// The first byte in UTF-8 tells the scripts from Greek to Korean from Latin letters, punctuation (E2) and emoji.
+bool starts_other_script(char c) {
+    const auto byte = static_cast<unsigned char>(c);
+    return byte >= 0xCE && byte <= 0xED && byte != 0xE2;
+}
+
+/// Returns whether a text in lower case has a word that reports a failure.
+bool reports_failure(std::string_view text) {
+    if (text.contains("timed out")) return true;
+    while (!text.empty()) {
+        const std::string_view word = text.substr(0, text.find_first_of(" .:!"));
+        if (is_among(word,
+                     " timeout time-out timedout error err fail failed failure lost dropped "
+                     "refused unreachable "))
+            return true;
+        text.remove_prefix(std::min(word.size() + 1, text.size()));
+    }
+    return false;
 }
 
 /// The title "measured for 60 s" says nothing about the unit of the numbers.
@@ -115,6 +146,10 @@ bool follows_number(const std::vector<name_word>& words, std::size_t i) {
 /// "us" is also a country, "min" a minimum and "second" an ordinal, so their place in the name decides.
 bool is_surely_unit(const std::vector<name_word>& words, std::size_t i) {
     const name_word& word = words[i];
+    // "ops_per_sec" and "req/sec" are rates.
+    if (i > 0 && (words[i - 1].text == "per" ||
+                  (word.before == '/' && word.text.starts_with('s') && !names_delay(words, i - 1))))
+        return false;
     if (!is_among(word.text, " us ns s min second ")) return true;
     if (word.text == "min" || word.text == "second") return false;
     const bool is_last = i + 1 == words.size();
@@ -167,15 +202,13 @@ std::optional<quantity> read_quantity(std::string_view cell, char decimal) {
 bool looks_like_value(std::string_view cell) {
     if (cell.empty()) return false;
     const std::string lower = lower_case(cell);
-    // The last word decides in "about 0.8" and "connection refused".
+    // The last word decides in "about 0.8".
     const std::string_view last = std::string_view(lower).substr(lower.rfind(' ') + 1);
     if (read_quantity(cell).has_value() ||
-        (last.contains('.') && read_quantity(last).has_value()) || lower.ends_with("timed out") ||
+        (last.contains('.') && read_quantity(last).has_value()) ||
         (cell.starts_with('#') && cell.size() > 1) ||
         is_among(lower, " - -- ? * nan -nan inf -inf infinity na n/a null nil none ") ||
-        is_among(
-            last,
-            " timeout time-out timedout error err fail failed lost dropped refused unreachable "))
+        (reports_failure(lower) && (reports_failure(last) || !meaning_of(cell).is_delay)))
         return true;
     // These are the minus sign and the full-width digits of Unicode.
     if (cell.starts_with("\u2212") || (cell >= "\uFF10" && cell < "\uFF1A")) return true;
@@ -218,6 +251,13 @@ column_meaning meaning_of(std::string_view name) {
             meaning.may_be_delay |= meaning.is_delay;
             is_timestamp |= is_among(word.text, " timestamp stamp ts epoch offset at ") ||
                             (i == 0 && is_among(word.text, " time t start end "));
+        }
+        // A word before the name of the delay says what was measured, as in "db_latency".
+        if (names_delay(words, i)) {
+            meaning.has_unknown_word = false;
+        } else if (find_unit(word.text) == nullptr && !is_plain_word(word.text)) {
+            meaning.has_unknown_word = true;
+            meaning.has_other_script |= std::ranges::any_of(word.text, starts_other_script);
         }
         meaning.is_count |=
             is_among(word.text,

@@ -39,7 +39,9 @@ struct column_meaning {
     bool may_be_delay = false;  ///< also "latency_p99" and "read_ms"
     bool is_count = false;      ///< "count", "percentile": a row is not one sample
     const time_unit* unit = nullptr;
-    bool is_unit_unclear = false;  ///< "latency_us_east", "latency (ticks)"
+    bool is_unit_unclear = false;   ///< "latency_us_east", "latency (ticks)"
+    bool has_unknown_word = false;  ///< "latence en microsecondes": the word may be a unit
+    bool has_other_script = false;  ///< a word is not in Latin letters
 };
 
 [[nodiscard]] column_meaning meaning_of(std::string_view name);

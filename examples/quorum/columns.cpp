@@ -65,6 +65,14 @@ bool has_fraction_or_unit(std::string_view cell) {
     return read_quantity(cell).has_value() && !std::ranges::all_of(cell, is_digit);
 }
 
+/// Returns whether the first column numbers the rows from 0 or 1.
+bool has_row_numbers(const text_table& table) {
+    std::size_t next = table.rows.front()[0] == "0" ? 0 : 1;
+    for (const table_row& row : table.rows)
+        if (row[0] != std::to_string(next++)) return false;
+    return table.rows.size() > 1;
+}
+
 /// Returns the column of the delays if no other column can have them.
 std::optional<std::size_t> infer_column(const text_table& table) {
     std::vector<std::size_t> filled, numeric, named;
@@ -76,7 +84,10 @@ std::optional<std::size_t> infer_column(const text_table& table) {
     if (named.size() == 1) {
         // Between spaces, the words of the title "latency measurements" look like two names.
         const column_meaning meaning = meaning_of(table.header[named.front()]);
-        if (numeric == named ||
+        const bool is_beside_row_numbers = meaning.unit != nullptr && !meaning.is_unit_unclear &&
+                                           numeric == std::vector<std::size_t>{0, named.front()} &&
+                                           has_row_numbers(table);
+        if (numeric == named || is_beside_row_numbers ||
             (meaning.is_delay && (table.separator != ' ' || meaning.unit != nullptr)))
             return named.front();
     }

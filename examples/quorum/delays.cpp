@@ -125,15 +125,22 @@ void require_no_other_unit(const text_table& table, std::size_t column,
     const auto is_other = [](const time_unit* unit) {
         return unit != nullptr && unit->name != "ms";
     };
-    if (meaning_of(table.header[column]).is_unit_unclear)
+    if (const column_meaning name = meaning_of(table.header[column]);
+        name.is_unit_unclear || name.has_unknown_word || name.has_other_script)
         refuse_row(table.header, table.header[column], ask_for_unit);
     for (std::size_t i = 0; i < numbers.size(); ++i) {
         if (!is_other(numbers[i].unit)) continue;
         refuse_row(table.rows[i], table.rows[i].text,
                    fmt::format("other rows have no unit, so {}", ask_for_unit));
     }
-    for (const table_row& note : table.notes)
-        if (names_other_unit(note.text)) refuse_row(note, note.text, ask_for_unit);
+    for (const table_row& note : table.notes) {
+        const column_meaning said = meaning_of(note.text);
+        const bool stands_for_header = table.header.cells.empty() && !note.cells.empty();
+        const bool is_unknown =
+            said.has_other_script || (stands_for_header && said.has_unknown_word);
+        if (names_other_unit(note.text) || (is_unknown && said.unit == nullptr))
+            refuse_row(note, note.text, ask_for_unit);
+    }
 }
 
 /// Returns how often the delay of each row occurred.
@@ -236,6 +243,15 @@ bool may_have_thousands(std::string_view text) {
     return has_groups && lines > 1;
 }
 
+/// Turns a flat JSON array into a list, and keeps the numbers of its lines.
+std::string without_brackets(std::string text) {
+    const std::size_t first = text.find_first_not_of(" \t\n"),
+                      last = text.find_last_not_of(" \t\n");
+    if (first != text.npos && text.rfind('[') == first && text.find(']') == last)
+        text[first] = text[last] = ' ';
+    return text;
+}
+
 measured_delays delays_of_text(std::string_view text, const table_options& given) {
     const bool may_be_list = given.column.empty() && given.counts.empty() &&
                              given.separator.empty() && given.decimal != "comma";
@@ -255,7 +271,7 @@ measured_delays delays_of_text(std::string_view text, const table_options& given
 }  // namespace
 
 measured_delays read_delays(const std::string& path, const table_options& given) {
-    const std::string text = examples::read_text(path);
+    const std::string text = without_brackets(examples::read_text(path));
     try {
         return delays_of_text(text, given);
     } catch (const std::runtime_error& error) {

@@ -15,6 +15,7 @@
 
 #include <fmt/core.h>
 
+#include "common/text_input.hpp"
 #include "quorum/cell.hpp"
 
 namespace quorum_tool {
@@ -85,6 +86,7 @@ std::vector<std::string_view> cells_of(std::string_view line, char separator) {
 
 /// A spreadsheet's "#N/A" and a row that begins with the id "#7" are no comments.
 bool is_comment(std::string_view line) {
+    if (examples::is_table_frame(line)) return true;
     if (!line.starts_with('#')) return line.starts_with("//") || line.starts_with("```");
     if (line.size() > 1 && is_digit(line[1])) return line.find_first_of(",;\t") == line.npos;
     const std::string_view word = line.substr(0, line.find_first_of(" ,;\t"));
@@ -112,9 +114,18 @@ bool names_columns(const table_row& row, const table_options& given) {
     });
 }
 
+/// Returns whether a table begins as pandas writes columns without names: ",0,1", and then the row with index 0.
+bool has_numbered_columns(const std::vector<table_row>& rows) {
+    if (rows.size() < 2 || !rows[0][0].empty() || rows[1][0] != "0") return false;
+    for (std::size_t i = 1; i < rows[0].width(); ++i)
+        if (rows[0][i] != std::to_string(i - 1)) return false;
+    return true;
+}
+
 /// Returns the number of rows that are titles or the header.
 std::size_t count_leading_rows(const std::vector<table_row>& rows, char separator,
                                const table_options& given) {
+    if (has_numbered_columns(rows)) return 1;
     const auto index = [&](auto at) { return static_cast<std::size_t>(at - rows.begin()); };
     const auto is_data = [](const table_row& row) { return has_number(row.cells); };
     std::size_t first = index(std::ranges::find_if(rows, is_data));
@@ -136,10 +147,16 @@ std::size_t count_leading_rows(const std::vector<table_row>& rows, char separato
             names_columns(rows[i], given))
             return i + 1;
     const std::vector<bool> places = places_of_numbers(rows[first]);
+    // An unknown message that stands twice is no header.
+    std::string_view repeated = first > 0 ? rows[first - 1].text : "";
+    if (const column_meaning meaning = meaning_of(repeated);
+        meaning.may_be_delay || !meaning.has_unknown_word ||
+        std::ranges::count(rows, repeated, &table_row::text) < 2)
+        repeated = {};
     const auto has_failed = [&](const table_row& row) {
         for (std::size_t i = 0; i < places.size(); ++i)
             if ((places[i] || row.width() == 1) && looks_like_value(row[i])) return true;
-        return false;
+        return row.width() == 1 && row.text == repeated;
     };
     while (first > 0 && has_failed(rows[first - 1]) && !names_columns(rows[first - 1], given) &&
            (separator != ' ' || rows[first - 1].width() == 1 ||
@@ -210,13 +227,14 @@ text_table split_table(std::string_view text, char separator, const table_option
         table.header = table.notes.back();
         table.notes.pop_back();
     }
-    for (table_row& comment : comments) {
+    for (const table_row& comment : comments) {
         // NumPy and gnuplot write the header as a comment.
         if (table.header.cells.empty() && comment.line + 1 == first.line) {
-            comment.cells = cells_of(comment.text.substr(1), separator);
-            if (fits_as_header(comment, first, separator) &&
-                (names_columns(comment, given) || meaning_of(comment[0]).is_delay)) {
-                table.header = comment;
+            const table_row names{comment.line, comment.text,
+                                  cells_of(comment.text.substr(1), separator)};
+            if (fits_as_header(names, first, separator) &&
+                (names_columns(names, given) || meaning_of(names[0]).is_delay)) {
+                table.header = names;
                 continue;
             }
         }

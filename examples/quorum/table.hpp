@@ -42,7 +42,7 @@ struct table_row {
 
 struct text_table {
     char separator = '\n';         ///< '\n' if each line is one cell
-    std::vector<table_row> notes;  ///< titles, comments and repeated headers
+    std::vector<table_row> notes;  ///< titles, repeated headers, and comments, which have no cells
     table_row header;              ///< has no cells if there is none
     table_row units;               ///< a second header that has only units, or no cells
     std::vector<table_row> rows;   ///< without empty ones

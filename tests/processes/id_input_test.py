@@ -48,6 +48,35 @@ class IdInput(ToolTest):
         self.assertEqual(self.explained(stdin=joined.encode()), IDS)
         self.assert_refused("INVALID", "explain", stdin=f"INVALID\n{ULID}\n".encode())
 
+    def test_no_other_column_passes_for_an_id(self):
+        for header, good, bad in (("n,id", "1,%s", "2"), ("n,id,count", "1,%s,3", f"{UUID},3"),
+                                  ("price,id", "1,%s", f"1,5,{UUID}")):
+            with self.subTest(bad):
+                table = "\n".join([header, bad, good % ULID]).encode()
+                printed = self.run_tool("explain", "--json", stdin=table, status=2)
+                refused, explained = map(json.loads, printed.splitlines())
+                self.assertEqual((refused["text"], refused["error"]["kind"]), (bad, "row of the table"))
+                self.assertEqual(explained["text"], ULID)
+        self.assertEqual(self.explained(stdin=f"n,id,note\n1,{ULID}\n".encode()), [ULID])
+
+    def test_no_bad_line_passes_for_a_header(self):
+        for bad in ("not-an-id", "some-uuid", "invalid_id", "No ID"):
+            self.assert_refused(f"id: {bad} ", "explain", stdin=f"{bad}\n{ULID}\n".encode())
+        self.assert_refused("id: order_id ", "explain", stdin=f"{ULID}\norder_id\n{ULID}\n".encode())
+        self.assertIn("id: order_id: skipped as a header", self.run_tool("explain", stdin=f"order_id\n{ULID}".encode()))
+
+    def test_output_of_other_programs(self):
+        for head, row, foot in ((" id\n----\n", " %s", "(3 rows)"), (" n | id\n---+---\n", " 1 | %s", "(3 rows)"),
+                                ("+--+\n| id |\n+--+\n", "| %s |", "+--+\n3 rows in set (0.00 sec)"),
+                                ("", 'ObjectId("%s")', ""), ("[", "UUID('%s'),", "]"),
+                                ("", '{"n": 3, "user_id": "%s"}', "")):
+            with self.subTest(row):
+                text = head + "".join(row % one + "\n" for one in IDS) + foot
+                self.assertEqual(self.explained(stdin=text.encode()), IDS)
+        self.assertEqual(self.explained(stdin=b'{"id": %s}' % SNOWFLAKE.encode()), [SNOWFLAKE])
+        for line in ('{"n": 3}', '{"id": null}', '{"id": {"n": 3}}'):
+            self.assert_refused("not a", "explain", stdin=line.encode())
+
     def test_a_number_that_a_spreadsheet_has_formatted_is_refused_whole(self):
         for text in ("1,541,815,603,606,036,480", '"1,541,815"', "1,54182E+18", "1.54182E+18", "1\xa0541\xa0815"):
             with self.subTest(text):

@@ -91,6 +91,25 @@ class Delays(QuorumTest):
                             "Times in us, one way\nid,latency\n1,800\n", "0.8,us\n1.2,us\n")
         self.assert_refuses("contradicts --unit s", ("latency_ms\n0.8\n", "--unit s"), ("0.8 ms\n", "--unit s"))
 
+    def test_a_header_that_is_not_understood_may_name_a_unit(self):
+        for header in ("Задержка, мкс", "遅延 マイクロ秒", "мкс latency", "latence en microsecondes", "latency_100ns",
+                       "latency_mks_avg", "time_total", "Задержка в мкс\nlatency"):
+            self.assert_refuses("--unit ns, us", f"{header}\n800\n1200\n", f"{header}\n800; 1200; 2500\n")
+            self.assert_reads(SMALL, (f"{header}\n800\n1200\n2500\n", "--unit us"), f"{header}\n.8ms\n1.2ms\n2.5ms\n")
+        self.assert_refuses("--unit ns, us", ("n;Задержка\n1;800\n", "--column 2"), "ops_per_sec\n8\n", "req/sec\n8\n")
+        self.assert_reads(SMALL, *(f"{header}\n0.8\n1.2\n2.5\n" for header in (
+            "value", "db_latency", "Round trip time", "latency_read", "Run 3", "Задержка (ms)", "Café – 2\nrtt")))
+
+    def test_output_of_other_programs(self):
+        border = "+----+-----+\n"
+        self.assert_reads(SMALL, "[0.8, 1.2, 2.5]\n", json.dumps(SMALL, indent=2),
+                          (",0\n0,0.8\n1,1.2\n2,2.5\n", "--column 2"), " rtt\n-----\n 0.8\n 1.2\n 2.5\n(3 rows)\n",
+                          f"{border}| id | rtt |\n{border}| 1 | 0.8 |\n| 2 | 1.2 |\n| 3 | 2.5 |\n{border}"
+                          "3 rows in set (0.01 sec)\n", "n;czas (ms)\n1;0,8\n2;1,2\n3;2,5\n")
+        self.assert_refuses("line 1: ", "[0.8, null, 2.5]", "[0.8, 1.2")
+        self.assert_refuses("expected delays", "[[1, 0.8], [2, 1.2]]")
+        self.assert_refuses("--column", "run,ops_per_sec\n1,800.5\n2,900.5\n", "took,timeout_ms\n8,50\n9,50\n")
+
     def test_decimal_commas_and_thousands(self):
         self.assert_reads(SMALL, "latency_ms\n0,8\n1,2\n2,5\n", "8,00E-01\n1,20E+00\n2,50E+00\n",
                           "host rtt_ms\na 0,8\nb 1,2\nc 2,5\n", ("0,8\n1,2\n2,5\n", "--decimal comma"))
@@ -135,7 +154,8 @@ class Delays(QuorumTest):
 
     def test_no_row_is_dropped(self):
         for bad in ("timeout", "NaN", "-1", "#N/A", ">1000", "1e999", "0.8x", "about 0.8",
-                    "０．８", "no reply: timed out"):
+                    "０．８", "no reply: timed out", "Request timed out.", "Request timeout for icmp_seq 0",
+                    "Error: no route", "General failure."):
             self.assert_refuses("line 1: ", f"{bad}\n0.8\n1.2\n")
             self.assert_refuses("line 2: ", f"0.8\n{bad}\n1.2\n", f"latency\n{bad}\n0.8\n",
                                 f"host,rtt\na,{bad}\nb,0.8\n")
@@ -145,7 +165,8 @@ class Delays(QuorumTest):
                             ("1,900.5\n2,1,250.5\n", "--column 2"))
         self.assert_refuses("line 4: ", "rtt\n0.8\n1.2\nTotal 2.0\n", "id,rtt\n1,0.8\n2,1.2\n,2.0\n",
                             "host,rtt\na,0.8\nb,1.2\nmean,1.0\n", "id;rtt\n1;0,8\n2;1,2\nSomme;2,0\n")
-        self.assert_refuses("line 1: ", "[0.8, 1.2, 2.5]", "0.8, timeout, 2.5")
+        self.assert_refuses("line 1: ", "0.8, timeout, 2.5", "Request timed out.\nRequest timed out.\n2\n3\n",
+                            ("busy\nbusy\n2\n3\n", "--unit ms"), ("busy\n2\nbusy\n3\n", "--unit ms"))
         self.assert_refuses("there are none", "", "latency_ms\n", ("rtt,n\n0.8,0\n", "--counts n"))
 
     def test_says_what_was_read(self):
@@ -217,6 +238,9 @@ class Text(QuorumTest):
                 self.assertIn("[2J", done.stdout + done.stderr)
         self.assertIn("[2J", self.staleness(f"rtt{ESCAPE}_ms\n0.8\n").stdout)
         self.assert_refuses("[2J", f"0.8\n{ESCAPE}\n")
+
+    def test_no_bidirectional_control_reaches_the_terminal(self):
+        self.assertIn(r"a\u{202E}b\u{2066}", self.quorum("staleness --delays a\u202eb\u2066", 2).stderr)
 
     def test_any_file_name_gives_valid_svg_and_json(self):
         name = f"<a&b>{ESCAPE}東京\udcff"
