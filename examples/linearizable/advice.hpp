@@ -3,15 +3,19 @@
 
 // What a user of the program can do about a history that it refuses.
 
-#include <string_view>
+#include <string>
 
 #include <coterie/check/recorded_error.hpp>
 
 namespace linearizable_tool {
 
-[[nodiscard]] constexpr std::string_view advice(coterie::check::recorded_errc code) {
+[[nodiscard]] inline std::string advice(const coterie::check::recorded_error& error) {
     using enum coterie::check::recorded_errc;
-    switch (code) {
+    std::string field = error.field;
+    if (field.find_first_of(" $&;|<>()*?#") != std::string::npos) field = "'" + field + "'";
+    const std::string ignore =
+        "if the lines are in order, say --ignore-field " + (field.empty() ? "time" : field);
+    switch (error.code) {
         case not_an_event:
         case no_events:
             return "expected a process, a type (invoke, ok, fail or info), a call and a value, in "
@@ -27,18 +31,17 @@ namespace linearizable_tool {
         case no_operations: return "check that it is the right file";
         case unknown_drain: return "remove it and what follows";
         case unknown_field:
-            return "rename it to value or key, or say --ignore-field NAME if it does not matter";
+            return "rename it to value or key, or say --ignore-field " +
+                   (field.empty() ? "NAME" : field) + " if it does not matter";
         case duplicate_field: return "remove one of them";
-        case unreadable_time:
-            return "expected a number or ISO 8601; if the lines are in order, say --ignore-field "
-                   "time";
-        case time_goes_back:
-            return "expected one run and one clock; if the lines are in order, say --ignore-field "
-                   "time";
+        case unreadable_time: return "expected a number or ISO 8601; " + ignore;
+        case time_goes_back: return "expected one run and one clock; " + ignore;
         case unknown_order:
-            return "give each event a time; if the lines are in order, say --ignore-field time "
-                   "--ignore-field index";
-        case equal_times: return "record finer times";
+            if (field.empty())
+                return "give each event a time of one clock; " + ignore + " --ignore-field index";
+            return "if " + field +
+                   " is a clock that all clients share, give it to each event as time; " + ignore;
+        case equal_times: return "record finer times; " + ignore;
         case unclear_key: return "give every call a key, and write all keys in one way";
     }
     return "see docs/check.md";

@@ -133,7 +133,7 @@ private:
 
     void refuse(const std::string& file, const check::recorded_error& error) {
         refuse(fmt::format("{}, {}; {}", file, coterie::to_string(error),
-                           linearizable_tool::advice(error.code)));
+                           linearizable_tool::advice(error)));
     }
 
     /// Says what the verdict is based on, and what was left out on purpose.
@@ -207,6 +207,11 @@ private:
                        h->size() == 1 ? "" : "s", known);
         fmt::print("\n");
         if (v.answer == check::answer::no) show(file, *h, m, v);
+        if (given_->is_quiet && recorded.is_ordered_by_time)
+            fmt::print(
+                stderr,
+                "linearizable: {}: the events are ordered by their times, not by their lines\n",
+                file);
         if (given_->is_quiet) return;
         report_names(recorded, *h, v);
         report_input(recorded);

@@ -355,10 +355,24 @@ TEST_CASE("times decide the order where they contradict the lines") {
          "1700000000000000005", "1700000000000000006"},
         {"\"2024-02-28T23:59:58Z\"", "\"2024-02-28T23:59:59Z\"", "\"2024-02-29T09:00:00+09:00\"",
          "\"2024-02-28T19:00:00.5-0500\"", "\"2024-02-29 00:00:00,75\"",
-         "\"2024-03-01T00:00:00Z\""}};
+         "\"2024-03-01T00:00:00Z\""},
+        {"\"Sun, 31 Dec 2023 23:59:58 GMT\"", "\"Mon, 01 Jan 2024 01:00:00 +0100\"",
+         "\"Mon, 01 Jan 2024 00:00:01 GMT\"", "\"Wed, 31 Jan 2024 09:00:00 GMT\"",
+         "\"Thu, 01 Feb 2024 08:00:00 GMT\"", "\"Fri, 01 Mar 2024 07:00:00 GMT\""},
+        {"\"9:59:59 AM\"", "\"11:59:59 AM\"", "\"12:00:00 PM\"", "\"12:59:59 PM\"",
+         "\"1:00:00 PM\"", "\"01:00:01 pm\""},
+        {"\"23:59:57\"", "\"23:59:58\"", "\"23:59:59\"", "\"00:00:00\"", "\"00:00:01\"",
+         "\"00:00:02\""}};
     for (const auto& t : clocks) {
         for (const char* field : {"time", "timestamp", "ts", "time_ns"}) {
             CAPTURE(t[0], field);
+            // Small numbers under another name may be a counter of each client.
+            if (t[0].size() < 10 && field != std::string("time")) {
+                CHECK(judged(call(0, "write", 1, t[2], t[3], field) +
+                             call(1, "read", 1, t[0], t[1], field))
+                          .ends_with("times are missing"));
+                continue;
+            }
             const std::string first = call(0, "write", 1, t[0], t[1], field);
             CHECK(judged(first + call(0, "read", 1, t[4], t[5], field) +
                          call(1, "write", 2, t[2], t[3], field)) == "no");
@@ -390,6 +404,51 @@ TEST_CASE("times decide the order where they contradict the lines") {
                  "INFO [2026-03-04 05:06:07,200] a.b - 0 :ok :read nil\n"
                  "INFO [2026-03-04 05:06:06,800] a.b - 1 :invoke :write 1\n"
                  "INFO [2026-03-04 05:06:06,900] a.b - 1 :ok :write 1\n") == "no");
+}
+
+TEST_CASE("a field that may be a time or a counter never overrides the lines") {
+    // Two writes and a stale read, in the lines that `order` gives. Each event has a number in the field.
+    const auto log = [](const std::string& field, const std::vector<int>& numbers,
+                        std::string_view order = "012345") {
+        static constexpr const char* events[] = {
+            "0 :type :invoke :f :write :value 1", "0 :type :ok :f :write",
+            "0 :type :invoke :f :write :value 2", "0 :type :ok :f :write",
+            "1 :type :invoke :f :read",           "1 :type :ok :f :read :value 1"};
+        std::string text;
+        for (const char c : order) {
+            const auto i = static_cast<std::size_t>(c - '0');
+            text += std::string("{:process ") + events[i] + " :" + field + " " +
+                    std::to_string(numbers[i]) + "}\n";
+        }
+        return text;
+    };
+    for (const std::string field : {"clock", "ts", "created_at", "nanos", "seq"}) {
+        CAPTURE(field);
+        for (const std::string& text :
+             {log(field, {1, 2, 3, 4, 1, 2}), log(field, {1, 1, 2, 2, 1, 1}),
+              log(field, {10, 11, 12, 13, 14, 15}, "450123")}) {
+            const auto recorded = check::parse_events(text);
+            REQUIRE_FALSE(recorded.has_value());
+            CHECK(recorded.error().code == recorded_errc::unknown_order);
+            CHECK(recorded.error().field == field);
+            CHECK(check::parse_events(text, {field}).has_value());
+        }
+        CHECK(judged(log(field, {1, 2, 3, 4, 5, 6})) == "no");
+        CHECK(judged(log(field, {2, 2, 2, 2, 1, 1})) == "no");  // the number of a thread
+        // Operations that overlap in the lines were written while they ran.
+        CHECK(judged(log(field, {1, 2, 3, 4, 8, 9}, "012435")) == "yes");
+    }
+    const std::string open = ": the lines are out of order, and times are missing";
+    // Each client has a clock that begins with it.
+    CHECK(judged(log("time", {0, 10, 20, 30, 0, 10})) == "line 5" + open);
+    // Both events of an operation may have been written after its end.
+    CHECK(judged(log("ts", {1, 2, 5, 6, 3, 4}, "450123")).ends_with(open));
+    CHECK(judged(log("ts", {1, 3, 5, 6, 2, 4}, "014523")).ends_with(open));
+    const std::string prefixed =
+        "n1 t=14 - 1 :invoke :read nil\nn1 t=15 - 1 :ok :read nil\n"
+        "n2 t=10 - 0 :invoke :write 1\nn2 t=11 - 0 :ok :write 1\n";
+    CHECK(judged(prefixed) == "line 3" + open);
+    CHECK(check::parse_events(prefixed, {"time"}).has_value());
 }
 
 TEST_CASE("a log that threads wrote while they ran may have times slightly out of order") {
@@ -450,7 +509,9 @@ TEST_CASE("a line that resembles an event is read or refused") {
     for (const std::string& line :
          {"1 done read 2"s, "1 OK read 2"s, "1 read 2"s, "1,ok,read,2"s, "client 1: ok read 2"s,
           "bob return read 2"s, "INFO a.b - c1 :done :read 2"s, "1\tok\tread\t1\t2"s,
-          "1 ok read 1;2"s, "{:process 1, :type :ok, :f :read, :value 2}"s, "\0 \0o\0k"s}) {
+          "process=1 type=ok f=read value=2"s, "op=\"read\" client=1 event=done"s,
+          "process: 1, type: ok, f: read, value: 2"s, "1 ok read 1;2"s,
+          "{:process 1, :type :ok, :f :read, :value 2}"s, "\0 \0o\0k"s}) {
         INFO(line);
         CHECK(judged(open + line + "\n") == "line 4: not an event of a history");
     }
@@ -462,6 +523,7 @@ TEST_CASE("a line that resembles an event is read or refused") {
     CHECK(judged("title\nx" + map + "\n" + map) == "line 2: not an event of a history");
     CHECK(judged(map + ";" + map) == "line 1: not an event of a history");
     for (const char* line : {"# 1 ok read 2", "INFO read the options", "Failed to acquire lock",
+                             "worker 2 info read timeout", "level=info op=read file=a.conf",
                              " {:process 1, :type :ok, :f :read, :value 2}"})
         CHECK(judged(open + line + "\n") == "yes");
 }

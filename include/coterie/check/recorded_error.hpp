@@ -88,6 +88,8 @@ struct recorded_error {
     std::size_t line;
     /// The column in bytes, counted from 1; 0 for the whole line.
     std::size_t column = 0;
+    /// The name of the field at fault, if that is one of the user's own and the name fits; otherwise empty.
+    char field[48] = {};
 
     /// Appends "line 7: the process has no operation open", or "line 1, column 81: ...", to a string.
     template <class Out>

@@ -23,6 +23,7 @@
 #include <coterie/check/detail/event_order.hpp>
 #include <coterie/check/detail/other_fields.hpp>
 #include <coterie/check/detail/other_lines.hpp>
+#include <coterie/check/detail/other_times.hpp>
 #include <coterie/check/detail/plain_text.hpp>
 #include <coterie/check/detail/words.hpp>
 #include <coterie/check/edn_reader.hpp>
@@ -114,15 +115,6 @@ inline std::optional<event_type> event_type_of(std::string_view word) {
 inline std::string call_named(const recorded_value& value) {
     const std::string written = value.characters(), plain = plain_name(written);
     return is_one_of(plain, all_calls) ? plain : written;
-}
-
-/// Reads a number, or a time of ISO 8601.
-inline std::optional<event_time> time_of(const recorded_value& value) {
-    const std::string text = value.characters();
-    if (const auto t = time_of_number(text)) return t;
-    // Another form of date would be lost, and the order with it.
-    const bool has_date = text.size() > 4 && text[4] == '-', has_none = text.find(':') == 2;
-    return has_date || has_none ? time_of_day_in(text) : std::nullopt;
 }
 
 /// What a reader has found, in the order of the text.
@@ -266,7 +258,7 @@ private:
         } else if (name == "index") {
             e.index = value->number();
         } else if (!value->is_nil()) {
-            found_.times.back() = time_of(*value);
+            found_.times.back() = time_of(value->characters());
             if (!found_.times.back().has_value()) refuse(recorded_errc::unreadable_time);
         }
     }
@@ -356,6 +348,8 @@ private:
             const bool is_message = ends_preamble(before);
             bool is_event = false;
             if (is_number(word) || is_name(word)) {
+                // After other words a bare "info" is the level of a log, unless events stand there too.
+                if (what == "info" && !is_message && !has_loose_events_) continue;
                 is_event = is_name(what) || before.empty()
                                ? is_message || (is_number(word) && is_name(call))
                                : names_call(call);
@@ -367,6 +361,7 @@ private:
                 if (!type.has_value() && is_name(call) && what != ":f" && is_event) return false;
             }
             if (type.has_value() && is_event) {
+                has_loose_events_ = has_loose_events_ || !is_message;
                 begin_ = line.substr(0, line.size() - rest.size());
                 preamble_ = begin_.substr(0, begin_.size() - word.size());
                 return read_event(word, *type, after, number);
@@ -414,7 +409,21 @@ private:
         }
         found_.all.events.push_back(std::move(e));
         found_.times.push_back(reads_times_ ? time_in(preamble_) : std::nullopt);
+        if (reads_times_ && !found_.times.back().has_value()) keep_numbers(preamble_, number);
         return true;
+    }
+
+    /// Any number in a preamble may be a time.
+    void keep_numbers(std::string_view preamble, std::size_t line) {
+        for (std::size_t count = 1;; ++count) {
+            const std::size_t at = preamble.find_first_of("0123456789");
+            if (at == preamble.npos) return;
+            const std::string_view from = preamble = preamble.substr(at);
+            take_digits(preamble);
+            if (take_one_of(preamble, ".")) take_digits(preamble);
+            found_.fields.push_back({found_.times.size() - 1, "",
+                                     from.substr(0, from.size() - preamble.size()), line, count});
+        }
     }
 
     /// A preamble has a time of day anywhere, or a number as its first word.
@@ -423,7 +432,7 @@ private:
         return time_of_number(take_word(preamble, " \t[]"));
     }
 
-    bool reads_times_;
+    bool reads_times_, has_loose_events_ = false;
     found_events found_;
     std::string_view preamble_, begin_;  // of the last event: without its process, and with it
     const char* shaped_ = nullptr;       // the begin_ that shape_ is of
@@ -443,26 +452,6 @@ inline std::expected<found_events, recorded_error> events_of(
     found = event_map_reader(maps, line, ignored).read();
     if (found.has_value()) found->all.skipped_lines += line - 1;
     return found;
-}
-
-/// Takes the times from a field such as `timestamp`, if no event has a `time` and all events of clients have that field.
-/// The fields that were used lose their names.
-inline void take_other_times(found_events& found) {
-    const auto has_time = [](const auto& t) { return t.has_value(); };
-    if (found.fields.empty() || std::any_of(found.times.begin(), found.times.end(), has_time))
-        return;
-    auto times = found.times;
-    std::vector<other_field*> used;
-    for (other_field& f : found.fields) {
-        const bool is_call = found.all.events[f.event].type == event_type::invoke;
-        if (times[f.event].has_value() || !names_time(plain_name(f.name), is_call)) continue;
-        times[f.event] = time_of(recorded_value::parse(f.value).value_or(recorded_value()));
-        if (times[f.event].has_value()) used.push_back(&f);
-    }
-    for (std::size_t i = 0; i < times.size(); ++i)
-        if (!times[i].has_value() && found.all.events[i].is_of_client()) return;
-    found.times = std::move(times);
-    for (other_field* const f : used) f->name.clear();
 }
 
 /// Lists the fields that are skipped. Returns: the error of one that cannot be. An ignored field has no value here.
@@ -493,8 +482,12 @@ inline std::expected<recorded_events, recorded_error> in_order(found_events foun
         places.push_back({i, {}, e.type == event_type::invoke, e.index, {}, e.line, e.column});
         if (e.is_of_client()) places[i].process = e.process.text(), places[i].time = found.times[i];
     }
-    const auto by_time = event_order(places).sort();
-    if (!by_time.has_value()) return std::unexpected(by_time.error());
+    event_order order(places);
+    const auto clock = take_other_times(places, found.fields);
+    if (!clock.has_value()) return std::unexpected(clock.error());
+    if (const auto wrong = skip_other_fields(found)) return std::unexpected(*wrong);
+    const auto by_time = order.sort();
+    if (!by_time.has_value()) return std::unexpected(with_field(by_time.error(), *clock));
     std::vector<recorded_event> sorted;
     sorted.reserve(events.size());
     for (const event_place& p : places) sorted.push_back(std::move(events[p.event]));
@@ -512,8 +505,6 @@ inline std::expected<recorded_events, recorded_error> parse_events(
                                        : detail::without_markup(text);
     auto found = detail::events_of(plain, ignored_fields);
     if (!found.has_value()) return std::unexpected(found.error());
-    detail::take_other_times(*found);
-    if (const auto wrong = detail::skip_other_fields(*found)) return std::unexpected(*wrong);
     return detail::in_order(std::move(*found));
 }
 

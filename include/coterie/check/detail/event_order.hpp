@@ -27,6 +27,7 @@ namespace coterie::inline v0::check::detail {
 /// A time in any unit, with 18 decimal places.
 struct event_time {
     std::int64_t whole = 0, fraction = 0;
+    bool lacks_date = false;  // of a time of day
 
     friend std::strong_ordering operator<=>(const event_time&, const event_time&) = default;
 };
@@ -52,7 +53,8 @@ inline std::optional<event_time> time_of_number(std::string_view text) {
     return error == std::errc() && text.empty() ? std::optional(t) : std::nullopt;
 }
 
-/// Finds the first time of day in a text, with its date and zone if it has them: 2026-03-04T05:06:07.108+01:00.
+/// Finds the first time of day in a text, with its date and zone if it has them: 2026-03-04T05:06:07.108+01:00,
+/// 04 Mar 2026 05:06:07 GMT, 5:06:07 PM.
 inline std::optional<event_time> time_of_day_in(std::string_view text) {
     // In a pattern, 0 is any digit, and ? is any character.
     const auto has = [&](std::size_t at, std::string_view pattern) {
@@ -64,24 +66,59 @@ inline std::optional<event_time> time_of_day_in(std::string_view text) {
     const auto two = [&](std::size_t at) -> std::int64_t {
         return 10 * (text[at] - '0') + (text[at + 1] - '0');
     };
-    std::size_t at = 0;
-    while (at < text.size() && !(is_digit(text[at]) && has(at, "00:00:00"))) ++at;
-    if (at == text.size()) return std::nullopt;
-    event_time t{3600 * two(at) + 60 * two(at + 3) + two(at + 6)};
-    if (at >= 11 && has(at - 11, "0000?00?00")) {
+    const auto digit_before = [&](std::size_t at, std::size_t n) {
+        return at >= n && is_digit(text[at - n]);
+    };
+    // Three digits before a colon are of a year, and one digit before a whole time is no hour either.
+    const auto follows_hour = [&](std::size_t at) {
+        return digit_before(at, 1) && has(at, ":00:00") &&
+               !(digit_before(at, 2) ? digit_before(at, 3) : has(at, ":00:00:"));
+    };
+    std::size_t colon = text.find(':');
+    while (colon != text.npos && !follows_hour(colon)) colon = text.find(':', colon + 1);
+    if (colon == text.npos) return std::nullopt;
+    const std::size_t at = colon - (digit_before(colon, 2) ? 2 : 1);
+    const std::int64_t hour = at + 2 == colon ? two(at) : text[at] - '0';
+    event_time t{3600 * hour + 60 * two(colon + 1) + two(colon + 4)};
+    const auto add_date = [&](std::size_t year_at, std::int64_t month, std::int64_t day) {
         // The year begins in March here, so that a leap day is its last one.
-        const std::int64_t month = (two(at - 6) + 9) % 12;
-        const std::int64_t year = 100 * two(at - 11) + two(at - 9) - month / 10;
-        t.whole += 86'400 * (365 * year + year / 4 - year / 100 + year / 400 +
-                             (153 * month + 2) / 5 + two(at - 3));
+        month = (month + 9) % 12;
+        const std::int64_t year = 100 * two(year_at) + two(year_at + 2) - month / 10;
+        t.whole += 86'400 *
+                   (365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + day);
+    };
+    static constexpr std::string_view months = "JanFebMarAprMayJunJulAugSepOctNovDec";
+    const std::size_t month =
+        at >= 12 && has(at - 12, "00?????0000") ? months.find(text.substr(at - 9, 3)) : months.npos;
+    if (at >= 11 && has(at - 11, "0000?00?00")) {
+        add_date(at - 11, two(at - 6), two(at - 3));
+    } else if (month != months.npos) {
+        add_date(at - 5, static_cast<std::int64_t>(month / 3) + 1, two(at - 12));
+    } else {
+        t.lacks_date = true;
     }
-    text.remove_prefix(at + 8);
+    text.remove_prefix(colon + 6);
     if (take_one_of(text, ".,")) t.fraction = take_fraction(text);
     take_one_of(text, " ");
+    std::string_view rest = text;
+    const std::string_view half = take_word(rest, " \t],");
+    if (is_one_of(half, " AM am ") && hour == 12) t.whole -= 43'200;
+    if (is_one_of(half, " PM pm ") && hour < 12) t.whole += 43'200;
     const std::int64_t ahead = text.starts_with('+') ? 60 : -60;
     if (take_one_of(text, "+-") && has(0, "00"))
         t.whole -= ahead * (60 * two(0) + (has(2, ":00") ? two(3) : has(2, "00") ? two(2) : 0));
     return t;
+}
+
+/// Reads a number, a time of day, or a time of ISO 8601 or of HTTP.
+inline std::optional<event_time> time_of(std::string_view text) {
+    if (const auto t = time_of_number(text)) return t;
+    const auto t = time_of_day_in(text);
+    if (!t.has_value()) return t;
+    // Another form of date, or the name of a zone, would be lost, and the order with it.
+    if (t->lacks_date) return text.find(':') <= 2 ? t : std::nullopt;
+    const bool knows_zone = is_digit(text.back()) || text.ends_with("GMT") || text.ends_with("UTC");
+    return text[4] == '-' || knows_zone ? t : std::nullopt;
 }
 
 /// What the order of an event depends on. Events of the nemesis have no process and no time here.
@@ -94,27 +131,72 @@ struct event_place {
     std::size_t line, column;
 };
 
+inline bool times_ascend(const std::vector<event_place>& events) {
+    std::optional<event_time> latest;
+    for (const event_place& e : events) {
+        if (e.time.has_value() && e.time < latest) return false;
+        latest = std::max(latest, e.time);
+    }
+    return true;
+}
+
+/// Times of day that go back and are all in the night have passed midnight. Moves those after it to the next day.
+inline void pass_midnight(std::vector<event_place>& events) {
+    constexpr std::int64_t hour = 3600;
+    const auto may_be_at_night = [](const event_place& e) {
+        return !e.time.has_value() ||
+               (e.time->lacks_date && (e.time->whole < 6 * hour || e.time->whole >= 18 * hour));
+    };
+    if (!std::all_of(events.begin(), events.end(), may_be_at_night) || times_ascend(events)) return;
+    for (event_place& e : events)
+        if (e.time.has_value() && e.time->whole < 6 * hour) e.time->whole += 24 * hour;
+}
+
+inline bool operations_overlap(const std::vector<event_place>& events) {
+    bool was_call = false;
+    for (const event_place& e : events)
+        if (!e.process.empty() && std::exchange(was_call, e.is_call) && e.is_call) return true;
+    return false;
+}
+
+/// Whether threads wrote one log while they ran. A thread reads the clock and then appends, so times may be slightly
+/// out of order. But no time is before the lines that were there when its thread last appended, and operations overlap.
+inline bool is_one_live_log(const std::vector<event_place>& events) {
+    std::map<std::string_view, std::optional<event_time>> known;
+    std::optional<event_time> latest;
+    for (const event_place& e : events) {
+        if (e.process.empty()) continue;
+        auto& of_process = known[e.process];
+        if (e.time.has_value() && e.time < of_process) return false;
+        of_process = latest = std::max(latest, e.time);
+    }
+    return operations_overlap(events);
+}
+
 /// Sorts events into the order in which they happened.
 class event_order {
 public:
-    explicit event_order(std::vector<event_place>& events) : events_(events) {}
+    /// Sorts the events by their indices, if each has its own.
+    explicit event_order(std::vector<event_place>& events)
+        : events_(events), is_indexed_(sort_by_index()) {}
 
     /// Returns: whether the times have changed the order.
     std::expected<bool, recorded_error> sort() {
-        const bool is_indexed = sort_by_index();
+        pass_midnight(events_);
         const auto untimed = std::find_if(events_.begin(), events_.end(), [](const auto& e) {
             return !e.process.empty() && !e.time.has_value();
         });
-        if (times_ascend()) {
-            if (is_indexed || untimed == events_.end()) return false;
+        if (times_ascend(events_)) {
+            if (is_indexed_ || untimed == events_.end()) return false;
             return check_indices();
         }
-        if (is_one_live_log()) {
-            if (is_indexed) return false;
+        if (is_one_live_log(events_)) {
+            if (is_indexed_) return false;
             sort_live_log();
             return true;
         }
         if (untimed != events_.end()) return error(recorded_errc::unknown_order, *untimed);
+        if (const event_place* e = restarted()) return error(recorded_errc::unknown_order, *e);
         return sort_by_time();
     }
 
@@ -150,15 +232,6 @@ private:
         return true;
     }
 
-    [[nodiscard]] bool times_ascend() const {
-        std::optional<event_time> latest;
-        for (const event_place& e : events_) {
-            if (e.time.has_value() && e.time < latest) return false;
-            latest = std::max(latest, e.time);
-        }
-        return true;
-    }
-
     /// Indices that begin again show that logs were joined.
     [[nodiscard]] std::expected<bool, recorded_error> check_indices() const {
         std::optional<std::int64_t> last;
@@ -170,20 +243,17 @@ private:
         return false;
     }
 
-    /// Whether threads wrote one log while they ran. A thread reads the clock and then appends, so times may be slightly
-    /// out of order. But no time is before the lines that were there when its thread last appended, and operations overlap.
-    [[nodiscard]] bool is_one_live_log() const {
-        std::map<std::string_view, std::optional<event_time>> known;
-        std::optional<event_time> latest;
-        bool was_call = false, overlaps = false;
+    /// If all processes begin at 0, or all at 1, each may have a clock of its own. Returns: the first event of the last.
+    [[nodiscard]] const event_place* restarted() const {
+        std::map<std::string_view, bool> has_begun;
+        const event_place* first = nullptr;
         for (const event_place& e : events_) {
-            if (e.process.empty()) continue;
-            auto& of_process = known[e.process];
-            if (e.time.has_value() && e.time < of_process) return false;
-            of_process = latest = std::max(latest, e.time);
-            overlaps = (std::exchange(was_call, e.is_call) && e.is_call) || overlaps;
+            if (e.process.empty() || std::exchange(has_begun[e.process], true)) continue;
+            if (e.time != event_time{0} && e.time != event_time{1}) return nullptr;
+            if (first != nullptr && e.time != first->time) return nullptr;
+            first = &e;
         }
-        return overlaps;
+        return has_begun.size() > 1 ? first : nullptr;
     }
 
     /// Lines and times are both true here. An operation begins after its line is written, and ends before its time is read.
@@ -224,6 +294,7 @@ private:
     }
 
     std::vector<event_place>& events_;
+    bool is_indexed_;
 };
 
 }  // namespace coterie::inline v0::check::detail

@@ -17,13 +17,19 @@
 
 namespace coterie::inline v0::check::detail {
 
-/// A field whose value is not nil. The value is a view of the text.
+/// A field whose value is not nil. The value is a view of the text. The numbers in the preamble of a log line are fields
+/// without a name, whose `column` counts them.
 struct other_field {
     std::size_t event;  // its number in the text
     std::string name;
     std::string_view value;
     std::size_t line, column;
 };
+
+inline recorded_error with_field(recorded_error error, std::string_view name) {
+    if (name.size() < sizeof error.field) name.copy(error.field, name.size());
+    return error;
+}
 
 /// Returns whether a value only says that a call succeeded.
 inline bool says_success(std::string_view value) {
@@ -93,7 +99,7 @@ private:
 
     void refuse(const other_field& f) {
         if (!error_.has_value() || f.line < error_->line)
-            error_ = recorded_error{recorded_errc::unknown_field, f.line, f.column};
+            error_ = with_field({recorded_errc::unknown_field, f.line, f.column}, f.name);
     }
 
     std::map<std::string, bool> harmless_;

@@ -5,6 +5,7 @@
 // resembles an event is an error: without a response, an operation has an unknown outcome and is never wrong.
 
 #include <algorithm>
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -27,6 +28,25 @@ inline bool names_call(std::string_view word) {
     return is_one_of(plain_name(word.substr(0, word.find_first_of("(=]"))), all_calls);
 }
 
+/// Whether a line has an event as named values: "process=1 type=ok f=read", or "type: ok, f: read".
+inline bool resembles_named_values(std::string_view line) {
+    static constexpr std::string_view blanks = " \t\r,;|&{}()";
+    if (line.find('=') == line.npos && line.find(": ") == line.npos) return false;
+    bool has_call = false, has_process = false, has_type_name = false, has_type = false;
+    for (auto word = take_word(line, blanks); !word.empty(); word = take_word(line, blanks)) {
+        const std::size_t sign = word.find_first_of("=:");
+        if (sign == 0 || sign == word.npos) continue;
+        std::string_view rest = line, value = word.substr(sign + 1);
+        if (value.empty()) value = take_word(rest, blanks);
+        const std::string name = plain_name(word.substr(0, sign));
+        has_call = has_call || names_call(value);
+        has_process = has_process || is_one_of(name, " process proc p client worker thread ");
+        has_type_name = has_type_name || is_one_of(name, " type event kind phase ");
+        has_type = has_type || is_one_of(plain_name(value), " invoke ok fail ");
+    }
+    return has_call && (has_process ? has_type_name || has_type : has_type_name && has_type);
+}
+
 /// Whether a line has the words of an event, in a form that the reader does not know.
 inline bool resembles_event(std::string_view line) {
     static constexpr std::string_view blanks = " \t\r,;|";
@@ -47,7 +67,7 @@ inline bool resembles_event(std::string_view line) {
         if (is_type && names_call(word)) return true;
         before = word;
     }
-    return false;
+    return resembles_named_values(line);
 }
 
 /// Whether a line has the fields of an event as a map.
