@@ -5667,11 +5667,18 @@ inline constexpr bool is_expected = false;
 template <class T, class Error>
 inline constexpr bool is_expected<std::expected<T, Error>> = true;
 
+template <class F, class Result, class Value>
+concept takes_a_copy = requires { static_cast<Result (F::*)(Value) const>(&F::operator()); } ||
+                       requires { static_cast<Result (F::*)(Value)>(&F::operator()); };
+
 template <class Value, class F>
 change_result<Value> call_change(F& f, Value& value) {
     using result = std::invoke_result_t<F&, Value&>;
     using plain = std::remove_cvref_t<result>;
-    if constexpr (std::convertible_to<result, std::expected<Value, crdt_errc>>) {
+    constexpr bool returns_value = std::convertible_to<result, std::expected<Value, crdt_errc>>;
+    static_assert(returns_value || !takes_a_copy<std::remove_const_t<F>, result, Value>,
+                  "the function of an update changes a copy of the value: take it by reference");
+    if constexpr (returns_value) {
         std::expected<Value, crdt_errc> returned = f(value);
         if (!returned.has_value()) return std::unexpected(returned.error());
         return std::optional<Value>(std::move(*returned));
@@ -5681,8 +5688,10 @@ change_result<Value> call_change(F& f, Value& value) {
         const plain returned = f(value);
         if (!returned.has_value()) return std::unexpected(returned.error());
         return {};
-    } else if constexpr (std::same_as<plain, crdt_errc>) {
-        return std::unexpected(f(value));
+    } else if constexpr (std::convertible_to<result, std::optional<crdt_errc>>) {
+        const std::optional<crdt_errc> error = f(value);
+        if (error.has_value()) return std::unexpected(*error);
+        return {};
     } else {
         (void)f(value);
         return {};
@@ -8498,6 +8507,9 @@ private:
         if (log->writer() == nullptr) return merge_logged(rows, theirs);
 
         events.merge(alive_of(theirs));
+        theirs.without(state_.context).for_each_range([&](const dot_range<Replica>& r) {
+            if (r.replica == *log->writer()) events.insert_range(r);
+        });
         merge_logged(rows, events);
     }
 
@@ -22398,7 +22410,16 @@ using retried =
 
 template <class E>
 struct too_late {
-    static constexpr retry_error<E> error() { return {E(), stop_reason::deadline, 0}; }
+    static constexpr retry_error<E> error() {
+
+        if constexpr (std::is_same_v<E, std::error_code>) {
+            return {std::make_error_code(std::errc::timed_out), stop_reason::deadline, 0};
+        } else if constexpr (std::is_same_v<E, std::errc>) {
+            return {std::errc::timed_out, stop_reason::deadline, 0};
+        } else {
+            return {E(), stop_reason::deadline, 0};
+        }
+    }
 };
 
 template <class To, class Result>
@@ -24640,6 +24661,8 @@ struct recorded_error {
 
     std::size_t column = 0;
 
+    char field[48] = {};
+
     template <class Out>
     constexpr void append_to(Out& out) const {
         out.append("line ");
@@ -25250,6 +25273,13 @@ struct stand_in {};
 template <class M>
 concept has_stand_in = model<stand_in<M>>;
 
+template <class S>
+concept knows_missing =
+    requires(const S& m, const S::state& s, const S::input& in, const S::output& out) {
+        m.is_missing(s, in, out);
+        m.is_suspect(in);
+    };
+
 template <class T>
 class value_index {
 public:
@@ -25291,6 +25321,20 @@ struct stand_in<independent<Key, M>> : independent<Key, stand_in<M>> {
         requires requires(const stand_in<M>& one) { one.decide(); }
     {
         return this->each.decide();
+    }
+
+    template <class State, class Input>
+    [[nodiscard]] bool is_missing(const State& s, const Input& in, const M::output& out) const
+        requires knows_missing<stand_in<M>>
+    {
+        return this->each.is_missing(s, in.call, out);
+    }
+
+    template <class Input>
+    [[nodiscard]] std::optional<bool> is_suspect(const Input& in) const
+        requires knows_missing<stand_in<M>>
+    {
+        return this->each.is_suspect(in.call);
     }
 
 private:
@@ -25750,6 +25794,93 @@ private:
 };
 
 }
+#include <map>
+
+// <coterie/check/detail/set_gaps.hpp>
+namespace coterie::inline v0::check::detail {
+
+struct set_write {
+    steady_time invoked, ended;
+    bool adds = false, is_known = false;
+    bool is_overwritten = false;
+};
+
+class set_gaps {
+public:
+    explicit set_gaps(std::size_t elements) : blocks_with_(elements) {}
+
+    void add_read(steady_time invoked, steady_time ended,
+                  const std::vector<std::size_t>& elements) {
+        if (blocks_.empty() || blocks_.back().end < invoked) blocks_.push_back({invoked, ended});
+        blocks_.back().end = std::max(blocks_.back().end, ended);
+        ++blocks_.back().reads;
+        for (const std::size_t x : elements) blocks_with_[x].push_back(blocks_.size() - 1);
+    }
+
+    bool settle(std::size_t element, std::vector<set_write>& writes) const {
+        std::map<std::size_t, gap>
+            gaps;
+        for (const std::size_t b : blocks_with_[element]) {
+            ++gaps[b].reads_with;
+            if (b + 1 != blocks_.size()) gaps.try_emplace(b + 1);
+        }
+        bool is_settled = true;
+        std::vector<steady_time> unknown[2];
+        for (set_write& w : writes) {
+            const auto next = std::partition_point(
+                blocks_.begin(), blocks_.end(), [&](const block& b) { return b.end < w.invoked; });
+            if (next == blocks_.end()) break;
+            if (!w.is_known)
+                unknown[w.adds ? 1 : 0].push_back(w.invoked);
+            else if (w.ended < next->begin)
+                gaps[static_cast<std::size_t>(next - blocks_.begin())].writes.push_back(&w);
+            else
+                is_settled = false;
+        }
+        bool was_in = false;
+        std::size_t used[2] = {0, 0};
+        for (const auto& [b, g] : gaps) {
+            const bool is_in = g.reads_with != 0;
+            if (is_in && g.reads_with != blocks_[b].reads) {
+                is_settled = false;
+            } else if (g.writes.empty() ? is_in != was_in : !can_end_with(is_in, g.writes)) {
+
+                const std::size_t kind = is_in ? 1 : 0, i = used[kind]++;
+                if (i >= unknown[kind].size() || unknown[kind][i] > blocks_[b].begin)
+                    is_settled = false;
+            }
+            was_in = is_in;
+        }
+        return is_settled;
+    }
+
+private:
+    struct block {
+        steady_time begin, end;
+        std::size_t reads = 0;
+    };
+
+    struct gap {
+        std::size_t reads_with = 0;
+        std::vector<set_write*> writes;
+    };
+
+    static bool can_end_with(bool is_in, const std::vector<set_write*>& writes) {
+        const set_write* last = nullptr;
+        for (const set_write* w : writes)
+            if (w->adds == is_in && (last == nullptr || last->ended < w->ended)) last = w;
+        if (last == nullptr) return false;
+        for (set_write* w : writes)
+            w->is_overwritten = w->adds != is_in && w->invoked <= last->ended;
+        return writes.back()->invoked <= last->ended;
+    }
+
+    std::vector<block> blocks_;
+    std::vector<std::vector<std::size_t>>
+        blocks_with_;
+};
+
+}
 
 // <coterie/check/whole_set_model.hpp>
 namespace coterie::inline v0::check {
@@ -25845,13 +25976,14 @@ struct stand_in<whole_set_model<T>> : whole_set_model<T> {
     };
 
     stand_in(const whole_set_model<T>&  , object_calls<whole_set_model<T>> calls)
-        : calls_(std::move(calls)) {
+        : calls_(std::move(calls)), element_of_(calls_.size()) {
         for (const auto& c : calls_)
             if (c.input->kind != whole_set_call::read) elements_.add(c.input->value);
         elements_.finish();
         for (std::size_t i = 0; i < calls_.size(); ++i) {
-            if (calls_[i].input->kind != whole_set_call::read || calls_[i].output == nullptr)
-                continue;
+            const bool is_read = calls_[i].input->kind == whole_set_call::read;
+            element_of_[i] = is_read ? ignored : elements_.of(calls_[i].input->value);
+            if (!is_read || calls_[i].output == nullptr) continue;
             std::vector<std::size_t> found;
             for (const T& x : *calls_[i].output) found.push_back(elements_.of(x));
             std::sort(found.begin(), found.end());
@@ -25860,6 +25992,9 @@ struct stand_in<whole_set_model<T>> : whole_set_model<T> {
                 (found.empty() || found.back() != elements_.size());
             reads_.push_back({calls_[i].output, i, std::move(found), is_possible});
         }
+        const auto removes = [](const auto& c) { return c.input->kind == whole_set_call::remove; };
+        has_removals_ = std::any_of(calls_.begin(), calls_.end(), removes);
+        if (has_removals_) simplify();
     }
 
     [[nodiscard]] state initial() const { return {}; }
@@ -25870,11 +26005,11 @@ struct stand_in<whole_set_model<T>> : whole_set_model<T> {
         if (in.kind == whole_set_call::read) {
             if (out == nullptr) return true;
             const read& r = read_with(reads_, *out);
-            return r.is_possible && s.size == out->size() && r.includes(s);
+            return r.is_possible && s.size == r.elements.size() && r.includes(s);
         }
-        const std::size_t x = elements_.of(in.value);
+        const std::size_t x = element_of(in);
         const bool adds = in.kind == whole_set_call::add;
-        if (adds == (s.has.find(x) != nullptr)) return true;
+        if (x == ignored || adds == (s.has.find(x) != nullptr)) return true;
         s.has.assign(x, adds ? std::optional(true) : std::nullopt);
         s.size = adds ? s.size + 1 : s.size - 1;
         s.newest = adds ? std::optional(x) : std::nullopt;
@@ -25885,14 +26020,26 @@ struct stand_in<whole_set_model<T>> : whole_set_model<T> {
                                    const output& out) const {
         constexpr std::size_t few = 64;
         const read& r = read_with(reads_, out);
-        if (out.size() <= few) return r.includes(s);
-        return s.size <= out.size() && (!s.newest.has_value() || r.has(*s.newest));
+        if (r.elements.size() <= few) return r.includes(s);
+        return s.size <= r.elements.size() && (!s.newest.has_value() || r.has(*s.newest));
     }
 
     [[nodiscard]] bool can_enable(const input& in, const input& other, const output* out) const {
         if (other.kind != whole_set_call::read || out == nullptr) return false;
-        return in.kind == whole_set_call::remove ||
-               read_with(reads_, *out).has(elements_.of(in.value));
+        const std::size_t x = element_of(in);
+        return x != ignored && (in.kind == whole_set_call::add) == read_with(reads_, *out).has(x);
+    }
+
+    [[nodiscard]] bool is_missing(const state& s, const input& in, const output& out) const {
+        const std::size_t x = element_of(in);
+        const bool adds = in.kind == whole_set_call::add;
+        return x != ignored && adds != (s.has.find(x) != nullptr) &&
+               adds == read_with(reads_, out).has(x);
+    }
+
+    [[nodiscard]] std::optional<bool> is_suspect(const input& in) const {
+        if (!has_removals_ && in.kind != whole_set_call::read) return std::nullopt;
+        return element_of(in) != ignored;
     }
 
     [[nodiscard]] std::optional<decision> decide() const {
@@ -25902,9 +26049,10 @@ struct stand_in<whole_set_model<T>> : whole_set_model<T> {
         };
         std::vector<element> all(elements_.size());
         bool has_removals = false;
-        for (const auto& c : calls_) {
-            if (c.input->kind == whole_set_call::read) continue;
-            element& e = all[elements_.of(c.input->value)];
+        for (std::size_t i = 0; i < calls_.size(); ++i) {
+            if (element_of_[i] == ignored) continue;
+            const auto& c = calls_[i];
+            element& e = all[element_of_[i]];
             if (c.input->kind == whole_set_call::remove) e.is_removed = has_removals = true;
             e.first_call = std::min(e.first_call, c.invoked);
             e.first_return = std::min(e.first_return, c.ended);
@@ -25958,9 +26106,56 @@ private:
         }
     };
 
+    static constexpr std::size_t ignored = ~std::size_t{0};
+
+    [[nodiscard]] std::size_t element_of(const input& in) const {
+        const auto at = std::partition_point(calls_.begin(), calls_.end(),
+                                             [&](const auto& c) { return c.input < &in; });
+        return element_of_[static_cast<std::size_t>(at - calls_.begin())];
+    }
+
+    void simplify() {
+        std::vector<std::size_t> by_time(calls_.size());
+        for (std::size_t i = 0; i < by_time.size(); ++i) by_time[i] = i;
+        const auto is_earlier = [&](std::size_t a, std::size_t b) {
+            return calls_[a].invoked < calls_[b].invoked;
+        };
+        if (!std::is_sorted(by_time.begin(), by_time.end(), is_earlier))
+            std::sort(by_time.begin(), by_time.end(), is_earlier);
+        set_gaps gaps(elements_.size());
+        std::vector<std::vector<std::size_t>> calls_on(elements_.size());
+        for (const std::size_t i : by_time) {
+            const auto& c = calls_[i];
+            if (element_of_[i] != ignored) {
+                calls_on[element_of_[i]].push_back(i);
+            } else if (c.output != nullptr) {
+                const read& r = read_with(reads_, *c.output);
+                if (!r.is_possible) return;
+                gaps.add_read(c.invoked, c.ended, r.elements);
+            }
+        }
+        std::vector<bool> is_settled;
+        std::vector<set_write> writes;
+        for (const std::vector<std::size_t>& on : calls_on) {
+            writes.clear();
+            for (const std::size_t i : on) {
+                const auto& c = calls_[i];
+                writes.push_back({c.invoked, c.ended, c.input->kind == whole_set_call::add,
+                                  c.output != nullptr});
+            }
+            is_settled.push_back(gaps.settle(is_settled.size(), writes));
+            for (std::size_t k = 0; k < on.size(); ++k)
+                if (is_settled.back() || writes[k].is_overwritten) element_of_[on[k]] = ignored;
+        }
+        for (read& r : reads_)
+            std::erase_if(r.elements, [&](std::size_t x) { return is_settled[x]; });
+    }
+
     object_calls<whole_set_model<T>> calls_;
+    std::vector<std::size_t> element_of_;
     value_index<T> elements_;
     std::vector<read> reads_;
+    bool has_removals_ = false;
 };
 
 }
@@ -26118,8 +26313,9 @@ bool only_reads(const M& m, const typename M::input& input, const typename M::ou
 template <model M>
 class search {
 public:
+
     search(const history_of<M>& h, const M& m, const std::vector<operation_id>& ids,
-           const timeline& line)
+           const timeline& line, bool is_frugal = false)
         : history_(&h),
           model_(&m),
           states_(m),
@@ -26131,7 +26327,8 @@ public:
           resets_before_return_(resets_before_return()),
           next_reads_(next_reads()),
           state_(states_.number_of(m.initial())),
-          farthest_(place_.position()) {}
+          farthest_(place_.position()),
+          slots_a_look_(is_frugal ? 1 : 16) {}
 
     answer run(std::uint64_t steps, std::size_t bytes) {
         while (!place_.is_at_end()) {
@@ -26201,7 +26398,7 @@ private:
             if (steps_to(scratch_, state_, required)) take(required);
         } else {
             const index pass = n - 2 * returning - 1, slot = pass % line_->slots();
-            if (slot >= slots_a_step && slot % 16 == 0) ++steps_;
+            if (slot >= slots_a_step && slot % slots_a_look_ == 0) ++steps_;
             const index op = place_.waiting_in(slot);
             if (op == none || op == required || has_twin_waiting(slot) || can_wait(op)) return;
             if (!steps_to(scratch_, state_, op)) return;
@@ -26306,12 +26503,27 @@ private:
             for (index slot = 0; slot < line_->returning(); ++slot) {
                 const index other = place_.waiting_in(slot);
                 if (other == none) continue;
-                const auto& o = operation(other);
-                if (model_->can_enable(input, o.input, &*o.output)) return false;
+                if (is_next_for(other, op)) return false;
             }
             return true;
         } else {
             return false;
+        }
+    }
+
+    [[nodiscard]] bool is_next_for(index open, index op) const {
+        const auto& o = operation(open);
+        if constexpr (knows_missing<M>) {
+            const auto is_missing = [&](index x) {
+                return x != none &&
+                       model_->is_missing(states_[state_], operation(x).input, *o.output);
+            };
+            if (!is_read(open) || !is_missing(op)) return false;
+            for (index slot = line_->slot(op); slot-- > line_->returning();)
+                if (is_missing(place_.waiting_in(slot))) return false;
+            return true;
+        } else {
+            return model_->can_enable(operation(op).input, o.input, &*o.output);
         }
     }
 
@@ -26392,6 +26604,7 @@ private:
     std::uint64_t steps_ = 0;
     index state_;
     index farthest_;
+    index slots_a_look_;
     index stuck_ = none;
     index resets_taken_ = 0;
     index tried_ = 0;
@@ -26455,8 +26668,17 @@ public:
         const operation_id stuck = stuck_;
 
         std::uint64_t each = 4 * steps_ + 100'000;
-        left.steps = std::min(left.steps, 20 * each);
+
+        const std::uint64_t long_ones = std::clamp<std::size_t>(20'000 / ids_.size(), 4, 20);
+        left.steps = std::min(left.steps, long_ones * 4 * steps_ + 2'000'000);
+
+        searches_left_ = 64 + 200'000 / ids_.size();
         left.steps -= std::min<std::uint64_t>(left.steps, 2 * ids_.size());
+
+        if constexpr (knows_missing<stand_in<M>>)
+            for (std::size_t i = 0; i < ids_.size(); ++i)
+                if (ids_[i] != stuck && only_reads(*model_, (*history_)[ids_[i]].input, nullptr))
+                    is_held_[i] = false;
         std::vector<std::size_t> suspects =
             with_stand_in([&](const auto& m) { return suspects_of(stuck, m); });
         is_held_.assign(ids_.size(), false);
@@ -26509,7 +26731,7 @@ private:
             intervals.push_back({op.invoked, op.ended, is_held_[i]});
         }
         const timeline line(intervals);
-        search<S> s(*history_, m, ids, line);
+        search<S> s(*history_, m, ids, line, searches_left_ != 0);
         const answer found = s.run(steps, left.bytes);
         steps_ = s.steps();
         lacks_bytes_ = s.lacks_bytes();
@@ -26554,6 +26776,8 @@ private:
     std::vector<std::size_t> suspects_of(operation_id stuck, const S& m) const {
         const history_of<M>& h = *history_;
         const auto decides = [&](const auto& op) {
+            if constexpr (knows_missing<S>)
+                if (const auto is_suspect = m.is_suspect(op.input)) return *is_suspect;
             typename S::state s = m.initial();
             if (!m.step(s, op.input, &*op.output)) return false;
             if constexpr (growing_model<S>)
@@ -26564,8 +26788,8 @@ private:
         };
         std::vector<std::tuple<int, steady_time, std::size_t>> ranked;
         for (std::size_t i = 0; i < ids_.size(); ++i) {
-            if (!is_held_[i]) continue;
             const auto& op = h[ids_[i]];
+            if (op.result != outcome::completed) continue;
             const bool is_later = op.invoked > h[stuck].ended;
             const int rank = ids_[i] == stuck ? 3 : is_later ? 0 : decides(op) ? 2 : 1;
             ranked.emplace_back(rank, op.invoked, i);
@@ -26602,7 +26826,7 @@ private:
         for (std::size_t k = 0; k < n; ++k) is_held_[suspects[k]] = true;
         const answer found = run(each, left);
         for (std::size_t k = 0; k < n; ++k) is_held_[suspects[k]] = false;
-        is_spent_ = is_last && found == answer::unknown;
+        is_spent_ = --searches_left_ == 0 || (is_last && found == answer::unknown);
 
         if (found == answer::unknown) each = std::max<std::uint64_t>(each / 2, 10'000);
         return found;
@@ -26661,6 +26885,7 @@ private:
     std::vector<operation_id> ids_;
     std::vector<bool> is_held_;
     std::uint64_t steps_ = 0;
+    std::size_t searches_left_ = 0;
     operation_id stuck_ = 0;
     bool is_minimal_ = true;
     bool is_spent_ = false;
@@ -26904,7 +27129,6 @@ struct mutex_model {
 };
 
 }
-#include <map>
 
 // <coterie/check/detail/other_fields.hpp>
 namespace coterie::inline v0::check::detail {
@@ -26915,6 +27139,11 @@ struct other_field {
     std::string_view value;
     std::size_t line, column;
 };
+
+inline recorded_error with_field(recorded_error error, std::string_view name) {
+    if (name.size() < sizeof error.field) name.copy(error.field, name.size());
+    return error;
+}
 
 inline bool says_success(std::string_view value) {
     return is_one_of(plain_name(value.substr(0, 20)), " true ok success succeeded done ");
@@ -26978,7 +27207,7 @@ private:
 
     void refuse(const other_field& f) {
         if (!error_.has_value() || f.line < error_->line)
-            error_ = recorded_error{recorded_errc::unknown_field, f.line, f.column};
+            error_ = with_field({recorded_errc::unknown_field, f.line, f.column}, f.name);
     }
 
     std::map<std::string, bool> harmless_;
@@ -27591,6 +27820,7 @@ namespace coterie::inline v0::check::detail {
 
 struct event_time {
     std::int64_t whole = 0, fraction = 0;
+    bool lacks_date = false;
 
     friend std::strong_ordering operator<=>(const event_time&, const event_time&) = default;
 };
@@ -27626,24 +27856,58 @@ inline std::optional<event_time> time_of_day_in(std::string_view text) {
     const auto two = [&](std::size_t at) -> std::int64_t {
         return 10 * (text[at] - '0') + (text[at + 1] - '0');
     };
-    std::size_t at = 0;
-    while (at < text.size() && !(is_digit(text[at]) && has(at, "00:00:00"))) ++at;
-    if (at == text.size()) return std::nullopt;
-    event_time t{3600 * two(at) + 60 * two(at + 3) + two(at + 6)};
-    if (at >= 11 && has(at - 11, "0000?00?00")) {
+    const auto digit_before = [&](std::size_t at, std::size_t n) {
+        return at >= n && is_digit(text[at - n]);
+    };
 
-        const std::int64_t month = (two(at - 6) + 9) % 12;
-        const std::int64_t year = 100 * two(at - 11) + two(at - 9) - month / 10;
-        t.whole += 86'400 * (365 * year + year / 4 - year / 100 + year / 400 +
-                             (153 * month + 2) / 5 + two(at - 3));
+    const auto follows_hour = [&](std::size_t at) {
+        return digit_before(at, 1) && has(at, ":00:00") &&
+               !(digit_before(at, 2) ? digit_before(at, 3) : has(at, ":00:00:"));
+    };
+    std::size_t colon = text.find(':');
+    while (colon != text.npos && !follows_hour(colon)) colon = text.find(':', colon + 1);
+    if (colon == text.npos) return std::nullopt;
+    const std::size_t at = colon - (digit_before(colon, 2) ? 2 : 1);
+    const std::int64_t hour = at + 2 == colon ? two(at) : text[at] - '0';
+    event_time t{3600 * hour + 60 * two(colon + 1) + two(colon + 4)};
+    const auto add_date = [&](std::size_t year_at, std::int64_t month, std::int64_t day) {
+
+        month = (month + 9) % 12;
+        const std::int64_t year = 100 * two(year_at) + two(year_at + 2) - month / 10;
+        t.whole += 86'400 *
+                   (365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + day);
+    };
+    static constexpr std::string_view months = "JanFebMarAprMayJunJulAugSepOctNovDec";
+    const std::size_t month =
+        at >= 12 && has(at - 12, "00?????0000") ? months.find(text.substr(at - 9, 3)) : months.npos;
+    if (at >= 11 && has(at - 11, "0000?00?00")) {
+        add_date(at - 11, two(at - 6), two(at - 3));
+    } else if (month != months.npos) {
+        add_date(at - 5, static_cast<std::int64_t>(month / 3) + 1, two(at - 12));
+    } else {
+        t.lacks_date = true;
     }
-    text.remove_prefix(at + 8);
+    text.remove_prefix(colon + 6);
     if (take_one_of(text, ".,")) t.fraction = take_fraction(text);
     take_one_of(text, " ");
+    std::string_view rest = text;
+    const std::string_view half = take_word(rest, " \t],");
+    if (is_one_of(half, " AM am ") && hour == 12) t.whole -= 43'200;
+    if (is_one_of(half, " PM pm ") && hour < 12) t.whole += 43'200;
     const std::int64_t ahead = text.starts_with('+') ? 60 : -60;
     if (take_one_of(text, "+-") && has(0, "00"))
         t.whole -= ahead * (60 * two(0) + (has(2, ":00") ? two(3) : has(2, "00") ? two(2) : 0));
     return t;
+}
+
+inline std::optional<event_time> time_of(std::string_view text) {
+    if (const auto t = time_of_number(text)) return t;
+    const auto t = time_of_day_in(text);
+    if (!t.has_value()) return t;
+
+    if (t->lacks_date) return text.find(':') <= 2 ? t : std::nullopt;
+    const bool knows_zone = is_digit(text.back()) || text.ends_with("GMT") || text.ends_with("UTC");
+    return text[4] == '-' || knows_zone ? t : std::nullopt;
 }
 
 struct event_place {
@@ -27655,25 +27919,67 @@ struct event_place {
     std::size_t line, column;
 };
 
+inline bool times_ascend(const std::vector<event_place>& events) {
+    std::optional<event_time> latest;
+    for (const event_place& e : events) {
+        if (e.time.has_value() && e.time < latest) return false;
+        latest = std::max(latest, e.time);
+    }
+    return true;
+}
+
+inline void pass_midnight(std::vector<event_place>& events) {
+    constexpr std::int64_t hour = 3600;
+    const auto may_be_at_night = [](const event_place& e) {
+        return !e.time.has_value() ||
+               (e.time->lacks_date && (e.time->whole < 6 * hour || e.time->whole >= 18 * hour));
+    };
+    if (!std::all_of(events.begin(), events.end(), may_be_at_night) || times_ascend(events)) return;
+    for (event_place& e : events)
+        if (e.time.has_value() && e.time->whole < 6 * hour) e.time->whole += 24 * hour;
+}
+
+inline bool operations_overlap(const std::vector<event_place>& events) {
+    bool was_call = false;
+    for (const event_place& e : events)
+        if (!e.process.empty() && std::exchange(was_call, e.is_call) && e.is_call) return true;
+    return false;
+}
+
+inline bool is_one_live_log(const std::vector<event_place>& events) {
+    std::map<std::string_view, std::optional<event_time>> known;
+    std::optional<event_time> latest;
+    for (const event_place& e : events) {
+        if (e.process.empty()) continue;
+        auto& of_process = known[e.process];
+        if (e.time.has_value() && e.time < of_process) return false;
+        of_process = latest = std::max(latest, e.time);
+    }
+    return operations_overlap(events);
+}
+
 class event_order {
 public:
-    explicit event_order(std::vector<event_place>& events) : events_(events) {}
+
+    explicit event_order(std::vector<event_place>& events)
+        : events_(events), is_indexed_(sort_by_index()) {}
 
     std::expected<bool, recorded_error> sort() {
-        const bool is_indexed = sort_by_index();
+        pass_midnight(events_);
         const auto untimed = std::find_if(events_.begin(), events_.end(), [](const auto& e) {
             return !e.process.empty() && !e.time.has_value();
         });
-        if (times_ascend()) {
-            if (is_indexed || untimed == events_.end()) return false;
+        if (times_ascend(events_)) {
+            if (is_indexed_ || untimed == events_.end()) return false;
             return check_indices();
         }
-        if (is_one_live_log()) {
-            if (is_indexed) return false;
+        if (is_one_live_log(events_)) {
+            if (is_indexed_) return false;
             sort_live_log();
             return true;
         }
         if (untimed != events_.end()) return error(recorded_errc::unknown_order, *untimed);
+        if (const event_place* e = restarted()) return error(recorded_errc::unknown_order, *e);
         return sort_by_time();
     }
 
@@ -27708,15 +28014,6 @@ private:
         return true;
     }
 
-    [[nodiscard]] bool times_ascend() const {
-        std::optional<event_time> latest;
-        for (const event_place& e : events_) {
-            if (e.time.has_value() && e.time < latest) return false;
-            latest = std::max(latest, e.time);
-        }
-        return true;
-    }
-
     [[nodiscard]] std::expected<bool, recorded_error> check_indices() const {
         std::optional<std::int64_t> last;
         for (const event_place& e : events_) {
@@ -27727,18 +28024,16 @@ private:
         return false;
     }
 
-    [[nodiscard]] bool is_one_live_log() const {
-        std::map<std::string_view, std::optional<event_time>> known;
-        std::optional<event_time> latest;
-        bool was_call = false, overlaps = false;
+    [[nodiscard]] const event_place* restarted() const {
+        std::map<std::string_view, bool> has_begun;
+        const event_place* first = nullptr;
         for (const event_place& e : events_) {
-            if (e.process.empty()) continue;
-            auto& of_process = known[e.process];
-            if (e.time.has_value() && e.time < of_process) return false;
-            of_process = latest = std::max(latest, e.time);
-            overlaps = (std::exchange(was_call, e.is_call) && e.is_call) || overlaps;
+            if (e.process.empty() || std::exchange(has_begun[e.process], true)) continue;
+            if (e.time != event_time{0} && e.time != event_time{1}) return nullptr;
+            if (first != nullptr && e.time != first->time) return nullptr;
+            first = &e;
         }
-        return overlaps;
+        return has_begun.size() > 1 ? first : nullptr;
     }
 
     void sort_live_log() {
@@ -27776,6 +28071,7 @@ private:
     }
 
     std::vector<event_place>& events_;
+    bool is_indexed_;
 };
 
 }
@@ -27797,6 +28093,24 @@ inline bool names_call(std::string_view word) {
     return is_one_of(plain_name(word.substr(0, word.find_first_of("(=]"))), all_calls);
 }
 
+inline bool resembles_named_values(std::string_view line) {
+    static constexpr std::string_view blanks = " \t\r,;|&{}()";
+    if (line.find('=') == line.npos && line.find(": ") == line.npos) return false;
+    bool has_call = false, has_process = false, has_type_name = false, has_type = false;
+    for (auto word = take_word(line, blanks); !word.empty(); word = take_word(line, blanks)) {
+        const std::size_t sign = word.find_first_of("=:");
+        if (sign == 0 || sign == word.npos) continue;
+        std::string_view rest = line, value = word.substr(sign + 1);
+        if (value.empty()) value = take_word(rest, blanks);
+        const std::string name = plain_name(word.substr(0, sign));
+        has_call = has_call || names_call(value);
+        has_process = has_process || is_one_of(name, " process proc p client worker thread ");
+        has_type_name = has_type_name || is_one_of(name, " type event kind phase ");
+        has_type = has_type || is_one_of(plain_name(value), " invoke ok fail ");
+    }
+    return has_call && (has_process ? has_type_name || has_type : has_type_name && has_type);
+}
+
 inline bool resembles_event(std::string_view line) {
     static constexpr std::string_view blanks = " \t\r,;|";
     std::string_view rest = line;
@@ -27816,7 +28130,7 @@ inline bool resembles_event(std::string_view line) {
         if (is_type && names_call(word)) return true;
         before = word;
     }
-    return false;
+    return resembles_named_values(line);
 }
 
 inline bool resembles_map(std::string_view line) {
@@ -27831,6 +28145,112 @@ inline std::string shape_of(std::string_view text) {
         if (!shape.ends_with(c) || (c != '0' && c != ' ')) shape.push_back(c);
     }
     return shape;
+}
+
+}
+
+// <coterie/check/detail/other_times.hpp>
+namespace coterie::inline v0::check::detail {
+
+class other_clock {
+public:
+
+    other_clock(std::vector<event_place> events, const std::map<std::size_t, other_field*>& fields)
+        : events_(std::move(events)) {
+        for (event_place& e : events_) {
+            const auto found = fields.find(e.event);
+            if (found == fields.end()) continue;
+            const other_field& f = *found->second;
+            const std::string text =
+                recorded_value::parse(f.value).value_or(recorded_value()).characters();
+            e.time = time_of(text);
+            is_named_ = is_named_ && names_time(plain_name(f.name), e.is_call);
+
+            is_wall_ = is_wall_ && e.time.has_value() &&
+                       (e.time->lacks_date || e.time->whole >= 1'000'000'000);
+            if (!e.time.has_value()) e.time = time_of_day_in(text);
+        }
+        pass_midnight(events_);
+        compare_with_lines();
+    }
+
+    [[nodiscard]] bool is_time() const {
+        return is_named_ && rises_ && (!back_.has_value() || (is_wall_ && joint_ && takes_time_));
+    }
+
+    [[nodiscard]] std::optional<std::size_t> doubt() const {
+        if (!rises_) return std::nullopt;
+        if (!is_named_) return joint_ && !falls_ ? back_ : std::nullopt;
+        const bool is_live = is_wall_ ? is_one_live_log(events_) : operations_overlap(events_);
+        return joint_ || !is_live ? back_ : std::nullopt;
+    }
+
+    [[nodiscard]] const std::vector<event_place>& events() const { return events_; }
+
+private:
+    void compare_with_lines() {
+        std::map<std::string_view, std::size_t> ends;
+        for (std::size_t i = 0; i < events_.size(); ++i) ends[events_[i].process] = i + 1;
+        std::map<std::string_view, std::optional<event_time>> last;
+        std::optional<event_time> latest;
+        std::size_t end = 0;
+        for (std::size_t i = 0; i < events_.size(); ++i) {
+            const event_place& e = events_[i];
+            if (!e.time.has_value()) continue;
+            if (e.time < latest && !back_.has_value()) back_ = e.event;
+            joint_ = joint_ || (e.time < latest && end <= i);
+            latest = std::max(latest, e.time);
+            end = std::max(end, ends[e.process]);
+            const auto before = std::exchange(last[e.process], e.time);
+            if (!before.has_value()) continue;
+            rises_ = rises_ || before < e.time;
+            falls_ = falls_ || e.time < before;
+            takes_time_ = takes_time_ || (before < e.time && !e.is_call);
+        }
+    }
+
+    std::vector<event_place> events_;
+    bool is_named_ = true, is_wall_ = true;
+    bool rises_ = false, falls_ = false;
+    bool takes_time_ = false;
+    bool joint_ = false;
+    std::optional<std::size_t> back_;
+};
+
+inline std::expected<std::string, recorded_error> take_other_times(
+    std::vector<event_place>& events, std::vector<other_field>& fields) {
+    std::vector<const event_place*> clients(events.size());
+    std::size_t count = 0;
+    for (const event_place& e : events) {
+        if (e.time.has_value()) return {};
+        if (!e.process.empty()) clients[e.event] = &e, ++count;
+    }
+    std::map<std::string, std::map<std::size_t, other_field*>> columns;
+    for (other_field& f : fields) {
+        if (clients[f.event] == nullptr || f.value.empty()) continue;
+        const bool is_call = clients[f.event]->is_call;
+        std::string name = f.name.empty() ? std::to_string(f.column) : plain_name(f.name);
+        if (names_time(name, is_call) && !names_time(name, !is_call)) name.clear();
+        columns[name].try_emplace(f.event, &f);
+    }
+    std::optional<recorded_error> error;
+    for (const auto& [_, column] : columns) {
+        if (2 * column.size() <= count) continue;
+        const other_clock clock(events, column);
+        if (clock.is_time()) {
+            events = clock.events();
+            std::string name = column.begin()->second->name;
+            for (const auto& entry : column) entry.second->name.clear();
+            return name;
+        }
+        if (const auto at = clock.doubt(); at.has_value() && !error.has_value()) {
+            const other_field& f = *column.find(*at)->second;
+            error = with_field(
+                {recorded_errc::unknown_order, f.line, f.name.empty() ? 0 : f.column}, f.name);
+        }
+    }
+    if (error.has_value()) return std::unexpected(*error);
+    return {};
 }
 
 }
@@ -27954,14 +28374,6 @@ inline std::optional<event_type> event_type_of(std::string_view word) {
 inline std::string call_named(const recorded_value& value) {
     const std::string written = value.characters(), plain = plain_name(written);
     return is_one_of(plain, all_calls) ? plain : written;
-}
-
-inline std::optional<event_time> time_of(const recorded_value& value) {
-    const std::string text = value.characters();
-    if (const auto t = time_of_number(text)) return t;
-
-    const bool has_date = text.size() > 4 && text[4] == '-', has_none = text.find(':') == 2;
-    return has_date || has_none ? time_of_day_in(text) : std::nullopt;
 }
 
 struct found_events {
@@ -28101,7 +28513,7 @@ private:
         } else if (name == "index") {
             e.index = value->number();
         } else if (!value->is_nil()) {
-            found_.times.back() = time_of(*value);
+            found_.times.back() = time_of(value->characters());
             if (!found_.times.back().has_value()) refuse(recorded_errc::unreadable_time);
         }
     }
@@ -28185,6 +28597,8 @@ private:
             const bool is_message = ends_preamble(before);
             bool is_event = false;
             if (is_number(word) || is_name(word)) {
+
+                if (what == "info" && !is_message && !has_loose_events_) continue;
                 is_event = is_name(what) || before.empty()
                                ? is_message || (is_number(word) && is_name(call))
                                : names_call(call);
@@ -28196,6 +28610,7 @@ private:
                 if (!type.has_value() && is_name(call) && what != ":f" && is_event) return false;
             }
             if (type.has_value() && is_event) {
+                has_loose_events_ = has_loose_events_ || !is_message;
                 begin_ = line.substr(0, line.size() - rest.size());
                 preamble_ = begin_.substr(0, begin_.size() - word.size());
                 return read_event(word, *type, after, number);
@@ -28242,7 +28657,20 @@ private:
         }
         found_.all.events.push_back(std::move(e));
         found_.times.push_back(reads_times_ ? time_in(preamble_) : std::nullopt);
+        if (reads_times_ && !found_.times.back().has_value()) keep_numbers(preamble_, number);
         return true;
+    }
+
+    void keep_numbers(std::string_view preamble, std::size_t line) {
+        for (std::size_t count = 1;; ++count) {
+            const std::size_t at = preamble.find_first_of("0123456789");
+            if (at == preamble.npos) return;
+            const std::string_view from = preamble = preamble.substr(at);
+            take_digits(preamble);
+            if (take_one_of(preamble, ".")) take_digits(preamble);
+            found_.fields.push_back({found_.times.size() - 1, "",
+                                     from.substr(0, from.size() - preamble.size()), line, count});
+        }
     }
 
     static std::optional<event_time> time_in(std::string_view preamble) {
@@ -28250,7 +28678,7 @@ private:
         return time_of_number(take_word(preamble, " \t[]"));
     }
 
-    bool reads_times_;
+    bool reads_times_, has_loose_events_ = false;
     found_events found_;
     std::string_view preamble_, begin_;
     const char* shaped_ = nullptr;
@@ -28269,24 +28697,6 @@ inline std::expected<found_events, recorded_error> events_of(
     found = event_map_reader(maps, line, ignored).read();
     if (found.has_value()) found->all.skipped_lines += line - 1;
     return found;
-}
-
-inline void take_other_times(found_events& found) {
-    const auto has_time = [](const auto& t) { return t.has_value(); };
-    if (found.fields.empty() || std::any_of(found.times.begin(), found.times.end(), has_time))
-        return;
-    auto times = found.times;
-    std::vector<other_field*> used;
-    for (other_field& f : found.fields) {
-        const bool is_call = found.all.events[f.event].type == event_type::invoke;
-        if (times[f.event].has_value() || !names_time(plain_name(f.name), is_call)) continue;
-        times[f.event] = time_of(recorded_value::parse(f.value).value_or(recorded_value()));
-        if (times[f.event].has_value()) used.push_back(&f);
-    }
-    for (std::size_t i = 0; i < times.size(); ++i)
-        if (!times[i].has_value() && found.all.events[i].is_of_client()) return;
-    found.times = std::move(times);
-    for (other_field* const f : used) f->name.clear();
 }
 
 inline std::optional<recorded_error> skip_other_fields(found_events& found) {
@@ -28316,8 +28726,12 @@ inline std::expected<recorded_events, recorded_error> in_order(found_events foun
         places.push_back({i, {}, e.type == event_type::invoke, e.index, {}, e.line, e.column});
         if (e.is_of_client()) places[i].process = e.process.text(), places[i].time = found.times[i];
     }
-    const auto by_time = event_order(places).sort();
-    if (!by_time.has_value()) return std::unexpected(by_time.error());
+    event_order order(places);
+    const auto clock = take_other_times(places, found.fields);
+    if (!clock.has_value()) return std::unexpected(clock.error());
+    if (const auto wrong = skip_other_fields(found)) return std::unexpected(*wrong);
+    const auto by_time = order.sort();
+    if (!by_time.has_value()) return std::unexpected(with_field(by_time.error(), *clock));
     std::vector<recorded_event> sorted;
     sorted.reserve(events.size());
     for (const event_place& p : places) sorted.push_back(std::move(events[p.event]));
@@ -28335,8 +28749,6 @@ inline std::expected<recorded_events, recorded_error> parse_events(
                                        : detail::without_markup(text);
     auto found = detail::events_of(plain, ignored_fields);
     if (!found.has_value()) return std::unexpected(found.error());
-    detail::take_other_times(*found);
-    if (const auto wrong = detail::skip_other_fields(*found)) return std::unexpected(*wrong);
     return detail::in_order(std::move(*found));
 }
 
@@ -50974,7 +51386,7 @@ public:
     void name_node(node_id node, std::string_view name) {
         count_node(node);
         if (names_.size() <= node) names_.resize(node + std::size_t{1});
-        names_[node] = name.substr(0, options_.max_text);
+        names_[node] = cut(name);
         hash_.add({tag_name, node}, name);
     }
 
