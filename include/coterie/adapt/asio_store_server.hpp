@@ -181,9 +181,11 @@ inline auto store_server::open(const executor_type& on, store_server_options opt
         return std::unexpected(asio_host_error{code, std::move(detail)});
     };
     const auto at = detail::parse_endpoint(options.listen);
-    if (const char* const bad = options.find_bad())
-        return fail(asio_host_errc::bad_option,
-                    at.has_value() ? bad : bad + (", not " + options.listen));
+    if (!at.has_value())
+        return fail(
+            asio_host_errc::bad_option,
+            "listen: expected an IP address and a port, as 127.0.0.1:7201, not " + options.listen);
+    if (const char* const bad = options.find_bad()) return fail(asio_host_errc::bad_option, bad);
     if (!seal.has_key() && !at->address().is_loopback() && !options.allow_open_network)
         return fail(asio_host_errc::open_network, options.listen);
     std::unique_ptr<store_server> made(new store_server(on, std::move(options), std::move(seal)));
