@@ -69,7 +69,8 @@ class SingleHeader(unittest.TestCase):
 
     def tokens(self, name, text, folder):
         """What the preprocessor makes of a source. An assertion names its file and line, and is left out."""
-        return self.compiler(name, text, "-E", "-P", "-DCOTERIE_ASSERT(...)=0", f"-I{folder}").split()
+        return self.compiler(name, text, "-E", "-P", "-DCOTERIE_ASSERT(...)=0",
+                             "-DCOTERIE_DETAIL_REQUIRE_VALID(options)=options", f"-I{folder}").split()
 
     def code_is_the_same(self, rooms):
         usual = "".join(f"#include <coterie/{header}.hpp>\n" for header in ("coterie", *rooms))
