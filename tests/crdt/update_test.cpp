@@ -3,13 +3,13 @@
 // The functions that users pass to `update`, as they write them, and a restart from an old file.
 
 #include <cstddef>
-#include <cstdint>
 #include <expected>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/crdt/anti_entropy.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/g_set.hpp>
 #include <coterie/crdt/or_map.hpp>
@@ -84,7 +84,8 @@ struct article {
 TEST_CASE("an update of a key keeps the other keys, whatever its function returns") {
     tags_by_page m = two_pages();
     CHECK(after_update(m, [](tags& t) { return t; }) == "home: home;news: news;");
-    CHECK(after_update(m, [](tags& t) { (void)t.add(here, "a"); }) == "home: home a;news: news;");
+    CHECK(after_update(m, [](tags& t) { REQUIRE(t.add(here, "a").has_value()); }) ==
+          "home: home a;news: news;");
     CHECK(after_update(m, [](tags& t) { return t.remove(here, "a").empty(); }) ==
           "home: home;news: news;");
     tags copy = page_of(m, "home");
@@ -141,20 +142,24 @@ TEST_CASE("an update refuses a value that is no current copy of its own") {
 TEST_CASE("the function of an update may read other keys, but may not change the map") {
     tags_by_page m = two_pages();
     CHECK(after_update(m, [&](tags& t) {
-              for (const std::string& tag : page_of(m, "news")) (void)t.add(here, tag);
+              for (const std::string& tag : page_of(m, "news"))
+                  REQUIRE(t.add(here, tag).has_value());
           }) == "home: home news;news: news;");
 
     const std::string busy = describe(crdt_errc::update_in_progress);
     CHECK(after_update(m, [&](tags&) { m.remove(here, "news"); }) == busy);
     CHECK(after_update(m, [&](tags&) { m = tags_by_page(); }) == busy);
     CHECK(after_update(m, [&](tags&) { m.merge(two_pages(there)); }) == busy);
-    CHECK(after_update(m, [&](tags&) { (void)m.update(here, "news", [](tags&) {}); }) == busy);
+    CHECK(after_update(m, [&](tags&) {
+              CHECK_FALSE(m.update(here, "news", [](tags&) {}).has_value());
+          }) == busy);
 
     counts c;
     const auto count = [](crdt::pn_counter<>& n) { return n.increment(here); };
-    CHECK(c.update(here, "a", [&](auto&) { (void)c.update(here, "b", count); }) ==
-          std::unexpected(crdt_errc::update_in_progress));
-    CHECK(c == counts());
+    CHECK(c.update(here, "a", [&](auto&) {
+        CHECK_FALSE(c.update(here, "b", count).has_value());
+    }) == std::unexpected(crdt_errc::update_in_progress));
+    CHECK((c.empty() && c.context().empty()));
 
     test::replica_pair<counts> net;
     auto& replica = net.nodes[0];
@@ -169,7 +174,7 @@ TEST_CASE("anti-entropy computes the delta of a user's own type, and restores it
     replica.start({}, out);
     const auto change = [](article& a) {
         a.readers.add(7);
-        (void)a.votes.increment(here);
+        REQUIRE(a.votes.increment(here).has_value());
     };
     CHECK(replica.update({}, [&](article& a) {
         change(a);
