@@ -34,6 +34,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>  // IWYU pragma: export
+#include <coterie/core/host_traits.hpp>  // IWYU pragma: export
 #include <coterie/core/hosted.hpp>       // IWYU pragma: export
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
@@ -157,6 +158,8 @@ private:
                              callback<void(const std::expected<void, record_log_error>&)> done) = 0;
     /// Reports that the disk has failed. Records that are not durable yet may be lost: the process must end.
     virtual void on_storage_failure(const record_log_error& error) = 0;
+    /// Returns what protocols are told about this host.
+    [[nodiscard]] virtual host_traits traits() const { return {.boot = boot_}; }
     /// Appends name=value for each counter of the derived host.
     virtual void append_status(std::string& /*out*/) const {}
 
@@ -442,7 +445,9 @@ writer hosted<P>::begin_packet(std::uint8_t version) {
 
 template <hostable_protocol P>
 void hosted<P>::send(const outgoing<std::string, message>& m) {
-    const std::uint8_t version = version_for(m.to);
+    std::uint8_t version = version_for(m.to);
+    if constexpr (requires { codec_type::version_of(m.message); })
+        version = codec_type::version_of(m.message);
     writer w = begin_packet(version);
     codec_type::encode(w, m.message, version);
     std::string label;
@@ -486,6 +491,7 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
         if (!opened.has_value()) return std::unexpected(opened.error());
         log = new group_commit(*opened);
     }
+    if constexpr (requires { p.run_on(host_traits()); }) p.run_on(traits());
     auto* const added = new hosted<P>(*this, std::string(protocol_name), std::move(p));
     added->log_ = log;
     if constexpr (persistent_protocol<P>) {

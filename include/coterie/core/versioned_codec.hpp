@@ -19,6 +19,9 @@
 //   };
 //
 // Records and snapshots on a disk also have versions. They are written in the newest one.
+//
+// If the value decides on its version, add `static std::uint8_t version_of(const T&)`. The value is then written and
+// sent in that version, whatever the peer speaks.
 
 #include <concepts>
 #include <cstdint>
@@ -59,11 +62,14 @@ concept versioned = requires(writer& w, reader& r, const T& x, std::uint8_t vers
     { versioned_codec<T>::decode(r, version) } -> std::same_as<std::expected<T, decode_error>>;
 };
 
-/// Encodes a value in its newest version, after the number of that version.
+/// Encodes a value in its newest version, or in its `version_of`, after the number of that version.
 template <versioned T>
 void encode_newest(writer& w, const T& x) {
-    w.version(versioned_codec<T>::newest);
-    versioned_codec<T>::encode(w, x, versioned_codec<T>::newest);
+    std::uint8_t version = versioned_codec<T>::newest;
+    if constexpr (requires { versioned_codec<T>::version_of(x); })
+        version = versioned_codec<T>::version_of(x);
+    w.version(version);
+    versioned_codec<T>::encode(w, x, version);
 }
 
 /// Decodes a value after the number of its version. Errors: unsupported_version; those of the codec.
