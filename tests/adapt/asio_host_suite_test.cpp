@@ -3,6 +3,7 @@
 // The suite of all hosts (support/host_suite.hpp), on real sockets and files.
 
 #include <chrono>
+#include <cstddef>
 #include <filesystem>
 #include <map>
 #include <memory>
@@ -29,7 +30,10 @@ namespace {
 /// Nodes on loopback, in one process. Each has a folder for its records.
 class socket_cluster final : public test::host_cluster {
 public:
-    socket_cluster() { std::filesystem::create_directories(folder_); }
+    explicit socket_cluster(std::size_t max_message = adapt::asio_host_options().max_message)
+        : max_message_(max_message) {
+        std::filesystem::create_directories(folder_);
+    }
     socket_cluster(const socket_cluster&) = delete;
     socket_cluster& operator=(const socket_cluster&) = delete;
     ~socket_cluster() override {
@@ -72,8 +76,10 @@ private:
 
     void begin(const std::string& name) {
         node& n = nodes_[name];
-        auto opened = adapt::asio_host::open(
-            io_, {.name = name, .listen = n.address, .directory = folder_ / name});
+        auto opened = adapt::asio_host::open(io_, {.name = name,
+                                                   .listen = n.address,
+                                                   .directory = folder_ / name,
+                                                   .max_message = max_message_});
         REQUIRE(opened.has_value());
         n.host = *std::move(opened);
         n.program(*n.host);
@@ -81,6 +87,7 @@ private:
 
     std::filesystem::path folder_ =
         std::filesystem::temp_directory_path() / ("coterie_host_suite_" + std::to_string(getpid()));
+    std::size_t max_message_;
     asio::io_context io_;
     std::map<std::string, node> nodes_;
 };
@@ -125,6 +132,11 @@ TEST_CASE("a node on sockets goes back to an older program") {
 TEST_CASE("a message that is too large for the streams on sockets is refused aloud") {
     socket_cluster nodes;
     check_too_large(nodes);
+}
+
+TEST_CASE("a host on sockets tells a protocol its true limits") {
+    socket_cluster nodes(17 << 20);
+    check_traits(nodes);
 }
 
 TEST_CASE("timers of a program on sockets") {

@@ -35,6 +35,18 @@ TEST_CASE("a group waits for room on the disk however often it is tried", "[slow
     CHECK(log.finish() == count);
 }
 
+TEST_CASE("a group may be larger than what the log collects") {
+    sim::disk disk{rng(test::seed())};
+    auto opened = record_log<sim::disk>::open(disk, "log", {.max_collected_bytes = 100});
+    REQUIRE(opened.has_value());
+    group_commit log(new record_log_on<sim::disk>(*std::move(opened)));
+    for (persist_token i = 1; i <= 5; ++i) log.add(i, std::vector<std::byte>(100));
+    log.begin();
+    REQUIRE(log.write());
+    REQUIRE(log.sync());
+    CHECK(log.finish() == 5);
+}
+
 TEST_CASE("a snapshot that covers less than an earlier one is dropped") {
     sim::disk disk{rng(test::seed())};
     const auto open = [&] {

@@ -21,6 +21,7 @@
 #include <coterie/sim/latency.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
+#include <coterie/trace/trace.hpp>
 
 #include "support/catch.hpp"
 #include "support/host_suite.hpp"
@@ -183,6 +184,28 @@ TEST_CASE("a node of a world goes back to an older program") {
 TEST_CASE("a message that is too large for the streams of a world is refused aloud") {
     world_cluster nodes;
     check_too_large(nodes);
+}
+
+TEST_CASE("a host in the world tells a protocol its true limits") {
+    world_cluster nodes(test::seed(), {.max_message = 17 << 20});
+    check_traits(nodes);
+}
+
+TEST_CASE("the trace says that a record was too large for the log") {
+    world_cluster nodes;
+    trace::trace events;
+    nodes.world().record_to(&events);
+    nodes.start("a", [](host& node) { REQUIRE(node.add("mail", test::measuring_postbox())); });
+    nodes.at("a").find<test::measuring_postbox>("mail")->call([](auto& p, steady_time, auto& out) {
+        out.records.push_back({1, std::string(p.told.max_record, 'x')});
+    });
+    nodes.world().run_for(1s);
+    nodes.world().record_to(nullptr);
+    CHECK(nodes.world().at(nodes.id("a")).state() == sim::node_state::down);
+    std::string notes;
+    for (const trace::trace_event& e : events)
+        if (e.kind == trace::trace_kind::note) notes += e.text;
+    CHECK(notes == "records/mail: the record is too large");
 }
 
 TEST_CASE("timers of a program in the world") {

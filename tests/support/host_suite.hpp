@@ -21,6 +21,7 @@
 #include <coterie/core/host.hpp>
 #include <coterie/core/nothing.hpp>
 #include <coterie/core/protocol.hpp>
+#include <coterie/core/record_log.hpp>
 #include <coterie/core/status_text.hpp>
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
@@ -312,6 +313,53 @@ inline void check_too_large(host_cluster& nodes) {
     CHECK(at_b.back().content.number == 3);
     CHECK(nodes.at("a").find<postbox>("mail")->protocol().streams ==
           std::vector{stream_state::too_large});
+}
+
+/// A postbox that keeps what its host tells it, and that can write records.
+struct measuring_postbox : postbox {
+    using record = std::string;
+    using snapshot = std::string;
+    using output = protocol_output<address, message, event, record>;
+
+    host_traits told{};
+    std::size_t received_bytes = 0;
+
+    void run_on(const host_traits& traits) { told = traits; }
+    void restore(persist_token, const snapshot&) {}
+    void replay(persist_token, const record&) {}
+    std::expected<void, error> receive(const address&, const message& m, steady_time, output&) {
+        received_bytes = m.content.size();
+        return {};
+    }
+    void stream_changed(const address&, stream_state s, steady_time, output&) {
+        streams.push_back(s);
+    }
+};
+
+/// The largest message of `host_traits` arrives, and one more byte is refused. Requires: `max_message` of the hosts
+/// is above 16 MiB, where the default limits of a decoder end.
+inline void check_traits(host_cluster& nodes) {
+    for (const char* name : {"a", "b"})
+        nodes.start(name, [](host& node) { REQUIRE(node.add("mail", measuring_postbox())); });
+    hosted<measuring_postbox>& a = *nodes.at("a").find<measuring_postbox>("mail");
+    const measuring_postbox& b = nodes.at("b").find<measuring_postbox>("mail")->protocol();
+    const host_traits told = a.protocol().told;
+    CHECK(told.boot == nodes.at("a").boot());
+    CHECK(told.max_record == record_log_options().max_record_bytes - 1);
+    REQUIRE(told.max_message > decode_limits().max_elements);
+    REQUIRE(told.max_message <= told.limits.max_elements);
+    // The number of a parcel takes one byte, and the length of its content four.
+    const std::size_t largest = told.max_message - 5;
+    for (const std::size_t size : {largest + 1, largest}) {
+        a.call([&](auto&, steady_time, auto& out) {
+            out.messages.push_back(
+                {.to = "b", .message = {0, std::string(size, 'x')}, .via = channel::stream});
+        });
+    }
+    REQUIRE(
+        nodes.run_until([&] { return b.received_bytes + nodes.at("b").status().undecodable > 0; }));
+    CHECK(b.received_bytes == largest);
+    CHECK(a.protocol().streams == std::vector{stream_state::too_large});
 }
 
 /// Timers of the program, in order; and what it says of itself.

@@ -119,7 +119,7 @@ private:
                                     h.random()),
               self(h) {}
         bool deliver(peer_type& from, channel via, std::span<const std::byte> message) override {
-            return self.is_stopping_ || self.receive(from.name, via, message);
+            return self.is_stopping_ || self.receive(from.name, via, message, self.traits().limits);
         }
         void meet(peer_type& who, std::uint64_t boot) override {
             if (std::exchange(who.boot, boot) != boot) self.host::meet(std::string(who.name));
@@ -146,6 +146,12 @@ private:
     void write_group(group_commit& group,
                      callback<void(const std::expected<void, record_log_error>&)> done) override;
     void on_storage_failure(const record_log_error& error) override;
+    [[nodiscard]] host_traits traits() const override {
+        const std::size_t most = network_.options().max_message;
+        return {.boot = boot(),
+                .max_message = most,
+                .limits = coterie::detail::limits_for_messages(most)};
+    }
     void append_status(std::string& out) const override { network().append_to(out); }
 
     void start();
@@ -318,7 +324,7 @@ template <packet_seal Seal>
 void basic_asio_host<Seal>::receive_from_self() {
     std::swap(to_self_, from_self_);
     while (!from_self_.empty()) {
-        if (is_stopping_ || receive(name(), channel::stream, from_self_.front())) {
+        if (is_stopping_ || receive(name(), channel::stream, from_self_.front(), traits().limits)) {
             from_self_.pop();
             continue;
         }

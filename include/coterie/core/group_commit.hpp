@@ -41,6 +41,7 @@ public:
     /// The functions are those of record_log.
     [[nodiscard]] virtual std::uint64_t next() const = 0;
     [[nodiscard]] virtual std::uint64_t covered() const = 0;
+    [[nodiscard]] virtual std::size_t max_record_bytes() const { return ~std::size_t{0}; }
     virtual std::expected<std::vector<std::byte>, error> read_snapshot() = 0;
     virtual std::expected<void, error> replay(
         callback<bool(std::uint64_t, std::span<const std::byte>)> visit) = 0;
@@ -62,6 +63,7 @@ public:
     /// The functions are those of record_log.
     [[nodiscard]] std::uint64_t next() const override { return log_.next(); }
     [[nodiscard]] std::uint64_t covered() const override { return log_.covered(); }
+    [[nodiscard]] std::size_t max_record_bytes() const override { return log_.max_record_bytes(); }
     std::expected<std::vector<std::byte>, error> read_snapshot() override {
         return log_.read_snapshot();
     }
@@ -212,7 +214,12 @@ inline std::expected<void, record_log_error> group_commit::write_records() {
         }
         const std::size_t begin = appended_ == 0 ? 0 : under_way_.ends[appended_ - 1];
         const std::size_t size = under_way_.ends[appended_] - begin;
-        const auto number = log_->append(all.subspan(begin, size));
+        auto number = log_->append(all.subspan(begin, size));
+        // The log also counts its frames, and its limit may be below `most_collected`.
+        if (!number.has_value() && number.error().code == record_log_errc::too_much_collected) {
+            if (auto written = log_->write(); !written.has_value()) return written;
+            number = log_->append(all.subspan(begin, size));
+        }
         if (!number.has_value()) return std::unexpected(number.error());
         ++appended_;
         COTERIE_ASSERT(*number == under_way_.last - (under_way_.ends.size() - appended_));

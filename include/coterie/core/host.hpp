@@ -158,7 +158,8 @@ private:
                              callback<void(const std::expected<void, record_log_error>&)> done) = 0;
     /// Reports that the disk has failed. Records that are not durable yet may be lost: the process must end.
     virtual void on_storage_failure(const record_log_error& error) = 0;
-    /// Returns what protocols are told about this host.
+    /// Returns the boot number and the limits of this host. Its `max_message` counts a whole packet. `add` subtracts the
+    /// packet's header, and takes `max_record` from the log.
     [[nodiscard]] virtual host_traits traits() const { return {.boot = boot_}; }
     /// Appends name=value for each counter of the derived host.
     virtual void append_status(std::string& /*out*/) const {}
@@ -168,6 +169,7 @@ private:
         callback<void()> f;
     };
 
+    [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log) const;
     void store(detail::any_hosted& p);
     void finish_store(detail::any_hosted& p, const std::expected<void, record_log_error>& result);
     void arm();
@@ -479,6 +481,18 @@ inline std::string host::status_text() const {
     return text;
 }
 
+inline host_traits host::traits_for(std::string_view protocol_name, group_commit* log) const {
+    const auto less = [](std::size_t limit, std::size_t header) {
+        return limit < header ? 0 : limit - header;
+    };
+    host_traits told = traits();
+    told.limits.written_by = wire_release::commit_ec43dc4;  // `receive` decodes so.
+    // A packet begins with the name, its length and two versions. A record begins with one version.
+    told.max_message = less(told.max_message, protocol_name.size() + 3);
+    if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
+    return told;
+}
+
 template <hostable_protocol P>
 std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
     if (protocol_name.empty() || protocol_name.size() > max_protocol_name)
@@ -491,7 +505,7 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
         if (!opened.has_value()) return std::unexpected(opened.error());
         log = new group_commit(*opened);
     }
-    if constexpr (requires { p.run_on(host_traits()); }) p.run_on(traits());
+    if constexpr (requires { p.run_on(host_traits()); }) p.run_on(traits_for(protocol_name, log));
     auto* const added = new hosted<P>(*this, std::string(protocol_name), std::move(p));
     added->log_ = log;
     if constexpr (persistent_protocol<P>) {

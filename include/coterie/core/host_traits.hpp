@@ -26,4 +26,20 @@ struct host_traits {
     decode_limits limits{};
 };
 
+namespace detail {
+
+/// Returns limits that admit a message of this size, with the memory for each byte that the defaults give to 16 MiB.
+[[nodiscard]] constexpr decode_limits limits_for_messages(std::size_t max_message) noexcept {
+    constexpr std::size_t most = ~std::size_t{0};
+    decode_limits limits;
+    if (max_message <= limits.max_elements) return limits;
+    const std::size_t factor = limits.max_memory / limits.max_elements;
+    limits.max_memory = max_message > most / factor ? most : max_message * factor;
+    limits.max_elements = max_message;
+    if (limits.max_bytes < max_message) limits.max_bytes = max_message;
+    return limits;
+}
+
+}  // namespace detail
+
 }  // namespace coterie::inline v0

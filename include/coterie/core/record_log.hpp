@@ -111,6 +111,12 @@ public:
     [[nodiscard]] std::uint64_t synced() const noexcept { return std::max(synced_, covered_); }
     /// Returns the number up to which the snapshot covers all records. 0: there is no snapshot.
     [[nodiscard]] std::uint64_t covered() const noexcept { return covered_; }
+    /// Returns the size of the largest record that `append` takes.
+    [[nodiscard]] std::size_t max_record_bytes() const noexcept {
+        // No write() makes room for a record above max_collected_bytes.
+        return static_cast<std::size_t>(
+            std::min(options_.max_record_bytes, options_.max_collected_bytes));
+    }
 
     /// Returns the latest snapshot. It is empty if there is none. Errors: damaged, files_failed.
     [[nodiscard]] result<std::vector<std::byte>> read_snapshot() const;
@@ -237,9 +243,8 @@ auto record_log<Files>::append(std::span<const std::byte> record) -> result<std:
         return std::unexpected(usable.error());
     if (leftovers_.has_value())
         if (const auto done = repair(); !done.has_value()) return std::unexpected(done.error());
-    // No write() makes room for a record above max_collected_bytes.
-    if (record.size() > options_.max_record_bytes || record.size() > options_.max_collected_bytes)
-        return detail::log_error(record_log_errc::record_too_large);
+    if (record.size() > max_record_bytes())
+        return detail::log_error(record_log_errc::record_too_large, files_.directory());
     if (collected_.size() + record.size() > options_.max_collected_bytes)
         return detail::log_error(record_log_errc::too_much_collected);
     collect(record);

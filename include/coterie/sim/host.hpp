@@ -38,8 +38,10 @@
 #include <coterie/core/host.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/core/record_frame.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/record_log_error.hpp>
+#include <coterie/core/text.hpp>
 #include <coterie/sim/anchor.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/network.hpp>
@@ -184,8 +186,16 @@ private:
     std::expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
     void write_group(group_commit& group,
                      callback<void(const std::expected<void, record_log_error>&)> done) override;
-    void on_storage_failure(const record_log_error& /*error*/) override {
+    void on_storage_failure(const record_log_error& error) override {
+        // The disk is sound then, so nothing else in the trace explains the crash.
+        if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
         self_.world().crash(self_.id());
+    }
+    [[nodiscard]] host_traits traits() const override {
+        const std::size_t most = std::min(net_.limits_.max_message, net_.limits_.max_queue);
+        return {.boot = boot(),
+                .max_message = most,
+                .limits = coterie::detail::limits_for_messages(most)};
     }
 
     node& self_;
@@ -255,7 +265,7 @@ inline void host::take(trace::node_id from, const packet& p) {
     if (met_.size() <= from) met_.resize(self_.world().node_count());
     if (std::exchange(met_[from], p.boot) != p.boot) meet(peer);
     const channel via = p.stream == 0 ? channel::datagram : channel::stream;
-    if (!receive(peer, via, p.bytes) && p.stream != 0) refuse(from, p.stream);
+    if (!receive(peer, via, p.bytes, traits().limits) && p.stream != 0) refuse(from, p.stream);
 }
 
 // What comes after a gap belongs to a broken stream: this program was started anew, or something was lost.
@@ -300,7 +310,7 @@ inline void host::transmit(const std::string& to, channel via, std::span<const s
 }
 
 inline void host::send_in_stream(trace::node_id to, packet p) {
-    if (p.bytes.size() > std::min(net_.limits_.max_message, net_.limits_.max_queue))
+    if (p.bytes.size() > traits().max_message)
         return change_stream(self_.world().at(to).name(), stream_state::too_large);
     outgoing_stream& out = outgoing_[to];
     const std::uint64_t waiting = net_.streams_.waiting(self_.id(), to);
@@ -331,7 +341,16 @@ inline void host::set_alarm(std::optional<steady_time> when) {
 }
 
 inline std::expected<any_record_log*, host_error> host::open_log(const std::string& protocol_name) {
-    auto log = record_log<disk>::open(self_.disk(), "records/" + protocol_name);
+    // As on sockets, the log has room for the largest message and 64 KiB more.
+    constexpr std::uint64_t around = 64 << 10;
+    const std::uint64_t largest =
+        std::clamp<std::uint64_t>(traits().max_message,
+                                  record_log_options().max_record_bytes - around,
+                                  coterie::detail::record_frame::max_size - around) +
+        around;
+    auto log =
+        record_log<disk>::open(self_.disk(), "records/" + protocol_name,
+                               {.max_record_bytes = largest, .max_collected_bytes = 4 * largest});
     if (log.has_value()) return new record_log_on<disk>(*std::move(log));
     if (log.error().code == record_log_errc::no_space) finds_no_room_ = true;
     return std::unexpected(storage_error(log.error()));
