@@ -57,6 +57,9 @@ public:
             {"a crash may leave anything after the last sync", &record_log_cases::cuts_torn_tail},
             {"any bit that rots is found", &record_log_cases::finds_rot},
             {"a file that is missing or too short is found", &record_log_cases::finds_gaps},
+            {"a log that went back in time is refused", &record_log_cases::finds_lost_end},
+            {"a snapshot that is gone is found", &record_log_cases::finds_lost_snapshot},
+            {"the high-water mark may lag, be torn or be gone", &record_log_cases::bears_old_marks},
             {"a file of a later version is refused", &record_log_cases::refuses_versions},
             {"limits and preconditions of a call", &record_log_cases::keeps_limits},
         };
@@ -70,6 +73,8 @@ public:
 
 private:
     static constexpr const char* first_name = "00000000000000000001.log";
+
+    static constexpr const char* mark_name = "durable";
 
     log open(const record_log_options& options = {}) {
         auto opened = log::open(storage_.files(), storage_.directory, options);
@@ -93,10 +98,12 @@ private:
         return all;
     }
 
+    /// Returns the names of all files but the high-water mark.
     std::vector<std::string> names() {
         std::vector<std::string> all;
         const auto found = storage_.files().list(storage_.directory).value();
-        for (const file_entry& f : found) all.push_back(f.name);
+        for (const file_entry& f : found)
+            if (f.name != mark_name) all.push_back(f.name);
         std::sort(all.begin(), all.end());
         return all;
     }
@@ -111,6 +118,21 @@ private:
         REQUIRE(storage_.files().append(path(name), data));
     }
     std::string path(const std::string& name) { return storage_.directory + '/' + name; }
+
+    /// Checks that the log is refused because of a file, and that no file changes.
+    void check_missing(const std::string& name) {
+        const auto contents = [this] {
+            std::vector<bytes> all{content(mark_name)};
+            for (const std::string& n : names()) all.push_back(content(n));
+            return all;
+        };
+        put("segment.new", bytes_of("a repair would remove this"));
+        const auto before = contents();
+        const record_log_error why = refusal();
+        REQUIRE(why.code == record_log_errc::missing);
+        REQUIRE(why.file == path(name));
+        REQUIRE(contents() == before);
+    }
 
     void keeps_records() {
         {
@@ -297,6 +319,7 @@ private:
         }
         const std::string last = "00000000000000000003.log";
         const bytes whole = content(last);
+        const bytes mark = content(mark_name);
         const std::size_t begin = coterie::detail::log_file_header::size;
         const std::size_t frame = coterie::detail::record_frame::header_size;
         const std::size_t ends[] = {begin + frame + 5, begin + 2 * frame + 9,
@@ -312,6 +335,7 @@ private:
         const auto check = [&](const bytes& left, std::size_t whole_bytes) {
             put(first_name, synced);
             put(last, left);
+            put(mark_name, mark);
             log l = open();
             REQUIRE(records(l) == expected(whole_bytes));
             // It goes on from there, and stays so.
@@ -428,15 +452,98 @@ private:
         CHECK(refusal().code == record_log_errc::missing);
     }
 
+    // Each beginning of the last segment is also an older copy of it.
+    void finds_lost_end() {
+        for (const char* last : {first_name, "00000000000000000004.log"}) {
+            {
+                log l = open();
+                for (const char* text : {"one", "two", "three"}) {
+                    append(l, text);
+                    REQUIRE(l.sync());
+                }
+            }
+            const bytes whole = content(last);
+            const std::size_t end = whole.size() - coterie::detail::record_frame::header_size;
+            for (std::size_t size = coterie::detail::log_file_header::size; size < end; ++size) {
+                CAPTURE(last, size);
+                put(last, std::span(whole).first(size));
+                check_missing(last);
+            }
+            REQUIRE(storage_.files().remove(path(last)));
+            check_missing(last);
+            put(last, whole);
+        }
+        CHECK(open().next() == 7);
+    }
+
+    // The second snapshot is a state from elsewhere, which no record replaces.
+    void finds_lost_snapshot() {
+        log l = open();
+        append(l, "one");
+        REQUIRE(l.sync());
+        for (const std::uint64_t covers : {1U, 9U}) {
+            REQUIRE(l.begin_snapshot(covers));
+            REQUIRE(l.finish_snapshot());
+            const std::string name = std::string(19, '0') + std::to_string(covers) + ".snapshot";
+            const bytes whole = content(name);
+            REQUIRE(storage_.files().remove(path(name)));
+            check_missing(name);
+            put(name, whole);
+        }
+        CHECK(open().next() == 10);
+    }
+
+    // ec43dc4 leaves the file as it is, while it adds and removes segments and snapshots.
+    void bears_old_marks() {
+        log l = open({.segment_bytes = 1});
+        append(l, "one");
+        REQUIRE(l.sync());
+        REQUIRE(l.begin_snapshot(1));
+        REQUIRE(l.finish_snapshot());
+        append(l, "two");
+        REQUIRE(l.sync());
+        const bytes old = content(mark_name);
+        REQUIRE(l.begin_snapshot(2));
+        REQUIRE(l.finish_snapshot());
+        append(l, "three");
+        REQUIRE(l.sync());
+        const std::string last = "00000000000000000003.log";
+        const bytes whole = content(last);
+        const auto check = [&] {
+            l = open();
+            REQUIRE(records(l) == "3:three ");
+            // The open has brought the mark up to date.
+            put(last, std::span(whole).first(coterie::detail::log_file_header::size));
+            check_missing(last);
+            put(last, whole);
+        };
+        REQUIRE(storage_.files().remove(path(mark_name)));
+        check();
+        for (std::size_t i = 0; i <= old.size(); ++i) {
+            CAPTURE(i);
+            put(mark_name, std::span(old).first(i));
+            check();
+            if (i == old.size()) break;
+            bytes rotten = old;
+            rotten[i] ^= std::byte{0x40};
+            put(mark_name, rotten);
+            check();
+        }
+    }
+
     void refuses_versions() {
         (void)open();
-        bytes later = content(first_name);
-        later[7] = std::byte{2};
-        const auto sum = crc32c(std::span<const std::byte>(later).first(20));
-        coterie::detail::store<std::endian::little>(sum, later.data() + 20);
-        put(first_name, later);
-        CHECK(refusal() == record_log_error{.code = record_log_errc::unsupported_version,
-                                            .file = path(first_name)});
+        for (const char* name : {first_name, mark_name}) {
+            const bytes whole = content(name);
+            bytes later = whole;
+            later[7] = std::byte{2};
+            const auto sum = crc32c(std::span<const std::byte>(later).first(20));
+            coterie::detail::store<std::endian::little>(sum, later.data() + 20);
+            put(name, later);
+            CHECK(refusal() == record_log_error{.code = record_log_errc::unsupported_version,
+                                                .file = path(name)});
+            put(name, whole);
+        }
     }
 
     void keeps_limits() {

@@ -214,6 +214,36 @@ TEST_CASE(
     CHECK(count_records(l) == 1);
 }
 
+TEST_CASE("a segment that is removed after a loss of power is found") {
+    simulated machine;
+    machine.disk.set_profile({.survival = 0, .tearing = 0});
+    for (int start = 0; start < 2; ++start) {
+        disk_log l = opened(machine.disk);
+        REQUIRE(l.append(bytes_of("synced")));
+        REQUIRE(l.sync());
+    }
+    machine.disk.crash();
+    REQUIRE(machine.disk.remove("log/00000000000000000002.log"));
+    const auto refused = disk_log::open(machine.disk, "log");
+    REQUIRE_FALSE(refused.has_value());
+    CHECK(to_string(refused.error()) ==
+          "log/00000000000000000002.log: records are missing; restore the newest content of this "
+          "file, or treat the whole directory as a lost disk");
+}
+
+TEST_CASE("the file of the high-water mark stays small, and names the last sync") {
+    simulated machine;
+    disk_log l = opened(machine.disk);
+    bool is_synced = true;
+    for (int i = 0; i < 5000; ++i) is_synced &= l.append({}) && l.sync();
+    REQUIRE(is_synced);
+    CHECK(machine.disk.read("log/durable").size() < 100'000);
+    const std::string segment = "log/00000000000000000001.log";
+    // The last record and its sync marker take 48 bytes.
+    REQUIRE(machine.disk.truncate(segment, machine.disk.read(segment).size() - 48));
+    CHECK_FALSE(disk_log::open(machine.disk, "log").has_value());
+}
+
 TEST_CASE("a record may hold the bytes of a log") {
     // Bytes of which a client hopes that they say: record 2 is durable.
     simulated other;

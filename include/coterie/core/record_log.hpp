@@ -15,7 +15,8 @@
 //
 // The log tells damage from the traces of a crash, because it knows which records were durable. Each record says which
 // ones before it were. After a sync a mark says it of all. If a bad record was durable, it is damaged, and `open`
-// refuses the log. Otherwise a crash left it, and the log ends there.
+// refuses the log. Otherwise a crash left it, and the log ends there. A small file beside the segments holds the log's
+// high-water mark, so `open` also refuses a log whose last segment was cut short or removed.
 //
 // Source: Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018 (a checksum alone cannot
 // tell a crash from damage); Rebello et al., "Can applications recover from fsync failures?", ATC 2020; Pillai et al.,
@@ -37,6 +38,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/bits.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/log_progress.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/log_files.hpp>
@@ -87,8 +89,8 @@ public:
     template <class T>
     using result = std::expected<T, record_log_error>;
 
-    /// Opens a log or makes a new one. Reads all records after the snapshot and checks them. A log that is damaged or of
-    /// a later version is not changed.
+    /// Opens a log or makes a new one. Reads all records after the snapshot and checks them. A log that is damaged, has lost
+    /// durable records or is of a later version is not changed.
     ///
     /// Errors: bad_option, damaged with the place, missing, unsupported_version, no_log, no_space, files_failed.
     static result<record_log> open(Files& files, std::string directory,
@@ -184,6 +186,10 @@ private:
         return reader::open(files_.files(), path(s), s.size, s.first);
     }
 
+    [[nodiscard]] detail::log_progress progress() const noexcept {
+        return {.synced = synced(), .covered = covered_, .segment = segments_.back().first};
+    }
+
     void collect(std::span<const std::byte> record);
     result<void> begin_segment();
     result<void> add_segment(segment fresh);
@@ -195,11 +201,13 @@ private:
 
     result<void> recover();
     result<void> check_snapshots(const std::vector<file_entry>& found);
+    result<void> check_progress(const std::vector<file_entry>& found);
     result<void> check_segments();
     result<void> end_after_crash(reader& last);
     result<void> copy_records(segment from, std::uint64_t end);
 
     detail::log_files<Files> files_;
+    detail::progress_file<Files> progress_;
     record_log_options options_;
     std::uint32_t salt_ = 0;
 
@@ -276,7 +284,7 @@ auto record_log<Files>::sync() -> result<void> {
 }
 
 // The records are durable even if the mark fails; the next call then says that the log is unusable. The mark itself need not be
-// durable. Without it the rot of the last group looks like a crash.
+// durable. Without it and the high-water mark, the rot of the last group looks like a crash.
 template <file_system Files>
 void record_log<Files>::mark_synced() {
     synced_ = written_;
@@ -285,6 +293,7 @@ void record_log<Files>::mark_synced() {
     all.encode(salt_, mark);
     segment& last = segments_.back();
     (void)files_.put(path(last), last.size, mark);
+    progress_.append(files_, progress(), salt_);
 }
 
 // A segment has its name only when it is whole, and when all records before it are durable.
@@ -309,7 +318,7 @@ auto record_log<Files>::add_segment(segment fresh) -> result<void> {
     segments_.push_back(fresh);
     appending_ = true;
     remove_covered();
-    return {};
+    return progress_.replace(files_, progress(), salt_);
 }
 
 template <file_system Files>
@@ -403,7 +412,7 @@ auto record_log<Files>::finish_snapshot() -> result<void> {
     snapshot_size_ = finished.size;
     if (covered_ >= next_) skip_to_covered();
     remove_covered();
-    return {};
+    return progress_.replace(files_, progress(), salt_);
 }
 
 // The next record begins a segment, after a gap that only covered records have left.
@@ -450,6 +459,7 @@ auto record_log<Files>::recover() -> result<void> {
     salt_ = static_cast<std::uint32_t>(
         hash_of(options_.key, files_.directory(), segments_.empty() ? 0 : segments_.back().first));
     if (const auto done = check_snapshots(*found); !done.has_value()) return done;
+    if (const auto done = check_progress(*found); !done.has_value()) return done;
     if (!segments_.empty()) {
         if (const auto done = check_segments(); !done.has_value()) return done;
         return options_.defer_repair ? result<void>() : repair();
@@ -474,7 +484,9 @@ auto record_log<Files>::repair() -> result<void> {
         if (!copied.has_value()) return copied;
     }
     leftovers_.reset();
-    return {};
+    // The high-water mark lags after a loss of power, and after ec43dc4 has written the log.
+    if (segments_.empty() || progress_.last() == progress()) return {};
+    return progress_.replace(files_, progress(), salt_);
 }
 
 // The latest one counts, and `repair` removes those before it. Files of other names are left alone.
@@ -494,8 +506,22 @@ auto record_log<Files>::check_snapshots(const std::vector<file_entry>& found) ->
     std::vector<std::string>& leftovers = leftovers_.emplace();
     for (const file_entry& f : found)
         if (detail::number_in(f.name, ".snapshot").value_or(covered_) != covered_ ||
-            f.name == "segment.new" || f.name == "snapshot.new")
+            f.name == "segment.new" || f.name == "snapshot.new" || f.name == progress_.new_name)
             leftovers.push_back(f.name);
+    return {};
+}
+
+// The snapshot and the newest segment must be those that the high-water mark names, or later ones.
+template <file_system Files>
+auto record_log<Files>::check_progress(const std::vector<file_entry>& found) -> result<void> {
+    for (const file_entry& f : found)
+        if (f.name == progress_.name)
+            if (const auto done = progress_.read(files_, f.size); !done.has_value()) return done;
+    const detail::log_progress& was = progress_.last();
+    if (covered_ < was.covered)
+        return detail::log_error(record_log_errc::missing, files_.path(was.covered, ".snapshot"));
+    if ((segments_.empty() ? 0 : segments_.back().first) < was.segment)
+        return detail::log_error(record_log_errc::missing, files_.path(was.segment, ".log"));
     return {};
 }
 
@@ -531,6 +557,8 @@ auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
         return detail::log_error(record_log_errc::damaged, last.path(), last.offset());
     synced_ = written_ = std::max(*synced, covered_);
     next_ = std::max(written_ + 1, last.number());
+    if (next_ <= progress_.last().synced)
+        return detail::log_error(record_log_errc::missing, last.path(), last.offset());
     return {};
 }
 

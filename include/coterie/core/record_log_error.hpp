@@ -26,7 +26,8 @@ enum class record_log_errc : std::uint8_t {
     /// Bytes that were durable have changed. To do: restore a backup, or start from an empty disk and copy
     /// from other nodes.
     damaged,
-    /// Records are missing because a file was removed. To do: restore the file, or start from an empty disk.
+    /// Durable records are missing because a file was removed, cut short or replaced by an older copy. To do: restore
+    /// the file, or treat the directory as a lost disk.
     missing,
     /// A later version of the library wrote the file. To do: use that version.
     unsupported_version,
@@ -84,6 +85,10 @@ struct record_log_error {
         }
         if (!file.empty()) out.append(": ");
         out.append(code == record_log_errc::files_failed ? describe(cause) : describe(code));
+        if (code == record_log_errc::missing)
+            out.append(
+                "; restore the newest content of this file, or treat the whole directory as a lost "
+                "disk");
         if (option.empty()) return;
         out.append(": ");
         out.append(option);
