@@ -129,7 +129,7 @@ private:
         if (!reply_.empty()) put(from, reply_);
         if (!r.has_value()) {
             // A seed may lead back here, and is then greeted now and again.
-            if (r.error() != session_errc::same_name) ++net_.status().bad_packets;
+            if (r.error() != session_errc::same_name) net_.count_bad(packet, r.error());
             return;
         }
         l.has_heard = true;

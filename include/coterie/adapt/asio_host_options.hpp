@@ -39,7 +39,8 @@ struct asio_host_options {
     std::string listen = "127.0.0.1:7101";
     /// Where other nodes reach this one, if that is not where it listens.
     std::string advertise = {};
-    std::map<std::string, std::string> peers = {};  ///< the addresses of other nodes, by name
+    /// The addresses of other nodes, by name. They win over addresses from `learn` and from protocols.
+    std::map<std::string, std::string> peers = {};
     /// Addresses at which to look for nodes of any name. They are resolved again while nobody answers.
     std::vector<std::string> seeds = {};
     /// The folder for records. Each protocol has a log in `<directory>/<protocol>`. The folder is created if its parent
@@ -129,6 +130,8 @@ struct network_status {
     std::uint64_t bad_packets = 0;  ///< packets that no peer can have sent
     std::uint64_t refused_connections =
         0;  ///< connections that were closed before they proved who they are
+    /// Bad packets that begin a handshake with another `cluster` or another key. The seal does not tell which.
+    std::uint64_t foreign_handshakes = 0;
 
     /// Appends name=value for each field.
     void append_to(std::string& out) const {
@@ -144,6 +147,7 @@ struct network_status {
         append_field(out, "broken", broken);
         append_field(out, "bad_packets", bad_packets);
         append_field(out, "refused_connections", refused_connections);
+        append_field(out, "foreign_handshakes", foreign_handshakes);
     }
 
     friend bool operator==(const network_status&, const network_status&) = default;

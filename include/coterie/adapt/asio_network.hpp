@@ -96,12 +96,11 @@ struct peer {
     }
     /// The address to try: another one each time, where several are known. Empty: none is.
     [[nodiscard]] const std::string& address(std::size_t attempt) const noexcept {
-        const std::string* known[3] = {};
-        std::size_t count = 0;
-        for (const std::string* a : {&configured, &told, &learned})
-            if (!a->empty() && std::find(known, known + count, a) == known + count)
-                known[count++] = a;
-        return count == 0 ? configured : *known[attempt % count];
+        // A learned address may come from a backup and lead to the cluster that was copied, so it never stands in for a
+        // configured one. A told address comes from a handshake of this process.
+        const std::string& first = configured.empty() ? told : configured;
+        const std::string& second = configured.empty() ? learned : told;
+        return first.empty() || (attempt % 2 == 1 && !second.empty()) ? second : first;
     }
 };
 
@@ -157,6 +156,15 @@ public:
                              .peer = peer,
                              .boot = boot_},
                             seal_, entropy_);
+    }
+
+    /// Counts a packet that a session has refused.
+    void count_bad(std::span<const std::byte> packet, session_errc why) noexcept {
+        ++status_.bad_packets;
+        const bool is_foreign =
+            why == session_errc::broken_seal || why == session_errc::unknown_key;
+        if (is_foreign && static_cast<packet_type>(packet[0]) == packet_type::hello)
+            ++status_.foreign_handshakes;
     }
 
     /// The node of that name, or null.
