@@ -27,6 +27,7 @@
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/file_system.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
@@ -374,6 +375,49 @@ TEST_CASE("hosts with another key, or of another cluster, are not heard") {
     }));
     CHECK(box.protocol().texts == texts{"b", "b"});
     CHECK(a->network().peers == 1);
+}
+
+TEST_CASE("a handshake of another cluster is counted apart from other bad packets") {
+    asio::io_context io;
+    const channel via = GENERATE(channel::datagram, channel::stream);
+    node a(io, {.name = "a"});
+    stream_peer noise(io, a.host->address(), "noise");
+    noise.send_frame(std::vector<std::byte>(10));
+    REQUIRE(run_until(io, [&] { return a.host->network().bad_packets == 1; }));
+    CHECK(a.host->status_text().contains(" foreign_handshakes=0"));
+    node b(io, {.name = "b", .cluster = "other", .peers = {{"a", a.host->address()}}});
+    b.send("a", "hello", via);
+    REQUIRE(run_until(io, [&] { return a.host->network().bad_packets > 1; }));
+    CHECK(a.host->network().foreign_handshakes == a.host->network().bad_packets - 1);
+}
+
+TEST_CASE("a learned address is never tried for a configured peer, even while that one is down") {
+    asio::io_context io;
+    node live(io, {.name = "b"});
+    asio_host_options options{.name = "a", .connect_timeout = 200ms};
+    // This node listens where b is configured, and answers to no handshake of a's cluster.
+    const node deaf(io, {.name = "b", .cluster = "other"});
+    options.peers = {{"b", deaf.host->address()}};
+    options.reconnect = {.base = 1ms, .cap = 2ms};
+    node restored(io, std::move(options));
+    CHECK(restored.host->learn("b", live.host->address()));
+    REQUIRE(run_until(io, [&] {
+        for (const channel via : {channel::datagram, channel::stream}) restored.send("b", "", via);
+        const adapt::network_status tried = restored.host->network();
+        return !live.texts().empty() || (tried.unreachable > 0 && tried.broken > 0);
+    }));
+    CHECK(live.host->network().bytes_received == 0);
+}
+
+TEST_CASE("a configured peer that has moved is reached where it says that it is") {
+    asio::io_context io;
+    const std::string left = node(io, {.name = "b"}).host->address();
+    node a(io, {.name = "a", .peers = {{"b", left}}});
+    node b(io, {.name = "b", .peers = {{"a", a.host->address()}}});
+    b.send("a", "hello");
+    REQUIRE(run_until(io, [&] { return !a.texts().empty(); }));
+    a.send("b", "welcome", channel::stream);
+    REQUIRE(run_until(io, [&] { return b.texts() == texts{"welcome"}; }));
 }
 
 // --- streams ---------------------------------------------------------------------------------------
@@ -770,6 +814,20 @@ TEST_CASE("a host whose disk has failed closes, says why, and sends nothing more
     run_for(io, 20ms);
     CHECK(b.texts().empty());
     CHECK(writer->protocol().noted == 0);
+}
+
+TEST_CASE("a host that stops because its sync found no room says that the disk is full") {
+    asio::io_context io;
+    disk_switch disk;
+    disk.is_broken = true;
+    disk.cause = file_errc::no_space;
+    node a(io, {.name = "a", .open_log = switched_logs(disk)});
+    a.host->add("diary", diary()).value()->call([](diary& d, steady_time, diary::output& out) {
+        d.note("1", out);
+    });
+    REQUIRE(run_until(io, [&] { return !a.host->failure().empty(); }));
+    CHECK(a.host->status().is_disk_full);
+    CHECK(a.host->storage_problem() == "diary/1.log: the disk is full");
 }
 
 // --- time, threads, the end ------------------------------------------------------------------------

@@ -30,6 +30,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/file_system.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/record_log_error.hpp>
@@ -168,6 +169,7 @@ struct disk_switch {
     std::atomic<bool> is_held = false;
     std::atomic<bool> is_broken = false;
     std::atomic<int> syncs = 0;
+    file_errc cause = file_errc::io_error;
 
     void hold() { is_held = true; }
     void let_go() {
@@ -195,8 +197,8 @@ public:
         by_.is_held.wait(true);
         ++by_.syncs;
         if (by_.is_broken)
-            return std::unexpected(
-                error{.code = record_log_errc::files_failed, .file = "diary/1.log"});
+            return std::unexpected(error{
+                .code = record_log_errc::files_failed, .file = "diary/1.log", .cause = by_.cause});
         return {};
     }
     std::expected<void, error> begin_snapshot(std::uint64_t) override { return {}; }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstddef>
@@ -21,6 +22,7 @@
 #include <vector>
 
 #include <coterie/core/file_system.hpp>
+#include <coterie/core/host_status.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/record_log_error.hpp>
@@ -249,6 +251,17 @@ TEST_CASE("a full disk loses nothing that was appended to real files") {
     CHECK(child.output == "y");
     posix_files files;
     CHECK(opened(files, directory).next() == 3);
+}
+
+TEST_CASE("no room, no quota and a limit of the file's size are all a full disk") {
+    for (const int error : {ENOSPC, EDQUOT, EFBIG}) {
+        errno = error;
+        const file_errc cause = adapt::detail::file_error();
+        CHECK(cause == file_errc::no_space);
+        // A new directory and a sync fail with the cause alone.
+        CHECK(storage_error({.code = record_log_errc::files_failed, .file = "log", .cause = cause})
+                  .code == host_errc::disk_full);
+    }
 }
 
 TEST_CASE("real files fail as the system says") {

@@ -29,6 +29,7 @@
 
 using namespace std::chrono_literals;
 using namespace coterie;
+using test::own_version;
 using test::parcel;
 using test::postbox;
 using test::promiser;
@@ -134,6 +135,24 @@ struct echo : test::quiet_protocol {
     }
 };
 
+/// Stores each message that it receives.
+struct version_notes : test::quiet_protocol {
+    using message = own_version;
+    using event = nothing;
+    using record = own_version;
+    using snapshot = own_version;
+    using output = protocol_output<address, message, event, record>;
+
+    std::vector<int> replayed{};
+
+    void restore(persist_token, const snapshot&) {}
+    void replay(persist_token, const record& r) { replayed.push_back(r.version); }
+    std::expected<void, error> receive(const address&, const message& m, steady_time, output& out) {
+        out.records.push_back({++received, m});
+        return {};
+    }
+};
+
 void ask(world_cluster& nodes, const std::string& from, const std::string& to) {
     nodes.at(from).find<promiser>("promises")->call([&](auto&, steady_time, auto& out) {
         out.messages.push_back({to, {0, "more"}});
@@ -189,6 +208,21 @@ TEST_CASE("a message that is too large for the streams of a world is refused alo
 TEST_CASE("a host in the world tells a protocol its true limits") {
     world_cluster nodes(test::seed(), {.max_message = 17 << 20});
     check_traits(nodes);
+}
+
+TEST_CASE("a value that names its version is sent and stored in that version") {
+    world_cluster nodes;
+    for (const char* name : {"a", "b"})
+        nodes.start(name, [](host& node) { REQUIRE(node.add("notes", version_notes())); });
+    // Without `version_of`, a would send version 1 to a node that it has not heard, and b would store version 2.
+    for (const std::uint8_t version : {std::uint8_t{2}, std::uint8_t{1}}) {
+        nodes.at("a").find<version_notes>("notes")->call([&](auto&, steady_time, auto& out) {
+            out.messages.push_back({.to = "b", .message = {version}});
+        });
+        nodes.world().run_for(1s);
+    }
+    nodes.restart("b");
+    CHECK(nodes.at("b").find<version_notes>("notes")->protocol().replayed == std::vector{2, 1});
 }
 
 TEST_CASE("the trace says that a record was too large for the log") {
@@ -259,10 +293,13 @@ TEST_CASE("a full disk holds answers back, and loses nothing") {
     nodes.world().run_for(1s);
     CHECK(heard == 1);
     CHECK(nodes.at("server").status().is_disk_full);
+    CHECK(nodes.at("server").storage_problem() ==
+          "records/promises/00000000000000000001.log: the disk is full");
     nodes.disk("server").set_profile({});
     nodes.world().run_for(1s);
     CHECK(heard == 1 + 2 + 3 + 4);
     CHECK_FALSE(nodes.at("server").status().is_disk_full);
+    CHECK(nodes.at("server").storage_problem().empty());
 }
 
 TEST_CASE("a node that finds no room to start is started again until there is") {

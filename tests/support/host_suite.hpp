@@ -78,7 +78,24 @@ struct greeter : quiet_protocol {
     }
 };
 
+/// A value whose only content is the version in which it was encoded.
+struct own_version {
+    std::uint8_t version = 0;
+};
+
 }  // namespace coterie::test
+
+template <>
+struct coterie::versioned_codec<coterie::test::own_version> {
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+
+    static std::uint8_t version_of(const test::own_version& x) { return x.version; }
+    static void encode(writer&, const test::own_version&, std::uint8_t) {}
+    static std::expected<test::own_version, decode_error> decode(reader&, std::uint8_t version) {
+        return test::own_version{version};
+    }
+};
 
 template <std::uint8_t Newest>
 struct coterie::versioned_codec<coterie::test::greeting<Newest>> {

@@ -372,13 +372,13 @@ std::expected<any_record_log*, host_error> basic_asio_host<Seal>::open_log(
     if (options.open_log) return options.open_log(protocol_name);
     if (options.directory.empty())
         return std::unexpected(host_error{host_errc::no_storage, protocol_name});
-    const auto fail = [](std::string what, const char* why) {
-        return std::unexpected(host_error{host_errc::storage, (std::move(what) += ": ") += why});
-    };
     if (protocol_name.front() == '.' || protocol_name.find('/') != std::string::npos)
-        return fail(protocol_name, "not the name of a directory");
+        return std::unexpected(
+            host_error{host_errc::storage, protocol_name + ": not the name of a directory"});
     if (const auto taken = files_.take_directory(options.directory); !taken.has_value())
-        return fail(options.directory, describe(taken.error()));
+        return std::unexpected(storage_error({.code = record_log_errc::files_failed,
+                                              .file = options.directory,
+                                              .cause = taken.error()}));
     auto files = std::make_unique<posix_files>();
     record_log_options deferred = options.log;
     deferred.defer_repair = true;

@@ -84,7 +84,8 @@ public:
 
     /// Returns the address where peers reach this node, as a text that you can pass on to them.
     [[nodiscard]] virtual std::string address() const = 0;
-    /// Tells the host the address of a node. Returns: false if the text is no address.
+    /// Tells the host the address of a node. An address in the host's options wins over it.
+    /// Returns: false if the text is no address.
     virtual bool learn(const std::string& peer, std::string_view address) = 0;
     /// Sets the handler for peers. `handler(name)` is called when a node answers for the first time, and when it has
     /// started again.
@@ -111,6 +112,8 @@ public:
 
     /// Returns the counters of the host.
     [[nodiscard]] host_status status() const noexcept;
+    /// Returns why records are not written now, as "data/raft/segment.new: the disk is full". It is empty if they are.
+    [[nodiscard]] std::string storage_problem() const;
     /// Returns the status of the host and of each protocol, one line for each.
     [[nodiscard]] std::string status_text() const;
 
@@ -466,8 +469,16 @@ void hosted<P>::send(const outgoing<std::string, message>& m) {
 inline host_status host::status() const noexcept {
     host_status all = status_;
     for (const detail::any_hosted* p : protocols_)
-        all.is_disk_full = all.is_disk_full || p->is_disk_full_;
+        if (const auto& why = p->problem_;
+            why.has_value() && (why->is_disk_full() || can_repeat(why->code)))
+            all.is_disk_full = true;
     return all;
+}
+
+inline std::string host::storage_problem() const {
+    for (const detail::any_hosted* p : protocols_)
+        if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
+    return {};
 }
 
 inline std::string host::status_text() const {
@@ -614,8 +625,8 @@ inline void host::store(detail::any_hosted& p) {
 
 inline void host::finish_store(detail::any_hosted& p,
                                const std::expected<void, record_log_error>& result) {
-    p.is_disk_full_ = !result.has_value() && can_repeat(result.error().code);
-    if (p.is_disk_full_) {
+    p.problem_ = result.has_value() ? std::nullopt : std::optional(result.error());
+    if (!result.has_value() && can_repeat(result.error().code)) {
         return after(disk_full_retry, [this, &p] {
             write_group(*p.log_, [this, &p](const auto& again) { finish_store(p, again); });
         });

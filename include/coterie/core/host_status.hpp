@@ -57,8 +57,7 @@ struct host_error {
 
 /// Returns the host's error for an error of the log.
 [[nodiscard]] inline host_error storage_error(const record_log_error& why) {
-    const bool is_full = why.code == record_log_errc::no_space;
-    return {is_full ? host_errc::disk_full : host_errc::storage, to_string(why)};
+    return {why.is_disk_full() ? host_errc::disk_full : host_errc::storage, to_string(why)};
 }
 
 /// The counters of a host.
@@ -70,7 +69,7 @@ struct host_status {
     std::uint64_t refused = 0;           ///< messages that their protocol refused
     std::uint64_t overloaded = 0;        ///< messages refused because too much waits for the disk
     std::uint64_t groups = 0;            ///< groups of records that were written
-    bool is_disk_full = false;           ///< records wait for room on the disk, or for a descriptor
+    bool is_disk_full = false;           ///< records found no room on the disk, or no descriptor
 
     /// Appends name=value for each counter.
     void append_to(std::string& out) const;

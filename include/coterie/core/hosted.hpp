@@ -21,6 +21,7 @@
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>
 #include <coterie/core/protocol.hpp>
+#include <coterie/core/record_log_error.hpp>
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -69,7 +70,7 @@ private:
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
 
     const void* type_;
-    bool is_disk_full_ = false;
+    std::optional<record_log_error> problem_;  // why the last write has failed
 };
 
 /// The same address for the same protocol.

@@ -94,6 +94,12 @@ struct record_log_error {
         out.append(option);
     }
 
+    /// Returns true if the call failed for lack of room or quota, whether or not it can be repeated.
+    [[nodiscard]] constexpr bool is_disk_full() const noexcept {
+        return code == record_log_errc::no_space ||
+               (code == record_log_errc::files_failed && cause == file_errc::no_space);
+    }
+
     friend bool operator==(const record_log_error&, const record_log_error&) = default;
 };
 
