@@ -115,3 +115,69 @@ TEST_CASE("a cluster without one of its members does not hibernate") {
     CHECK(c["a"].is_hibernating());
     CHECK(c.state("c") == commands{1, 2});
 }
+
+namespace {
+
+/// The same with the learner "d".
+struct with_learner : sleeping_cluster {
+    with_learner() {
+        add("d");
+        REQUIRE(change("a", {{change_kind::add_learner, "d"}}).has_value());
+        run(60s);
+        REQUIRE((*this)["a"].is_hibernating());
+    }
+};
+
+}  // namespace
+
+TEST_CASE("any call on any member finds out that the leader of a hibernating cluster is dead") {
+    for (const char* name : {"b", "d"}) {
+        for (int kind = 0; kind < 5; ++kind) {
+            with_learner c;
+            c.crash("a");
+            c.call(name, [kind](auto& n, steady_time now, auto& out) {
+                if (kind == 0) CHECK(!n.propose(1, now, out).has_value());
+                if (kind == 1)
+                    CHECK(!n.change_member(change_kind::remove, "a", now, out).has_value());
+                if (kind == 2) CHECK(!n.transfer_to("c", now, out).has_value());
+                if (kind == 3) CHECK(!n.leave_joint(now, out).has_value());
+                if (kind == 4) CHECK(n.read(now, out).has_value());
+            });
+            c.run(10s);
+            CHECK(!c.leader().empty());
+            CHECK(c[name].leader() == c.leader());
+        }
+    }
+}
+
+TEST_CASE("a learner that starts again finds the hibernating leader") {
+    with_learner c;
+    CHECK(c["a"].status().has_quorum);
+    c.restart("d");
+    c.run(3s);
+    CHECK(c["d"].leader() == "a");
+}
+
+TEST_CASE("a member that its host meets again wakes the leader") {
+    with_learner c;
+    c.lose_disk("d");
+    c.call("a", [](auto& n, steady_time now, auto& out) { n.met("d", now, out); });
+    c.run(1s);
+    CHECK(c["d"].committed() == c["a"].committed());
+}
+
+TEST_CASE("a leader does not hibernate by agreements from before a command") {
+    small_cluster c({"a", "b", "c"}, {.hibernate_after = 3s});
+    REQUIRE(c.elect("a"));
+    std::vector<small_cluster<>::letter> agreements;
+    c.lose([&](const auto& l) {
+        if (l.what.kind == raft_kind::heartbeat_answer && l.what.yes) agreements.push_back(l);
+        return !agreements.empty() && l.what.kind != raft_kind::heartbeat;
+    });
+    while (agreements.size() < 2) c.run(50ms);
+    CHECK(c.propose("a", 1).has_value());
+    c.lose({});
+    for (const auto& l : agreements) CHECK(c.deliver(l));
+    c.run(1s);
+    CHECK(c.state("b") == std::vector<std::int64_t>{1});
+}

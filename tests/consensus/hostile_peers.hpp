@@ -102,12 +102,15 @@ public:
         const auto taken = node_.receive(from, m, now_, out_);
         const bool is_taken = taken.has_value();
         if (!is_taken) {
-            check(out_.messages.empty() && out_.records.empty() && !out_.snapshot.has_value(),
+            // A node of another cluster is told so.
+            const bool is_foreign = taken.error() == consensus::raft_errc::other_cluster;
+            check(out_.messages.size() <= (is_foreign ? 1U : 0U) && out_.records.empty() &&
+                      !out_.snapshot.has_value(),
                   "a refused message has led to an output");
             check(std::ranges::all_of(out_.events,
-                                      [](const auto& e) {
-                                          return e.event.what ==
-                                                 consensus::raft_event::kind::disk_lost;
+                                      [is_foreign](const auto& e) {
+                                          return e.event.what == (is_foreign ? e.event.other_cluster
+                                                                             : e.event.disk_lost);
                                       }),
                   "a refused message has led to an event");
             // Who has lost its disk has nothing, and the status says so.
@@ -143,7 +146,7 @@ private:
 
     [[nodiscard]] consensus::raft_identity identity(std::uint64_t boot) const {
         return {
-            .name = "a", .cluster = 7, .boot = flag(0) ? boot : 0, .first_voters = {"a", "b", "c"}};
+            .name = "a", .cluster = 7, .boot = flag(0) ? boot : 1, .first_voters = {"a", "b", "c"}};
     }
     [[nodiscard]] consensus::raft_options options() const {
         return {.pre_vote = flag(1),
@@ -285,6 +288,8 @@ private:
                                     &m.number, &m.clock, &m.offset, &m.size,     &m.sum};
             *fields[choices_(fields.size())] = number();
         }
+        m.cluster_id = choices_(64) > 0 ? node_.cluster_id() : number();
+        m.promise = std::chrono::milliseconds(choices_(2) * 2'000);
         if (choices_(64) == 0) ++m.cluster;
         if (m.kind != kind::snapshot) m.entries = entries(m);
         // What came by a wire has no field that its kind does not have.

@@ -34,7 +34,13 @@ using nlohmann::json;
 
 namespace {
 
-using node = raft<std::string>;
+/// etcd does not number disks, so its logs lack the entries that record them.
+struct without_disk_numbers {
+    [[nodiscard]] static constexpr bool has(raft_mistake m) noexcept {
+        return m == raft_mistake::empty_disk_votes;
+    }
+};
+using node = basic_raft<std::string, raft_event, without_disk_numbers>;
 using message = node::message;
 
 constexpr std::chrono::nanoseconds one_tick = std::chrono::seconds(1);

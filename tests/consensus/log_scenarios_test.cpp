@@ -337,3 +337,41 @@ TEST_CASE("a leader that is elected again goes on to send the state that it was 
     CHECK(repeated == 0);
     CHECK(c["b"].committed() == c["a"].committed());
 }
+
+TEST_CASE("an application that applies in its own time hears of what was committed meanwhile") {
+    small_cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    c.set_applying("a", false);
+    const std::uint64_t first = c.propose("a", 1).value();
+    c.settle();
+    CHECK(c.propose("a", 2).has_value());
+    c.settle();
+    const std::size_t told = c.count("a", raft_event::committed);
+    c.call("a", [&](auto& n, steady_time now, auto& out) { n.set_applied(first, now, out); });
+    CHECK(c.count("a", raft_event::committed) == told + 1);
+}
+
+TEST_CASE("a leader whose appends never arrive sends few of them, and steps down") {
+    small_cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    int appends = 0;
+    c.lose([&](const auto& l) {
+        return l.from == "a" && l.what.kind == raft_kind::append && ++appends > 0;
+    });
+    CHECK(c.propose("a", 1).has_value());
+    c.run(10s);
+    CHECK(appends < 30);
+    REQUIRE((c.leader() == "b" || c.leader() == "c"));
+    CHECK(c.propose(c.leader(), 2).has_value());
+    c.run(1s);
+    CHECK(c.state("a") == std::vector<std::int64_t>{2});
+}
+
+TEST_CASE("a leader whose followers have slow disks does not step down") {
+    small_cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    for (const char* name : {"b", "c"}) c.set_writing(name, false);
+    CHECK(c.propose("a", 1).has_value());
+    c.run(30s);
+    CHECK(c.leader() == "a");
+}

@@ -59,6 +59,7 @@ TEST_CASE(
             c.heal();
             c.lose(is_append);
             CHECK(c.elect("c"));
+            c.run(150ms);  // It hears who responds.
             const auto second = c.change("c", {{removed, "d"}});
             if (!second.has_value()) {
                 CHECK(second.error() == raft_errc::change_pending);

@@ -71,6 +71,7 @@ struct victim {
     explicit victim(raft_options options = {})
         : node({.name = "a", .cluster = 7, .boot = 1, .first_voters = {"a", "b", "c"}}, options) {
         node.start(now, out);
+        disk = out.records[0].record.disk;
         persist();
     }
 
@@ -113,12 +114,12 @@ struct victim {
             receive(from, {.kind = raft_kind::pre_vote_answer,
                            .yes = true,
                            .term = node.term() + 1,
-                           .number = 1});
+                           .number = disk});
         persist();
         for (const char* from : {"b", "c"})
             receive(
                 from,
-                {.kind = raft_kind::vote_answer, .yes = true, .term = node.term(), .number = 1});
+                {.kind = raft_kind::vote_answer, .yes = true, .term = node.term(), .number = disk});
         REQUIRE(node.role() == raft_role::leader);
         persist();
     }
@@ -134,6 +135,7 @@ struct victim {
     }
 
     steady_time now{std::chrono::hours(1)};
+    std::uint64_t disk = 0;
     node_type node;
     typename node_type::output out;
 };

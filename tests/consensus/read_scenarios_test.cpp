@@ -136,3 +136,89 @@ TEST_CASE("a node that is to lead soon waits until its promise to the leader has
     }
     CHECK(!c.state("b").empty());
 }
+
+TEST_CASE("a promise holds also in a term that the follower has already heard of") {
+    small_cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    c.run(500ms);
+    const std::uint64_t term = c["a"].term() + 1;
+    CHECK(c.deliver(test::letter_to("c", "b", {.kind = raft_kind::pre_vote_answer, .term = term})));
+    REQUIRE(c["b"].term() == term);
+    const auto request = test::letter_to(
+        "c", "b", {.kind = raft_kind::vote, .term = term, .index = 9, .log_term = 1});
+    CHECK(c.deliver(request));
+    CHECK(c["b"].vote().empty());
+    c.wait(1s);
+    CHECK(c.deliver(request));
+    CHECK(c["b"].vote() == "c");
+}
+
+TEST_CASE("a lease ends with the promises of the followers, whatever their options are") {
+    const raft_options quick{.election_timeout = 200ms};
+    for (const raft_options& others :
+         {quick, raft_options{.election_timeout = 200ms, .leases = false}}) {
+        for (const bool restarts_late : {false, true}) {
+            small_cluster c({"a", "b", "c"}, {.election_timeout = 5s});
+            REQUIRE(c.elect("a"));
+            c.run(1s);
+            if (restarts_late) c.isolate("a");
+            // The second restart must not shorten the wait that the first one has begun.
+            for (const char* name : {"b", "c", "b", "c"}) {
+                c.set_options(name, others);
+                c.restart(name);
+            }
+            if (!restarts_late) c.run(10s);
+            REQUIRE(c.leader() == "a");
+            c.isolate("a");
+            for (int i = 0; i < 1'000 && c.leader() != "b" && c.leader() != "c"; ++i) c.run(10ms);
+            REQUIRE((c.leader() == "b" || c.leader() == "c"));
+            CHECK(!c["a"].read_by_lease(c.now()).has_value());
+        }
+    }
+}
+
+TEST_CASE("the lease returns after a failed transfer, and the late order elects nobody") {
+    small_cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    c.run(500ms);
+    CHECK(c.call("a", [](auto& n, steady_time now, auto& out) {
+               return n.transfer_to("b", now, out);
+           }).has_value());
+    const auto orders =
+        c.take([](const auto& l) { return l.what.kind == raft_kind::campaign_now; });
+    REQUIRE(orders.size() == 1);
+    c.run(2s);
+    CHECK(c["a"].read_by_lease(c.now()).has_value());
+    CHECK(c.deliver(orders[0]));
+    c.settle();
+    CHECK(c.leader() == "a");
+}
+
+TEST_CASE("reads on a follower share their messages, and a lost request is repeated") {
+    for (const int lost : {0, 1}) {
+        small_cluster c({"a", "b", "c"});
+        REQUIRE(c.elect("a"));
+        c.run(550ms);
+        int messages = 0;
+        c.lose([&](const auto&) { return ++messages <= lost; });
+        for (int i = 0; i < 1'000; ++i)
+            REQUIRE(c.call("b", [](auto& n, steady_time now, auto& out) {
+                         return n.read(now, out);
+                     }).has_value());
+        c.settle();
+        CHECK(messages <= 12);
+        if (lost > 0) c.run(300ms);
+        CHECK(c.count("b", raft_event::readable) == 1'000);
+    }
+}
+
+TEST_CASE("a read at a leader that is cut off fails, also without check_quorum") {
+    small_cluster c({"a", "b", "c"}, test::plain_elections());
+    REQUIRE(c.elect("a"));
+    c.isolate("a");
+    CHECK(c.call("a", [](auto& n, steady_time now, auto& out) {
+               return n.read(now, out);
+           }).has_value());
+    c.run(2s);
+    CHECK(c.count("a", raft_event::read_failed) == 1);
+}

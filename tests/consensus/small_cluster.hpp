@@ -134,6 +134,15 @@ public:
         settle();
         return log_of(name).role() == consensus::raft_role::leader;
     }
+    /// Returns the running node that leads in the highest term; empty if there is none.
+    [[nodiscard]] std::string leader() const {
+        std::string found;
+        for (const auto& [name, m] : machines_)
+            if (m.node.has_value() && log_of(name).role() == consensus::raft_role::leader &&
+                (found.empty() || log_of(name).term() > log_of(found).term()))
+                found = name;
+        return found;
+    }
     /// What a node was told, oldest first.
     [[nodiscard]] const std::vector<event>& events(const std::string& name) const {
         return machines_.at(name).events;
@@ -170,6 +179,8 @@ public:
     [[nodiscard]] const std::deque<letter>& mail() const noexcept { return mail_; }
     /// From now on, a message for which this says so is lost when it is sent.
     void lose(std::function<bool(const letter&)> is_lost) { is_lost_ = std::move(is_lost); }
+    /// From now on, each message passes through this when it is delivered.
+    void alter(std::function<void(const std::string& from, message&)> f) { alter_ = std::move(f); }
     /// Takes messages out of the mail. They are lost, unless the test delivers them.
     std::vector<letter> take(const std::function<bool(const letter&)>& which) {
         std::vector<letter> taken;
@@ -196,8 +207,17 @@ public:
     bool deliver(const letter& l) {
         const auto to = machines_.find(l.to);
         if (to == machines_.end() || !to->second.node.has_value()) return false;
+        message what = l.what;
+        // A test that makes up a message does not know the numbers that the nodes have drawn.
+        if (what.disk == 0) {
+            what.cluster_id = log_of(l.to).cluster_id();
+            if (what.kind == consensus::raft_kind::pre_vote_answer ||
+                what.kind == consensus::raft_kind::vote_answer)
+                what.number = to->second.disk;
+        }
+        if (alter_) alter_(l.from, what);
         const auto taken = call(l.to, [&](Node& n, steady_time now, output& out) {
-            return n.receive(l.from, l.what, now, out);
+            return n.receive(l.from, what, now, out);
         });
         return taken.has_value();
     }
@@ -288,6 +308,20 @@ public:
         empty_disk(name);
         start(name);
     }
+    /// Copies the disk of a node. Returns: a function that starts the node again from that copy.
+    [[nodiscard]] std::function<void()> back_up(const std::string& name) {
+        const machine& m = machines_.at(name);
+        return [this, name, records = m.records, snapshot = m.snapshot, durable = m.durable] {
+            crash(name);
+            machine& restored = machines_.at(name);
+            restored.records = records;
+            restored.snapshot = snapshot;
+            restored.durable = durable;
+            start(name);
+        };
+    }
+    /// From now on every node starts with this `boot`.
+    void set_boot(std::uint64_t boot) { boot_ = boot; }
     /// How a node is set up when it starts again.
     void set_options(const std::string& name, Options options) {
         machines_.at(name).options = options;
@@ -297,7 +331,7 @@ public:
         machine& m = machines_.at(name);
         m.node.emplace(consensus::raft_identity{.name = name,
                                                 .cluster = 7,
-                                                .boot = ++starts_,
+                                                .boot = boot_.value_or(++starts_),
                                                 .first_voters = m.first_voters,
                                                 .commit_rule = commit_rule_},
                        m.options);
@@ -332,6 +366,7 @@ private:
         std::vector<write> records;  // on the disk
         std::optional<write> snapshot;
         persist_token durable = 0;
+        std::uint64_t disk = 0;
         std::vector<std::pair<persist_token, letter>> held_letters;
         std::vector<std::pair<persist_token, event>> held_events;
         std::vector<event> events;
@@ -364,6 +399,7 @@ private:
         for (const auto& sent : out.messages)
             m.held_letters.push_back(
                 {sent.after, {name, sent.to, read<message>(encode(sent.message))}});
+        for (const auto& sent : out.messages) m.disk = sent.message.disk;
         for (const auto& e : out.events) m.held_events.push_back({e.after, e.event});
         check(name);
         release(name);
@@ -440,7 +476,9 @@ private:
     std::set<std::pair<std::string, std::string>> cut_;
     std::function<bool(const letter&)> is_lost_;
     steady_time now_ = steady_time{} + std::chrono::hours(1);
+    std::function<void(const std::string&, message&)> alter_;
     std::uint64_t starts_ = 0;
+    std::optional<std::uint64_t> boot_;
     std::map<std::uint64_t, std::string> leaders_;      // by term
     std::map<std::uint64_t, std::uint64_t> committed_;  // the term of each entry
     std::vector<std::string> faults_;

@@ -3,7 +3,7 @@
 
 // The class behind `raft`. Include consensus/raft.hpp, which describes it. The functions are defined in
 // raft_details.hpp (calls, roles, disk), raft_elections.hpp, raft_replication.hpp, raft_reads.hpp, raft_members.hpp,
-// raft_snapshots.hpp and raft_hibernation.hpp.
+// raft_snapshots.hpp, raft_hibernation.hpp and detail/raft_cluster.hpp.
 
 #include <chrono>
 #include <concepts>
@@ -18,6 +18,7 @@
 #include <vector>
 
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/command_check.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/quorum_config.hpp>
@@ -27,7 +28,9 @@
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/raft_output.hpp>
 #include <coterie/consensus/record_positions.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
@@ -89,6 +92,9 @@ public:
     }
     /// Returns whether this node is silent until it is asked for something. See `hibernate_after`.
     [[nodiscard]] bool is_hibernating() const noexcept { return is_hibernating_; }
+    /// Returns the id that the cluster has drawn at its founding; 0 if this node knows none yet. A cluster that ec43dc4
+    /// has founded draws one once all of its members run a later version.
+    [[nodiscard]] std::uint64_t cluster_id() const noexcept { return cluster_id_; }
     /// Returns counters and state for an operator.
     [[nodiscard]] raft_status status() const;
 
@@ -98,13 +104,14 @@ public:
     ///
     /// The event `committed` says when they are committed. If the leader fails before, they can be lost: the entry that
     /// is then committed at this index has another term. Proposals on one output become one record and one message to
-    /// each follower. Returns: the index of the first command. Errors: not_leader, busy, handing_over, too_large.
+    /// each follower. Returns: the index of the first command. Errors: not_leader, busy, handing_over, too_large,
+    /// unreadable.
     result<std::uint64_t> propose(std::span<const Command> commands, steady_time now, output& out);
     result<std::uint64_t> propose(const Command& c, steady_time now, output& out) {
         return propose(std::span(&c, 1), now, out);
     }
     /// Sends commands to the leader, which proposes them. They can get lost, or the leader can refuse them; this node
-    /// is not told. Errors: not_leader if no leader is known.
+    /// is not told. Errors: not_leader if no leader is known, too_large, unreadable.
     result<void> forward(std::span<const Command> commands, steady_time now, output& out);
 
     /// Calls `f(index, const Command&)` for each command that is committed and not applied, in order. `f` must not call
@@ -148,7 +155,7 @@ public:
     // Members.
 
     /// Begins to change the members. The event `members_changed` says when the change counts. Returns: the index of its
-    /// entry. Errors: not_leader, handing_over, bad_change, change_pending.
+    /// entry. Errors: not_leader, handing_over, bad_change, change_pending, no_quorum.
     result<std::uint64_t> change_members(std::span<const member_change> changes, change_path path,
                                          steady_time now, output& out);
     /// Begins to change one member, on the shortest path. See `change_members`.
@@ -162,8 +169,8 @@ public:
     /// Makes these nodes the only voters, without asking a majority. For an operator who has lost a majority for ever.
     ///
     /// Call it on the survivor with the latest log. The other nodes must join with empty disks. Commands that only the
-    /// lost nodes had are gone, and commands that they had begun may be committed. The lost nodes must never start
-    /// again with their data. Errors: unknown_member if this node is not among the voters.
+    /// lost nodes had are gone, and commands that they had begun may be committed. With this node as the only
+    /// voter the cluster gets a new id, and refuses the old disks. Errors: unknown_member if this node is not among the voters.
     result<void> force_members(std::vector<std::string> voters, steady_time now, output& out);
 
     // Snapshots.
@@ -187,7 +194,8 @@ public:
     /// Tells Raft that the application cannot load the received state. The leader will send one again.
     void refuse_snapshot() noexcept { arriving_ = {}; }
 
-    /// The functions of `persistent_protocol` and `stream_protocol`.
+    /// The functions of `persistent_protocol`, `stream_protocol` and `peer_protocol`, and `run_on` of `host_traits`.
+    void run_on(const host_traits& host);
     void start(steady_time now, output& out);
     result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
     void tick(steady_time now, output& out);
@@ -196,6 +204,9 @@ public:
     void replay(persist_token token, const record& r);
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
+    void met(const std::string& peer, steady_time now, output& out) {
+        if (find(peer) != nobody) wake(now, out);
+    }
 
 private:
     using nanoseconds = std::chrono::nanoseconds;
@@ -204,6 +215,10 @@ private:
     // The members are sent before the state.
     static constexpr std::size_t max_members_bytes = std::size_t{64} << 10;
     static constexpr std::size_t most_writes = 1'024;
+    // Mutants break invariants on purpose, and their tests must live to see what follows.
+    static constexpr bool is_mutant = !std::same_as<Mistakes, no_mistakes>;
+    // A protocol that is built on this one checks its commands once, and not each time that it sends them.
+    static constexpr bool checks_commands = !requires { Event::looks_by_itself; };
 
     /// A record on its way to the disk, and the last entry that is durable with it.
     struct write {
@@ -216,6 +231,7 @@ private:
         steady_time began;
         quorum::node_set answered;
         std::uint64_t commit = 0;  // when it began; 0 before the first commit of the term
+        nanoseconds promise{};     // The shortest promise of those who have answered.
     };
     /// A read that waits. At the leader for a round, then for the entry to be applied; at a follower for its leader.
     struct waiting_read {
@@ -225,7 +241,7 @@ private:
         std::uint64_t index = 0;  // what has to be applied
         bool is_confirmed = false;
         // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
-        steady_time ends_at{};  // of a follower's
+        steady_time ends_at{};
     };
     /// A state that this node sends, with its members before it.
     struct leaving_state {
@@ -250,7 +266,16 @@ private:
     // Calls.
     [[nodiscard]] std::uint64_t last_index() const noexcept { return log_.next() - 1; }
     [[nodiscard]] std::size_t find(std::string_view name) const noexcept;
-    result<std::size_t> check_sender(const std::string& from, const message& m, output& out);
+    [[nodiscard]] static bool is_vote_request(const message& m) noexcept {
+        return m.kind == raft_kind::pre_vote || m.kind == raft_kind::vote;
+    }
+    [[nodiscard]] static bool is_from_leader(const message& m) noexcept {
+        return m.kind == raft_kind::append || m.kind == raft_kind::heartbeat ||
+               m.kind == raft_kind::snapshot || m.kind == raft_kind::campaign_now;
+    }
+    void check_invariants() const noexcept;
+    result<std::size_t> check_sender(const std::string& from, const message& m, steady_time now,
+                                     output& out);
     [[nodiscard]] result<void> check_message(const std::string& from, std::size_t peer,
                                              const message& m) const;
     result<void> take(const std::string& from, std::size_t peer, const message& m, steady_time now,
@@ -275,6 +300,17 @@ private:
             out.events.emplace_back(Event(std::move(e)), after);
     }
 
+    void tick_leader(steady_time now, output& out);
+
+    // The cluster.
+    void save_identity(steady_time now, output& out);
+    void draw_cluster_id(steady_time now, output& out);
+    [[nodiscard]] bool may_draw_cluster_id(std::uint64_t shared_index) const noexcept;
+    [[nodiscard]] bool is_own_cluster(const std::string& from, const message& m) const noexcept;
+    void adopt_cluster_id(const message& m, steady_time now, output& out);
+    void refuse_cluster(const std::string& from, const message& m, steady_time now, output& out);
+    void introduce(const std::string& to, steady_time now, output& out);
+
     // The disk.
     void add_write();
     record& begin_record(output& out);
@@ -292,6 +328,9 @@ private:
     void set_leader(const std::string& leader, output& out);
     void wait_for_leader(steady_time now);
     [[nodiscard]] bool has_promised(const std::string& candidate, steady_time now) const noexcept;
+    [[nodiscard]] nanoseconds own_promise() const noexcept {
+        return options_.leases ? options_.election_timeout : nanoseconds(0);
+    }
 
     // Elections.
     [[nodiscard]] bool may_campaign() const noexcept;
@@ -308,12 +347,15 @@ private:
     bool hand_over_to(std::size_t peer, output& out);
 
     // Replication.
+    result<std::size_t> check_commands(std::span<const Command> commands);
+    result<std::uint64_t> append_commands(std::span<const Command> commands, std::size_t bytes,
+                                          steady_time now, output& out);
+    [[nodiscard]] bool is_stalled(steady_time now) const;
     template <class Push>
     std::uint64_t append_own(Push&& push, steady_time now, output& out);
     [[nodiscard]] result<void> check_entries(const message& m) const;
     result<void> take_append(const std::string& from, const message& m, steady_time now,
                              output& out);
-    void append_new(const message& m, output& out);
     result<void> take_append_answer(std::size_t peer, const message& m, steady_time now,
                                     output& out);
     void take_refusal(std::size_t peer, const message& m, steady_time now, output& out);
@@ -342,7 +384,12 @@ private:
     void fail_reads(output& out);
     void expire_reads(steady_time now, output& out);
     result<void> take_read(const std::string& from, const message& m, steady_time now, output& out);
-    result<void> take_read_answer(const message& m, output& out);
+    void ask_leader(steady_time now, output& out);
+    result<void> take_read_answer(const message& m, steady_time now, output& out);
+    // Such a read only waits for the application, so it cannot fail any more.
+    [[nodiscard]] bool is_certain(const waiting_read& r) const noexcept {
+        return r.is_confirmed && r.index <= commit_;
+    }
     [[nodiscard]] nanoseconds shortened(nanoseconds by_my_clock) const noexcept;
     [[nodiscard]] bool has_lease(steady_time now) const noexcept;
     [[nodiscard]] std::uint64_t clock_value(steady_time now) const noexcept {
@@ -352,7 +399,8 @@ private:
     // Hibernation.
     [[nodiscard]] bool has_applied_all() const noexcept { return applied_ == last_index(); }
     [[nodiscard]] bool may_hibernate(steady_time now) const noexcept;
-    void take_agreement(std::size_t peer, const message& m) noexcept;
+    void take_agreement(std::size_t peer, const message& m, steady_time now, output& out);
+    void wake_voters(output& out);
     void wake(steady_time now, output& out);
 
     // Members.
@@ -364,6 +412,8 @@ private:
     [[nodiscard]] bool has_lost_disk() const noexcept;
     [[nodiscard]] configuration members_with_disks() const;
     result<void> check_change() const;
+    [[nodiscard]] bool is_down(const std::string& name, steady_time now) const noexcept;
+    [[nodiscard]] result<void> check_responding(const configuration& next, steady_time now) const;
     std::uint64_t append_members(configuration members, steady_time now, output& out);
     void change_by_itself(steady_time now, output& out);
     bool relearn(const peer_progress& p, steady_time now, output& out);
@@ -374,14 +424,19 @@ private:
     [[nodiscard]] result<void> check_part(const message& m) const;
     result<void> take_snapshot(const std::string& from, const message& m, steady_time now,
                                output& out);
-    result<void> take_snapshot_answer(std::size_t peer, const message& m, output& out);
+    result<void> take_snapshot_answer(std::size_t peer, const message& m, steady_time now,
+                                      output& out);
 
     raft_identity identity_;
     raft_options options_;
     rng random_;
+    std::uint64_t start_number_ = 0;
+    detail::command_check check_;
 
     // What is on disk, or on its way there.
     std::uint64_t disk_ = 0;
+    std::uint64_t cluster_id_ = 0;
+    nanoseconds stored_promise_{};
     std::uint64_t term_ = 0;
     std::string vote_;
     entry_run<Command> log_;
@@ -390,6 +445,7 @@ private:
     persist_token last_token_ = 0;
     persist_token durable_token_ = 0;
     persist_token ballot_token_ = 0;
+    persist_token identity_token_ = 0;
     std::uint64_t durable_ = 0;  // the last entry that is on the disk
     std::vector<write> writes_;
     detail::record_positions positions_;
@@ -411,7 +467,12 @@ private:
     steady_time started_at_;
     steady_time silent_since_;
     steady_time election_at_;
-    steady_time promised_until_ = steady_time::min();
+    steady_time promised_until_ = steady_time::min();  // A leader's lease may rely on it.
+    steady_time led_until_ = steady_time::min();       // The leader counts as alive until then.
+    std::uint64_t verified_ = 0;  // The log is that of this term's leader up to here.
+    std::uint64_t lost_until_ =
+        0;  // This node has acknowledged and then lost this committed entry.
+    steady_time report_stranger_at_ = steady_time::min();
     quorum::node_set granted_;
     quorum::node_set refused_;
     std::uint64_t extra_votes_ = 0;  // for a mistake
@@ -430,8 +491,12 @@ private:
     std::uint64_t round_ = 0;
     round proving_;
     steady_time led_from_ =
-        steady_time::min();         // when the last round began that a majority has answered
-    bool has_handed_over_ = false;  // in this term: then there are no leases any more
+        steady_time::min();  // when the last round began that a majority has answered
+    nanoseconds lease_{};    // That majority has promised this time.
+    // A successor whose log ends here may be elected in spite of promises; 0: there is none in this term.
+    std::uint64_t handed_over_at_ = 0;
+    unsigned stall_timeouts_ =
+        4;  // A leader waits so many election timeouts for its appends to arrive.
     std::string successor_;
     steady_time transfer_ends_at_;
     std::size_t waiting_bytes_ = 0;    // of entries that are not committed
@@ -442,6 +507,9 @@ private:
     // Reads, and how fresh this node's state is.
     std::vector<waiting_read> reads_;
     std::uint64_t last_read_ = 0;
+    std::uint64_t asked_read_ =
+        0;  // The request in flight to the leader ends with this read; 0: there is none.
+    steady_time asked_at_;
     std::uint64_t clock_base_ = 0;
     std::uint64_t fresh_clock_ = 0;
     std::uint64_t fresh_commit_ = 0;

@@ -18,12 +18,14 @@
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/command_bytes.hpp>
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/command_check.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/session_command.hpp>
 #include <coterie/consensus/session_table.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/status_text.hpp>
@@ -42,7 +44,7 @@ concept state_machine =
         { m.apply(c) } -> std::same_as<typename M::answer>;
     };
 
-/// Limits of `replicated`. All nodes need the same, because they decide what is applied.
+/// Limits of `replicated`. They may differ between nodes and starts: the log records those that decide what is applied.
 struct replicated_options {
     raft_options raft{};
     /// Commands of this node without an answer; then `submit` returns busy; > 0.
@@ -76,7 +78,9 @@ enum class replicated_event_kind : std::uint8_t {
     members_changed,  ///< the members of entry `number` count from now on
     disk_lost,        ///< `node` came back with an empty disk; remove it and add it again
     majority_forced,  ///< somebody has called `force_members`; answered commands may be lost
-    applied,  ///< the state is the one after entry `number`; comes only with `tells_applied`
+    applied,        ///< the state is the one after entry `number`; comes only with `tells_applied`
+    other_cluster,  ///< `node` belongs to another cluster, and is refused; repeats while it sends
+    log_reverted,   ///< `node` has lost entries that it had acknowledged; it gets them again
 };
 
 /// An event of a replicated state: `if (e.what == e.answered)`.
@@ -106,6 +110,8 @@ private:
             case raft_event::kind::members_changed: return kind::members_changed;
             case raft_event::kind::disk_lost: return kind::disk_lost;
             case raft_event::kind::majority_forced: return kind::majority_forced;
+            case raft_event::kind::other_cluster: return kind::other_cluster;
+            case raft_event::kind::log_reverted: return kind::log_reverted;
             default: return kind::leader_changed;
         }
     }
@@ -114,14 +120,16 @@ private:
 /// Counters and state of a replicated state, for an operator.
 struct replicated_status {
     raft_status raft;
-    std::size_t under_way = 0;  ///< commands of this node without an answer
-    std::size_t sessions = 0;   ///< clients that are remembered
+    std::size_t under_way = 0;               ///< commands of this node without an answer
+    std::size_t sessions = 0;                ///< clients that are remembered
+    std::uint64_t unreadable_snapshots = 0;  ///< states that their codec did not decode
 
     /// Appends name=value for each.
     void append_to(std::string& out) const {
         raft.append_to(out);
         append_field(out, "under_way", under_way);
         append_field(out, "sessions", sessions);
+        append_field(out, "unreadable_snapshots", unreadable_snapshots);
     }
 };
 
@@ -163,7 +171,8 @@ public:
     /// process that ends forgets its commands: those without an answer may still be applied, once.
     ///
     /// Errors: busy if `max_under_way` commands have no answer, or if `max_uncommitted_bytes` of them wait here or at
-    /// the leader; too_large if a command is above its limit, or if the commands of one call are too large together.
+    /// the leader; too_large if a command is above its limit, or if the commands of one call are too large together;
+    /// unreadable if its codec does not decode a command, or the stored state.
     result<std::uint64_t> submit(const typename Machine::command& c, steady_time now, output& out) {
         return submit(std::span(&c, 1), now, out);
     }
@@ -199,11 +208,13 @@ public:
     }
 
     /// Does what `restore` does, but returns an error for a state that cannot be decoded, such as that of a later
-    /// program. Nothing has changed then. `restore` requires a state that can be decoded.
+    /// program. Nothing has changed then. After `restore` of such a state the node takes no part, and
+    /// `submit`, `read` and `receive` return unreadable.
     [[nodiscard]] std::expected<void, decode_error> try_restore(persist_token token,
                                                                 const snapshot& s);
 
-    /// The functions of `persistent_protocol` and `stream_protocol`.
+    /// The functions of `persistent_protocol`, `stream_protocol` and `peer_protocol`, and `run_on` of `host_traits`.
+    void run_on(const host_traits& host);
     void start(steady_time now, output& out);
     result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
     void tick(steady_time now, output& out);
@@ -212,6 +223,7 @@ public:
     void replay(persist_token token, const record& r) { raft_.replay(token, r); }
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
+    void met(const std::string& peer, steady_time now, output& out) { raft_.met(peer, now, out); }
 
 private:
     using entry = session_command<typename Machine::command>;
@@ -249,6 +261,8 @@ private:
 
     // The state as bytes.
     [[nodiscard]] std::vector<std::byte> encode_state() const;
+    [[nodiscard]] static std::expected<std::pair<session_table<answer>, Machine>, decode_error>
+    decode_state(std::span<const std::byte> state);
     [[nodiscard]] std::expected<void, decode_error> load_state(std::span<const std::byte> state);
     void save_if_long(steady_time now, output& out);
 
@@ -257,12 +271,18 @@ private:
 
     replicated_options options_;
     raft_type raft_;
-    rng random_;
+    std::string name_;
+    std::uint64_t boot_;
+    rng random_{0};
+    detail::command_check check_;
     Machine machine_;
     session_table<answer> sessions_;
 
     std::size_t applied_bytes_ = 0;  // since the last snapshot
     std::size_t snapshot_bytes_ = 0;
+    bool has_used_options_ = false;  // An entry of ec43dc4 was applied since the last snapshot.
+    bool is_unreadable_ = false;     // The stored state cannot be decoded.
+    std::uint64_t unreadable_snapshots_ = 0;
 
     // Commands without an answer; those before `begin_` are gone. The number of the one at `begin_` is `first_`.
     std::vector<request> requests_;

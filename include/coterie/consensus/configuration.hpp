@@ -104,6 +104,7 @@ inline constexpr std::size_t max_rule = 4096;
 /// The number of a member's disk. It shows when a member comes back without its data.
 struct member_disk {
     std::string node;
+    /// 0 while the disk is replaced: the member keeps its place in the quorums, but no quorum counts it as present.
     std::uint64_t number = 0;
 
     friend bool operator==(const member_disk&, const member_disk&) = default;
@@ -186,7 +187,8 @@ enum class change_path : std::uint8_t {
 
 /// Returns the configuration after changes in one step, in this order.
 ///
-/// A joint state whose new voters do not count yet ends first: they become learners, and the old voters stay.
+/// A joint state whose new voters do not count yet ends first: they become learners, and the old voters stay. A voter
+/// that is removed and added again has its disk replaced: see `member_disk`.
 ///
 /// Errors: several_voters if a majority of the old voters might miss one of the new; already_joint; no_voters;
 /// invalid_name; too_many_members; unheard_voters if a voter that counts would go; bound_by_rule if a voter changes;
@@ -238,6 +240,12 @@ inline void erase_name(name_list& names, const std::string& name) {
 /// Whether a member's disk is known, or disks are not told apart.
 inline bool is_heard(const configuration& c, std::string_view name) noexcept {
     return c.disks.empty() || c.disk_of(name) != nullptr;
+}
+
+/// The number of a member's disk; 0 if it is not known, or is being replaced.
+inline std::uint64_t disk_number(const configuration& c, std::string_view name) noexcept {
+    const member_disk* const disk = c.disk_of(name);
+    return disk == nullptr ? 0 : disk->number;
 }
 
 /// Those whose disk is known.
@@ -382,10 +390,14 @@ inline std::expected<configuration, configuration_errc> finish_change(configurat
 /// Makes all changes. `finish_change` comes next. Errors: no_voters, invalid_name.
 inline std::expected<configuration, configuration_errc> apply_all(
     configuration c, std::span<const member_change> changes) {
+    name_list removed;
     for (const member_change& change : changes) {
         if (!is_name(change.node)) return std::unexpected(configuration_errc::invalid_name);
         apply(c, change);
+        if (change.what == change_kind::remove) insert_name(removed, change.node);
     }
+    for (member_disk& disk : c.disks)
+        if (has_name(removed, disk.node) && has_name(c.voters, disk.node)) disk.number = 0;
     if (c.voters.empty()) return std::unexpected(configuration_errc::no_voters);
     return c;
 }
@@ -406,7 +418,7 @@ inline const member_disk* configuration::disk_of(std::string_view node) const no
 inline bool configuration::counts(std::string_view node) const noexcept {
     const bool counts_if_heard =
         detail::counts_new(*this) ? is_voter(node) : detail::has_name(outgoing, node);
-    return counts_if_heard && detail::is_heard(*this, node);
+    return counts_if_heard && (disks.empty() || detail::disk_number(*this, node) != 0);
 }
 
 inline bool configuration::is_learner(std::string_view node) const noexcept {
@@ -509,6 +521,8 @@ inline configuration add_disks(const configuration& from, std::span<const member
     configuration to = from;
     bool has_added = false;
     for (const member_disk& disk : heard) {
+        for (member_disk& known : to.disks)
+            if (known.node == disk.node && known.number == 0) known = disk;
         if (!from.is_voter(disk.node) || from.disk_of(disk.node) != nullptr) continue;
         const bool is_new = from.is_joint() && !detail::has_name(from.outgoing, disk.node);
         if (!is_new && !is_first && std::exchange(has_added, true)) continue;

@@ -88,14 +88,20 @@ struct peer_progress {
     std::uint64_t part_at = 0;     ///< the offset of the last part of the snapshot that was sent
     std::uint64_t part_round = 0;  ///< the round of heartbeats before that part was sent
     std::size_t message_at = 0;    ///< the place of the last message to it in the output
-    bool was_heard = false;        ///< whether it has answered in this term
-    std::uint64_t new_disk = 0;    ///< the number of a new disk that it has come back with; 0: none
+    bool was_heard = false;      ///< whether it has answered in this term, and since a hibernation
+    std::uint64_t new_disk = 0;  ///< the number of a new disk that it has come back with; 0: none
     append_window window{};
     steady_time heard_at{};           ///< when it has last answered
     std::uint64_t clock = 0;          ///< the latest time of its own clock that it has sent
     std::uint64_t asked_clock = 0;    ///< its clock when the current round began
     std::uint64_t proven_clock = 0;   ///< its clock in the last round that a majority has answered
     std::uint64_t proven_commit = 0;  ///< the commit index when that round began
+    std::uint64_t match_round = 0;    ///< the round of heartbeats in which `match` has last grown
+    std::uint64_t arrived = 0;        ///< the last entry that it has said it has, durable or not
+    steady_time moved_at = heard_at;  ///< when it last had all entries, or got more
+    steady_time retry_at = heard_at;  ///< when an append without an answer may be sent again
+    steady_time report_at = steady_time::min();  ///< when it may be reported as another cluster's
+    bool reads_version_2 = false;                ///< whether it reads messages with a cluster id
     // NOLINTEND(readability-redundant-member-init)
 
     /// Sends one message at a time from now on.
@@ -125,12 +131,14 @@ inline void update_members(std::vector<peer_progress>& peers, const configuratio
         } else {
             updated.push_back({.name = name, .next = next, .heard_at = now});
         }
-        const member_disk* const disk = members.disk_of(name);
-        if (disk != nullptr && disk->number != updated.back().disk) {
+        const std::uint64_t disk = detail::disk_number(members, name);
+        if (disk == 0) {
+            updated.back().new_disk = 0;
+        } else if (disk != updated.back().disk) {
             // With another disk it has nothing of what it had.
             if (updated.back().disk != 0)
                 updated.back() = {.name = name, .next = next, .heard_at = now};
-            updated.back().disk = disk->number;
+            updated.back().disk = disk;
         }
         updated.back().is_learner = !members.counts(name);
     }

@@ -88,6 +88,7 @@ private:
 
     quorum::node_set incoming_;
     quorum::node_set outgoing_;
+    quorum::node_set absent_;  // Their disks are being replaced.
     std::vector<std::string> names_;
     std::optional<detail::flexible_quorums> rules_;
 };
@@ -191,6 +192,8 @@ inline std::expected<quorum_config, configuration_errc> quorum_config::of(
     if (detail::counts_new(c))
         made.incoming_ = detail::places(detail::heard_among(c, c.voters), names);
     made.outgoing_ = detail::places(detail::heard_among(c, c.outgoing), names);
+    for (const member_disk& disk : c.disks)
+        if (disk.number == 0) made.absent_ = made.absent_ | detail::places({disk.node}, names);
     if (!detail::has_rule(c)) return made;
     const auto rules = detail::read_rules(c);
     if (!rules.has_value()) return std::unexpected(rules.error());
@@ -199,11 +202,13 @@ inline std::expected<quorum_config, configuration_errc> quorum_config::of(
 }
 
 inline bool quorum_config::is_election_quorum(quorum::node_set nodes) const {
+    nodes = nodes - absent_;
     if (rules_.has_value()) return rules_->elections.is_quorum(nodes);
     return detail::has_majority(nodes, incoming_) && detail::has_majority(nodes, outgoing_);
 }
 
 inline bool quorum_config::is_commit_quorum(quorum::node_set acknowledged) const {
+    acknowledged = acknowledged - absent_;
     if (rules_.has_value()) return rules_->commits.is_quorum(acknowledged);
     return detail::has_majority(acknowledged, incoming_) &&
            detail::has_majority(acknowledged, outgoing_);
@@ -216,6 +221,12 @@ inline vote_result quorum_config::votes(quorum::node_set granted, quorum::node_s
 
 inline std::uint64_t quorum_config::committed(std::span<const std::uint64_t> acknowledged) const {
     COTERIE_ASSERT(acknowledged.size() >= names_.size());
+    std::array<std::uint64_t, max_members> present;
+    if (!absent_.empty()) {
+        for (const unsigned node : voters())
+            present[node] = absent_.contains(node) ? 0 : acknowledged[node];
+        acknowledged = present;
+    }
     if (rules_.has_value()) return detail::rule_index(rules_->commits, incoming_, acknowledged);
     const std::uint64_t index = detail::majority_index(incoming_, acknowledged);
     if (outgoing_.empty()) return index;

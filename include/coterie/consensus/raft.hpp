@@ -4,8 +4,7 @@
 // Raft: the nodes of a cluster agree on one log of commands. It works as long as a majority of the nodes can talk to
 // each other. It does no I/O: a host runs it (core/host.hpp), on sockets and disks or in a simulated world.
 //
-//   consensus::raft<std::int64_t> node({.name = "a", .cluster = 7, .boot = host.boot(),
-//                                       .first_voters = {"a", "b", "c"}});
+//   consensus::raft<std::int64_t> node({.name = "a", .first_voters = {"a", "b", "c"}});
 //   node.propose(5, now, out);                            // on the leader; others answer not_leader
 //   node.apply(now, out, [&](std::uint64_t index, std::int64_t by) { sum += by; });
 //
@@ -16,14 +15,15 @@
 // Bridging Theory and Practice", 2014: chapters 3 (elections, leader transfer), 4 (members), 5 (snapshots), 6 (clients,
 // reads), 9.6 (pre-vote), 10.2 (writing to disk in parallel).
 
-#include <coterie/consensus/basic_raft.hpp>        // IWYU pragma: export
-#include <coterie/consensus/raft_details.hpp>      // IWYU pragma: export
-#include <coterie/consensus/raft_elections.hpp>    // IWYU pragma: export
-#include <coterie/consensus/raft_hibernation.hpp>  // IWYU pragma: export
-#include <coterie/consensus/raft_members.hpp>      // IWYU pragma: export
-#include <coterie/consensus/raft_reads.hpp>        // IWYU pragma: export
-#include <coterie/consensus/raft_replication.hpp>  // IWYU pragma: export
-#include <coterie/consensus/raft_snapshots.hpp>    // IWYU pragma: export
+#include <coterie/consensus/basic_raft.hpp>           // IWYU pragma: export
+#include <coterie/consensus/detail/raft_cluster.hpp>  // IWYU pragma: export
+#include <coterie/consensus/raft_details.hpp>         // IWYU pragma: export
+#include <coterie/consensus/raft_elections.hpp>       // IWYU pragma: export
+#include <coterie/consensus/raft_hibernation.hpp>     // IWYU pragma: export
+#include <coterie/consensus/raft_members.hpp>         // IWYU pragma: export
+#include <coterie/consensus/raft_reads.hpp>           // IWYU pragma: export
+#include <coterie/consensus/raft_replication.hpp>     // IWYU pragma: export
+#include <coterie/consensus/raft_snapshots.hpp>       // IWYU pragma: export
 
 namespace coterie::inline v0::consensus {
 

@@ -27,6 +27,8 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/start_number.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 
@@ -48,6 +50,27 @@ basic_raft<C, E, M>::basic_raft(raft_identity identity, raft_options options)
 }
 
 template <replicable C, class E, class M>
+void basic_raft<C, E, M>::run_on(const host_traits& host) {
+    if (identity_.boot == 0) identity_.boot = host.boot;
+    random_ = rng(identity_.boot, "raft " + identity_.name);
+    check_.run_on(host, options_);
+}
+
+// They hold between any two calls, whatever peers have sent.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::check_invariants() const noexcept {
+    if (is_mutant) return;
+    COTERIE_ASSERT(log_.first() <= applied_ + 1 && applied_ <= commit_ && commit_ <= last_index());
+    COTERIE_ASSERT(durable_ <= last_index());
+    COTERIE_ASSERT(acknowledged_.size() == peers_.size());
+    COTERIE_ASSERT(role_ == raft_role::leader || successor_.empty());
+    COTERIE_ASSERT(role_ != raft_role::leader ||
+                   (first_of_term_ <= last_index() && !vote_.empty()));
+    COTERIE_ASSERT(role_ != raft_role::candidate || (leader_.empty() && vote_ == identity_.name));
+    COTERIE_ASSERT(!is_hibernating_ || (reads_.empty() && successor_.empty()));
+}
+
+template <replicable C, class E, class M>
 std::size_t basic_raft<C, E, M>::find(std::string_view name) const noexcept {
     // Names of one cluster mostly differ in their last letters.
     std::size_t at = 0;
@@ -64,8 +87,13 @@ std::size_t basic_raft<C, E, M>::find(std::string_view name) const noexcept {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::start(steady_time now, output& out) {
     started_at_ = now;
-    clock_base_ = random_() >> 2;
-    last_read_ = random_() >> 2;  // answers to an earlier life of this node are for other numbers
+    start_number_ = rng(coterie::detail::start_number(identity_.name, identity_.boot, now), "raft",
+                        last_token_)() |
+                    1;
+    // Responses to an earlier start of this node have other numbers. The high bit, which ec43dc4 never sets and sends back
+    // unread, tells a leader that this node reads version 2.
+    clock_base_ = (random_() ^ start_number_) >> 2 | detail::version_2_bit;
+    last_read_ = (random_() ^ start_number_) >> 2;
     // Until it has applied an entry that names others, also after a restart.
     if (applied_ == 0 && !identity_.first_voters.empty()) {
         std::vector<std::string> voters = identity_.first_voters;
@@ -75,13 +103,13 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
                     .election_rule = identity_.election_rule,
                     .commit_rule = identity_.commit_rule};
     }
-    if (last_token_ == 0) {
-        disk_ = identity_.boot;
-        if (disk_ != 0) save_ballot(out);
-    } else if (options_.leases && !M::has(raft_mistake::lease_forgotten)) {
-        // Nobody knows what this node has promised before it went down.
-        promised_until_ = saturating_add(now, options_.election_timeout);
-    }
+    // Nobody knows when this node has last made a promise.
+    if (last_token_ != 0 && !M::has(raft_mistake::lease_forgotten))
+        promised_until_ = saturating_add(now, std::max(stored_promise_, own_promise()));
+    const bool is_new_disk = disk_ == 0 && !M::has(raft_mistake::empty_disk_votes);
+    if (is_new_disk) disk_ = start_number_;
+    if (is_new_disk || (cluster_id_ != 0 && stored_promise_ < own_promise()))
+        save_identity(now, out);
     durable_ = last_index();
     waiting_bytes_ = detail::bytes_between(log_, commit_ + 1, log_.next());
     use_members(now);
@@ -89,6 +117,7 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
     if (is_alone()) election_at_ = now;
     if (arriving_.is_installed) tell({.what = raft_event::kind::snapshot_ready}, out);
     if (commit_ > applied_) tell({.what = raft_event::kind::committed, .index = commit_}, out);
+    check_invariants();
 }
 
 template <replicable C, class E, class M>
@@ -96,8 +125,7 @@ auto basic_raft<C, E, M>::send(const std::string& to, raft_kind kind, output& ou
                                persist_token after) -> message& {
     auto& sent = out.messages.add();
     sent.to = to;
-    // Nothing leaves before an empty disk has its number.
-    sent.after = durable_token_ == 0 && last_token_ > 0 ? std::max<persist_token>(after, 1) : after;
+    sent.after = identity_token_ > durable_token_ ? std::max(after, identity_token_) : after;
     sent.via = kind == raft_kind::append || kind == raft_kind::snapshot ? channel::stream
                                                                         : channel::datagram;
     message& m = sent.message;
@@ -105,15 +133,19 @@ auto basic_raft<C, E, M>::send(const std::string& to, raft_kind kind, output& ou
     m.kind = kind;
     m.yes = false;
     m.cluster = identity_.cluster;
+    m.cluster_id = cluster_id_;
     m.disk = disk_;
     m.term = term_;
     return m;
 }
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m, output& out)
-    -> result<std::size_t> {
-    if (m.cluster != identity_.cluster) return std::unexpected(raft_errc::other_cluster);
+auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m, steady_time now,
+                                       output& out) -> result<std::size_t> {
+    if (!is_own_cluster(from, m)) {
+        refuse_cluster(from, m, now, out);
+        return std::unexpected(raft_errc::other_cluster);
+    }
     const std::size_t peer = find(from);
     const bool is_self = peer == nobody ? from == identity_.name : peer == self_;
     if (m.term > max_index || m.index > max_index || is_self)
@@ -122,8 +154,8 @@ auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m
     peer_progress& p = peers_[peer];
     // Who has lost its disk knows it as soon as it has an entry, and does not ask to be elected. So another disk of who
     // asks, or leads, only means that this node is behind.
-    if (p.disk == m.disk || is_for_followers(m.kind) || M::has(raft_mistake::empty_disk_votes) ||
-        counted_members().disk_of(p.name) == nullptr)
+    if (p.disk == m.disk || is_for_followers(m.kind) ||
+        detail::disk_number(counted_members(), p.name) == 0)
         return peer;
     if (std::exchange(p.new_disk, m.disk) == 0)
         tell({.what = raft_event::kind::disk_lost, .node = p.name}, out);
@@ -166,16 +198,30 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, steady_time now,
                                   output& out) -> result<void> {
-    const result<std::size_t> peer = check_sender(from, m, out);
+    const result<std::size_t> peer = check_sender(from, m, now, out);
     if (!peer.has_value()) return refuse(peer.error());
-    if (m.term < term_) return take_outdated(from, *peer, m, now, out);
-    if (const auto good = check_message(from, *peer, m); !good.has_value())
-        return refuse(good.error());
-    // What is not in the log may change: nobody counts on it.
-    if (*peer != nobody && m.disk != 0 && m.disk != peers_[*peer].disk &&
-        counted_members().disk_of(from) == nullptr) {
-        if (std::exchange(peers_[*peer].disk, m.disk) != 0) begin_progress(*peer, now);
+    if (m.term >= term_)
+        if (const auto good = check_message(from, *peer, m); !good.has_value())
+            return refuse(good.error());
+    const bool is_introduction = m.kind == raft_kind::heartbeat_answer && m.term == 0;
+    if (is_introduction || m.term >= term_) adopt_cluster_id(m, now, out);
+    if (*peer != nobody) {
+        // What is not in the log may change: nobody counts on it.
+        if (m.term >= term_ && m.disk != 0 && m.disk != peers_[*peer].disk &&
+            detail::disk_number(counted_members(), from) == 0) {
+            if (std::exchange(peers_[*peer].disk, m.disk) != 0) begin_progress(*peer, now);
+        }
+        if (m.kind == raft_kind::heartbeat_answer && (is_introduction || m.term >= term_))
+            peers_[*peer].reads_version_2 = m.clock >= detail::version_2_bit;
+        if (is_vote_request(m)) {
+            // A node that starts again finds the others asleep. First their leader has the chance to say that it is there.
+            const bool was_hibernating = is_hibernating_;
+            wake(now, out);
+            if (was_hibernating && m.kind == raft_kind::pre_vote) return {};
+        }
     }
+    if (is_introduction) return {};
+    if (m.term < term_) return take_outdated(from, *peer, m, now, out);
     if (m.term > term_) {
         switch (m.kind) {
             case raft_kind::pre_vote: break;  // nothing has begun yet
@@ -184,6 +230,7 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
                 break;
             case raft_kind::vote:
                 if (!m.yes && has_promised(from, now)) return {};
+                if (from == leader_) promised_until_ = steady_time::min();  // Its lease is over.
                 follow(m.term, {}, now, out);
                 break;
             case raft_kind::append:
@@ -192,15 +239,15 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
             default: follow(m.term, {}, now, out);
         }
     }
-    return take(from, *peer, m, now, out);
+    const result<void> taken = take(from, *peer, m, now, out);
+    check_invariants();
+    return taken;
 }
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const message& m,
                                steady_time now, output& out) -> result<void> {
-    const bool is_from_leader = m.kind == raft_kind::append || m.kind == raft_kind::heartbeat ||
-                                m.kind == raft_kind::snapshot || m.kind == raft_kind::campaign_now;
-    if (is_from_leader) hear_leader(from, now, out);
+    if (is_from_leader(m)) hear_leader(from, now, out);
     const bool is_for_leader = m.kind == raft_kind::append_answer ||
                                m.kind == raft_kind::heartbeat_answer ||
                                m.kind == raft_kind::snapshot_answer;
@@ -220,7 +267,7 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
             const std::uint64_t asked_term =
                 m.kind == raft_kind::pre_vote_answer && m.yes ? term_ + 1 : term_;
             // An answer may be late, and for what this node was before it lost its disk.
-            const bool is_for_me = !m.yes || last_index() > 0 || m.number == disk_;
+            const bool is_for_me = !m.yes || m.number == disk_;
             if (is_asked && is_for_me && m.term == asked_term) count_vote(peer, m.yes, now, out);
             return {};
         }
@@ -229,13 +276,22 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
         case raft_kind::heartbeat: take_heartbeat(from, m, now, out); return {};
         case raft_kind::heartbeat_answer: take_heartbeat_answer(peer, m, now, out); return {};
         case raft_kind::snapshot: return take_snapshot(from, m, now, out);
-        case raft_kind::snapshot_answer: return take_snapshot_answer(peer, m, out);
+        case raft_kind::snapshot_answer: return take_snapshot_answer(peer, m, now, out);
         case raft_kind::campaign_now:
-            if (may_campaign()) begin_election(raft_role::candidate, true, now, out);
+            // The leader takes its lease back once it has committed a later entry than the one that it names here.
+            if (may_campaign() && m.index == last_index())
+                begin_election(raft_role::candidate, true, now, out);
             return {};
         case raft_kind::read: return take_read(from, m, now, out);
-        case raft_kind::read_answer: return take_read_answer(m, out);
-        case raft_kind::proposal: (void)propose(m.entries.commands(), now, out); return {};
+        case raft_kind::read_answer: return take_read_answer(m, now, out);
+        case raft_kind::proposal: {
+            // The sender has accepted these commands by its own limits, and they have travelled.
+            const std::size_t bytes =
+                detail::bytes_between(m.entries, m.entries.first(), m.entries.next());
+            if (!append_commands(m.entries.commands(), bytes, now, out).has_value())
+                ++refused_proposals_;
+            return {};
+        }
     }
     return refuse(raft_errc::contradiction);
 }
@@ -270,39 +326,55 @@ auto basic_raft<C, E, M>::take_outdated(const std::string& from, std::size_t pee
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::tick(steady_time now, output& out) {
-    if (role_ == raft_role::leader) {
-        if (is_hibernating_) return;
-        const bool is_alone = now >= saturating_add(quorum_at_, options_.election_timeout);
-        if (is_alone && (options_.check_quorum || options_.leases))
-            return follow(term_, {}, now, out);
-        if (!successor_.empty() && now >= transfer_ends_at_) successor_.clear();
-        if (now >= heartbeat_at_) {
-            send_heartbeats(now, out);
-            change_by_itself(now, out);
-        }
-        return;
-    }
     expire_reads(now, out);
-    if (now < election_at_) return;
-    // `campaign_after` may have asked for less than was promised to the leader.
-    if (options_.leases && now < promised_until_ && !is_alone()) {
-        election_at_ = promised_until_;
+    if (role_ == raft_role::leader) {
+        tick_leader(now, out);
+    } else if (now < election_at_) {
         return;
-    }
-    if (may_campaign()) {
+    } else if (now < promised_until_ && !is_alone()) {
+        election_at_ = promised_until_;  // `campaign_after` may have asked for less.
+    } else if (may_campaign()) {
         begin_election(options_.pre_vote ? raft_role::pre_candidate : raft_role::candidate, false,
                        now, out);
     } else {
+        follow(term_, {}, now, out);
         wait_for_leader(now);
+        wake_voters(out);
     }
+    check_invariants();
+    COTERIE_ASSERT(is_mutant || next_deadline().value_or(steady_time::max()) >= now);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
+    if (is_hibernating_) return;
+    if (options_.check_quorum || options_.leases) {
+        if (now >= saturating_add(quorum_at_, options_.election_timeout))
+            return follow(term_, {}, now, out);
+        if (is_stalled(now)) {
+            // Others go first, since this node has the longest log. If the link is only slow, the next wait is longer.
+            follow(term_, {}, now, out);
+            election_at_ = saturating_add(election_at_, 2 * options_.election_timeout);
+            stall_timeouts_ = std::min(2 * stall_timeouts_, 1'024U);
+            return;
+        }
+    }
+    if (now >= transfer_ends_at_) successor_.clear();
+    // The successor has not come. It cannot win any more once an entry that it lacked is committed.
+    if (options_.leases && successor_.empty() && handed_over_at_ == last_index())
+        (void)append_own([this](entry_run<C>& log) { log.push_nothing(term_); }, now, out);
+    if (now < heartbeat_at_) return;
+    send_heartbeats(now, out);
+    change_by_itself(now, out);
 }
 
 template <replicable C, class E, class M>
 std::optional<steady_time> basic_raft<C, E, M>::next_deadline() const noexcept {
     steady_time next = role_ == raft_role::leader ? heartbeat_at_ : election_at_;
-    if (role_ != raft_role::leader)
-        for (const waiting_read& r : reads_)
-            if (!r.is_confirmed) next = std::min(next, r.ends_at);
+    // Reads expire in the order in which they came.
+    const auto open = std::find_if(reads_.begin(), reads_.end(),
+                                   [this](const waiting_read& r) { return !is_certain(r); });
+    if (open != reads_.end()) next = std::min(next, open->ends_at);
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
@@ -323,14 +395,18 @@ raft_status basic_raft<C, E, M>::status() const {
                   .refused_messages = refused_messages_,
                   .refused_proposals = refused_proposals_,
                   .too_large_snapshots = too_large_snapshots_,
-                  .snapshots_installed = snapshots_installed_};
+                  .snapshots_installed = snapshots_installed_,
+                  .cluster_id = cluster_id_,
+                  .is_hibernating = is_hibernating_};
     members_.append_to(s.members);
     if (role_ != raft_role::leader) return s;
     // The latest moment that this node knows of.
-    steady_time latest = std::max(quorum_at_, heartbeat_at_ - options_.heartbeat_interval);
+    steady_time latest = quorum_at_;
+    if (!is_hibernating_) latest = std::max(latest, heartbeat_at_ - options_.heartbeat_interval);
     for (const peer_progress& p : peers_) latest = std::max(latest, p.heard_at);
-    s.has_quorum = latest < saturating_add(quorum_at_, 3 * options_.heartbeat_interval);
-    s.has_lease = has_lease(latest);
+    s.has_quorum =
+        is_hibernating_ || latest < saturating_add(quorum_at_, 3 * options_.heartbeat_interval);
+    s.has_lease = !is_hibernating_ && has_lease(latest);
     for (std::size_t i = 0; i < peers_.size(); ++i) {
         const peer_progress& p = peers_[i];
         if (i == self_) continue;
@@ -357,10 +433,11 @@ void basic_raft<C, E, M>::add_write() {
 // What is asked for on one output becomes one record.
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::begin_record(output& out) -> record& {
-    if (out.records.empty() || out.records.back().token != last_token_) {
+    if (writes_.empty() || out.records.empty() || out.records.back().token != last_token_) {
         auto& request = out.records.add();
         request.token = ++last_token_;
-        request.record.disk = last_token_ == 1 ? disk_ : 0;
+        request.record.disk = request.record.cluster_id = 0;
+        request.record.promise = {};
         request.record.entries.begin_at(1);
         add_write();
     }
@@ -394,6 +471,7 @@ void basic_raft<C, E, M>::save_entries(std::uint64_t begin, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::cut(std::uint64_t next) noexcept {
     if (next >= log_.next()) return;
+    COTERIE_ASSERT(is_mutant || (role_ == raft_role::follower && next > commit_));
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, next, log_.next()));
     log_.truncate(next);
     if (M::has(raft_mistake::overwritten_append_counts)) return;
@@ -423,6 +501,8 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::restore(persist_token token, const snapshot& s) {
     last_token_ = durable_token_ = token;
     disk_ = s.disk;
+    cluster_id_ = s.cluster_id;
+    stored_promise_ = s.promise;
     term_ = s.term;
     vote_ = s.vote;
     log_.begin_at(s.index + 1);
@@ -440,6 +520,10 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::replay(persist_token token, const record& r) {
     last_token_ = durable_token_ = token;
     if (r.disk != 0) disk_ = r.disk;
+    if (r.cluster_id != 0) {
+        cluster_id_ = r.cluster_id;
+        stored_promise_ = r.promise;
+    }
     // A snapshot may be newer than the records after it.
     if (r.term > term_ || (r.term == term_ && !r.vote.empty())) {
         term_ = r.term;
@@ -466,7 +550,9 @@ void basic_raft<C, E, M>::replay(persist_token token, const record& r) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::follow(std::uint64_t term, const std::string& leader, steady_time now,
                                  output& out) {
+    COTERIE_ASSERT(term >= term_);
     const bool is_new_term = term != term_;
+    if (is_new_term) verified_ = 0;
     if (is_new_term || role_ == raft_role::leader) fail_reads(out);
     if (is_new_term || M::has(raft_mistake::vote_cleared_in_term)) vote_.clear();
     term_ = term;
@@ -487,7 +573,10 @@ void basic_raft<C, E, M>::hear_leader(const std::string& from, steady_time now, 
     const nanoseconds patience = election_at_ - silent_since_;
     silent_since_ = now;
     election_at_ = saturating_add(now, patience);
-    promised_until_ = saturating_add(now, options_.election_timeout);
+    led_until_ = saturating_add(now, options_.election_timeout);
+    if (options_.leases) promised_until_ = std::max(promised_until_, led_until_);
+    if (stored_promise_ > own_promise() && now >= saturating_add(started_at_, stored_promise_))
+        save_identity(now, out);
 }
 
 template <replicable C, class E, class M>
@@ -511,15 +600,14 @@ void basic_raft<C, E, M>::wait_for_leader(steady_time now) {
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::has_promised(const std::string& candidate,
                                        steady_time now) const noexcept {
-    if (!options_.check_quorum && !options_.leases) return false;
     if (M::has(raft_mistake::lease_not_promised)) return false;
-    // Who has given up its leader protects none, unless that has a lease.
-    if (leader_.empty() && !options_.leases) return false;
     // A leader that has lost its office may ask whom it has led.
     if (!leader_.empty() && leader_ == candidate) return false;
-    if (role_ == raft_role::leader)
-        return now < saturating_add(quorum_at_, options_.election_timeout);
-    return now < promised_until_;
+    if (now < promised_until_) return true;
+    // No lease depends on the rest. It keeps a node that is cut off from deposing a live leader.
+    if (leader_.empty() || (!options_.check_quorum && !options_.leases)) return false;
+    return now < (role_ == raft_role::leader ? saturating_add(quorum_at_, options_.election_timeout)
+                                             : led_until_);
 }
 
 }  // namespace coterie::inline v0::consensus

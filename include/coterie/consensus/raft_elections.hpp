@@ -20,6 +20,7 @@
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/raft_mistake.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
 
@@ -31,7 +32,8 @@ template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::may_campaign() const noexcept {
     const bool is_voter =
         members_.counts(identity_.name) || counted_members().counts(identity_.name);
-    return is_voter && !has_lost_disk() && !arriving_.is_ready && term_ < max_index;
+    return is_voter && !has_lost_disk() && last_index() >= lost_until_ && !arriving_.is_ready &&
+           term_ < max_index;
 }
 
 // Nobody else can lead. The others are gone by a committed entry: else one of them may still lead, and read by its
@@ -44,9 +46,10 @@ bool basic_raft<C, E, M>::is_alone() const noexcept {
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::campaign(steady_time now, output& out) -> result<void> {
+    wake(now, out);
     if (role_ == raft_role::leader) return {};
     if (!may_campaign()) return std::unexpected(raft_errc::unknown_member);
-    if (options_.leases && has_promised(identity_.name, now))
+    if (now < promised_until_ && has_promised(identity_.name, now))
         return std::unexpected(raft_errc::leader_is_there);
     begin_election(options_.pre_vote ? raft_role::pre_candidate : raft_role::candidate, false, now,
                    out);
@@ -58,6 +61,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::begin_election(raft_role as, bool is_handed_over, steady_time now,
                                          output& out) {
     const bool is_real = as == raft_role::candidate;
+    COTERIE_ASSERT(role_ != raft_role::leader && term_ < max_index);
     ++elections_;
     role_ = as;
     granted_ = refused_ = {};
@@ -67,6 +71,7 @@ void basic_raft<C, E, M>::begin_election(raft_role as, bool is_handed_over, stea
     if (is_real) {
         fail_reads(out);
         ++term_;
+        verified_ = 0;
         vote_ = identity_.name;
         save_ballot(out);
     }
@@ -88,19 +93,24 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_vote_request(const std::string& from, const message& m,
                                             steady_time now, output& out) -> result<void> {
     const bool is_real = m.kind == raft_kind::vote;
-    if (!is_real && m.term > term_ && has_promised(from, now)) return {};
-    // A node that starts again finds the others asleep. First their leader has the chance to say that it is there.
-    const bool was_hibernating = is_hibernating_;
-    wake(now, out);
-    if (was_hibernating && !is_real) return {};
-    const bool is_free = vote_ == from || (vote_.empty() && leader_.empty()) ||
-                         (!is_real && m.term > term_) || M::has(raft_mistake::vote_not_checked);
+    // The term of the request does not matter: a node can learn that term from any response.
+    const bool is_bound = !(is_real && m.yes) && has_promised(from, now);
+    if (is_bound && m.term > term_) return {};
+    // A candidate that asks again after it has led has lost its memory of that.
+    const bool is_free =
+        (is_real ? leader_.empty() && (vote_.empty() || vote_ == from) : m.term > term_) ||
+        M::has(raft_mistake::vote_not_checked);
     const std::uint64_t log_term = term_of(last_index());
     bool is_complete = m.log_term > log_term || (m.log_term == log_term && m.index >= last_index());
     if (M::has(raft_mistake::vote_ignores_log)) is_complete = true;
     if (M::has(raft_mistake::vote_compares_length)) is_complete = m.index >= last_index();
-    const bool yes = is_free && is_complete && !has_lost_disk();
+    const bool yes =
+        is_free && !is_bound && is_complete && m.index >= lost_until_ && !has_lost_disk();
+    // A new cluster draws its id with its first entry, if it knows that all voters can read it.
+    if (yes && m.index == 0 && disk_ != 0) introduce(from, now, out);
     if (yes && is_real) {
+        COTERIE_ASSERT(is_mutant || (m.term == term_ && role_ != raft_role::leader &&
+                                     role_ != raft_role::candidate));
         if (vote_ != from) {
             vote_ = from;
             save_ballot(out);
@@ -160,6 +170,7 @@ void basic_raft<C, E, M>::judge_election(steady_time now, output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::lead(steady_time now, output& out) {
+    COTERIE_ASSERT(is_mutant || (role_ == raft_role::candidate && vote_ == identity_.name));
     role_ = raft_role::leader;
     set_leader(identity_.name, out);
     first_of_term_ = log_.next();
@@ -171,7 +182,7 @@ void basic_raft<C, E, M>::lead(steady_time now, output& out) {
     quorum_at_ = now;
     led_from_ = steady_time::min();
     proving_ = {};
-    has_handed_over_ = false;
+    handed_over_at_ = 0;
     offered_in_ = 0;
     is_state_wanted_ = false;
     waiting_bytes_ = detail::bytes_between(log_, std::max(commit_ + 1, log_.first()), log_.next());
@@ -181,6 +192,8 @@ void basic_raft<C, E, M>::lead(steady_time now, output& out) {
         peers_[self_].disk = disk_;
     }
     if (last_index() == 0 && disk_ != 0) {
+        cluster_id_ = 0;  // Another cluster may have reached this node while it was empty.
+        if (may_draw_cluster_id(0)) draw_cluster_id(now, out);
         (void)append_members(members_with_disks(), now, out);
     } else {
         (void)append_own([this](entry_run<C>& log) { log.push_nothing(term_); }, now, out);
@@ -196,7 +209,8 @@ void basic_raft<C, E, M>::begin_progress(std::size_t peer, steady_time now) {
          .is_learner = p.is_learner,
          .next = log_.next(),
          .window = std::move(p.window),
-         .heard_at = now};
+         .heard_at = now,
+         .reads_version_2 = p.reads_version_2};
     p.window.clear();
     acknowledged_[peer] = 0;
 }
@@ -205,30 +219,30 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::forget_leader() noexcept {
     if (options_.leases || role_ != raft_role::follower) return;
     leader_.clear();
-    promised_until_ = steady_time::min();
 }
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, output& out)
     -> result<void> {
+    wake(now, out);
     if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
     const std::size_t peer = find(node);
     if (peer == nobody || peers_[peer].is_learner)
         return std::unexpected(raft_errc::unknown_member);
     if (peer == self_) return {};
-    wake(now, out);
     successor_ = node;
     transfer_ends_at_ = saturating_add(now, options_.election_timeout);
     if (!hand_over_to(peer, out)) (void)send_append(peer, true, now, out);
     return {};
 }
 
-// Once it has all entries. From then on others may elect it at any time, even if this leader goes on, so there are no
-// leases in this term any more.
+// Once it has all entries. From then on others may elect it at any time, even if this leader goes on, so there is no
+// lease until a later entry is committed. A node of ec43dc4 obeys whatever its log is, so then there is none in this term.
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::hand_over_to(std::size_t peer, output& out) {
     if (peers_[peer].name != successor_ || peers_[peer].match != last_index()) return false;
-    has_handed_over_ = true;
+    handed_over_at_ =
+        std::max(handed_over_at_, peers_[peer].reads_version_2 ? last_index() : max_index);
     message& m = send(successor_, raft_kind::campaign_now, out);
     m.index = last_index();
     m.log_term = term_of(last_index());

@@ -56,7 +56,7 @@ enum class raft_errc : std::uint8_t {
     /// This node knows of no state that is new enough. To do: call `read`, or allow an older state.
     too_old,
     // Of a message.
-    /// The sender belongs to another cluster. To do: correct its address or its cluster.
+    /// The sender belongs to another cluster. To do: correct its address, or start it with an empty disk.
     other_cluster,
     /// The sender is a member, but has another disk than before. To do: remove it and add it again.
     lost_disk,
@@ -66,6 +66,11 @@ enum class raft_errc : std::uint8_t {
     outdated,
     /// No correct node sends such a message. To do: look for a faulty node.
     contradiction,
+    // Of an application too.
+    /// After this change too few voters would respond. To do: remove the voters that are down first, or start them.
+    no_quorum,
+    /// A codec does not decode a command that it has encoded, or the stored state. To do: correct the value or the codec.
+    unreadable,
 };
 
 [[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
@@ -85,6 +90,8 @@ enum class raft_errc : std::uint8_t {
         case raft_errc::stranger: return "answer from no member";
         case raft_errc::outdated: return "message of an earlier term";
         case raft_errc::contradiction: return "message that no correct node sends";
+        case raft_errc::no_quorum: return "too few of the remaining voters respond";
+        case raft_errc::unreadable: return "its codec does not decode it";
     }
     return "unknown raft error";
 }
@@ -102,6 +109,8 @@ struct raft_event {
         disk_lost,        ///< `node` came back with an empty disk; remove it and add it again
         /// Somebody has called `raft::force_members`; answered commands may be lost.
         majority_forced,
+        other_cluster,  ///< `node` belongs to another cluster, and is refused; repeats while it sends
+        log_reverted,  ///< `node` has lost entries that it had acknowledged; it gets them again
     };
     using enum kind;
 
@@ -144,6 +153,8 @@ struct raft_status {
     std::uint64_t refused_proposals = 0;    ///< proposals that were refused: see raft_errc
     std::uint64_t too_large_snapshots = 0;  ///< states that were too large to send to a follower
     std::uint64_t snapshots_installed = 0;
+    std::uint64_t cluster_id = 0;  ///< the id that the cluster has drawn; 0: none yet
+    bool is_hibernating = false;   ///< then `has_quorum` tells how it was when the node fell silent
 
     /// Appends name=value for each field, and the lag of each follower.
     void append_to(std::string& out) const {
@@ -170,6 +181,8 @@ struct raft_status {
         append_field(out, "refused_proposals", refused_proposals);
         append_field(out, "too_large_snapshots", too_large_snapshots);
         append_field(out, "snapshots_installed", snapshots_installed);
+        append_field(out, "cluster_id", cluster_id);
+        append_field(out, "is_hibernating", is_hibernating);
     }
 };
 

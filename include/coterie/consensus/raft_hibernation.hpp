@@ -6,7 +6,8 @@
 //
 // A leader without work offers to hibernate in its heartbeats. A follower that has all entries agrees, and no longer
 // waits for the leader. When all have agreed, the leader sends nothing more. Any request wakes a node. A leader then
-// sends heartbeats again. A follower waits for them, and starts an election if there are none.
+// sends heartbeats again. A follower waits for them, and starts an election if there are none. A
+// node that cannot be elected wakes the voters instead.
 
 #include <algorithm>
 #include <cstddef>
@@ -14,6 +15,7 @@
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/clock.hpp>
 
 namespace coterie::inline v0::consensus {
@@ -31,10 +33,14 @@ bool basic_raft<C, E, M>::may_hibernate(steady_time now) const noexcept {
 
 // Whoever has offered it for a while, and has heard from all since then, says no more.
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m) noexcept {
+void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, steady_time now,
+                                         output& out) {
     if (!m.yes || offered_in_ == 0 || m.number < offered_in_) return;
     agreed_.insert(static_cast<unsigned>(peer));
     if (agreed_.size() + 1 < peers_.size()) return;
+    // No later tick would do what is left to do.
+    change_by_itself(now, out);
+    if (offered_in_ == 0 || !may_hibernate(now)) return;
     is_hibernating_ = true;
     heartbeat_at_ = steady_time::max();
 }
@@ -42,12 +48,26 @@ void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m) noe
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::wake(steady_time now, output& out) {
     active_at_ = now;
+    offered_in_ = 0;  // Agreements in flight are from before this request.
     if (!is_hibernating_) return;
     is_hibernating_ = false;
     if (role_ != raft_role::leader) return wait_for_leader(now);
     quorum_at_ = now;  // nobody was asked
+    for (peer_progress& p : peers_) {
+        p.heard_at = p.moved_at = now;
+        p.was_heard = false;
+    }
     proving_ = {};
     send_heartbeats(now, out);
+}
+
+// A pre-vote for an empty log in the current term wakes its receiver, and nobody grants it.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::wake_voters(output& out) {
+    if (self_ == nobody) return;
+    for (std::size_t i = 0; i < peers_.size(); ++i)
+        if (i != self_ && !peers_[i].is_learner)
+            (void)send(peers_[i].name, raft_kind::pre_vote, out);
 }
 
 }  // namespace coterie::inline v0::consensus

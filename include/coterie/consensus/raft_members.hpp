@@ -47,8 +47,9 @@ void basic_raft<C, E, M>::use_members(steady_time now) {
         names.push_back(p.name);
         acknowledged_.push_back(p.match);
     }
-    has_unheard_ = members.disks.empty() || !detail::are_heard(members, members.voters) ||
-                   !detail::are_heard(members, members.outgoing);
+    has_unheard_ = std::any_of(names.begin(), names.end(), [&](const std::string& name) {
+        return members.is_voter(name) && detail::disk_number(members, name) == 0;
+    });
     auto quorums = quorum_config::of(members, names);
     COTERIE_ASSERT(quorums.has_value());
     quorums_ = *std::move(quorums);
@@ -60,6 +61,7 @@ void basic_raft<C, E, M>::use_members(steady_time now) {
     }
     // Their numbers are others now.
     proving_ = {};
+    lease_ = {};  // Those who have promised it may be no quorum after the next change.
     granted_ = refused_ = {};
     if (M::has(raft_mistake::joint_commits_by_new) || M::has(raft_mistake::joint_elects_by_new)) {
         configuration counted = members;
@@ -92,9 +94,8 @@ void basic_raft<C, E, M>::lead_members(steady_time now, output& out) {
 // Whether the log says that this node had another disk.
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::has_lost_disk() const noexcept {
-    const member_disk* const known = latest_members().disk_of(identity_.name);
-    return disk_ != 0 && known != nullptr && known->number != disk_ &&
-           !M::has(raft_mistake::empty_disk_votes);
+    const std::uint64_t known = detail::disk_number(latest_members(), identity_.name);
+    return disk_ != 0 && known != 0 && known != disk_;
 }
 
 // The last configuration in the log from an index on, or null.
@@ -125,8 +126,55 @@ auto basic_raft<C, E, M>::check_change() const -> result<void> {
 }
 
 template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::is_down(const std::string& name, steady_time now) const noexcept {
+    const std::size_t at = find(name);
+    if (at == nobody || at == self_) return at == nobody;
+    return peers_[at].new_disk != 0 ||
+           now >= saturating_add(peers_[at].heard_at, options_.election_timeout);
+}
+
+// A configuration without a responding quorum could not even commit the change that undoes it.
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::check_responding(const configuration& next, steady_time now) const
+    -> result<void> {
+    const auto stays = [&](const member_disk& d) {
+        return d.number == 0 || (detail::has_name(next.voters, d.node) && next.counts(d.node));
+    };
+    if (!options_.checks_changes ||
+        std::all_of(members_.disks.begin(), members_.disks.end(), stays))
+        return {};
+    for (const std::vector<std::string>* voters : {&next.voters, &next.outgoing}) {
+        quorum::node_set up, responding;
+        for (unsigned i = 0; i < voters->size(); ++i) {
+            const std::string& name = (*voters)[i];
+            // A new voter counts only after it has caught up.
+            const bool is_new = next.disk_of(name) == nullptr;
+            if (!is_new && (detail::disk_number(next, name) == 0 || is_down(name, now))) continue;
+            up.insert(i);
+            const peer_progress* const p =
+                is_new || name == identity_.name ? nullptr : &peers_[find(name)];
+            if (p == nullptr ||
+                (p->was_heard && now - p->heard_at <= 3 * options_.heartbeat_interval))
+                responding.insert(i);
+        }
+        if (voters->empty()) continue;
+        const auto quorums = quorum_config::of({.voters = *voters,
+                                                .election_rule = next.election_rule,
+                                                .commit_rule = next.commit_rule},
+                                               *voters);
+        if (quorums.has_value() && !quorums->is_commit_quorum(responding))
+            return std::unexpected(quorums->is_commit_quorum(up) ? raft_errc::change_pending
+                                                                 : raft_errc::no_quorum);
+    }
+    return {};
+}
+
+template <replicable C, class E, class M>
 std::uint64_t basic_raft<C, E, M>::append_members(configuration members, steady_time now,
                                                   output& out) {
+    // Otherwise two configurations in use could be more than one step apart.
+    COTERIE_ASSERT(is_mutant || !options_.checks_changes || last_index() == 0 ||
+                   (has_committed_in_term() && members_from(applied_ + 1) == nullptr));
     pending_change_ = log_.next();
     return append_own([&](entry_run<C>& log) { log.push_members(term_, std::move(members)); }, now,
                       out);
@@ -135,21 +183,32 @@ std::uint64_t basic_raft<C, E, M>::append_members(configuration members, steady_
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes, change_path path,
                                          steady_time now, output& out) -> result<std::uint64_t> {
+    wake(now, out);
     if (const auto free = check_change(); !free.has_value()) return std::unexpected(free.error());
-    auto next = change(latest_members(), changes, path);
+    std::vector<member_change> all(changes.begin(), changes.end());
+    // A rule names its voters, so one that is down keeps its place, and only its disk is removed.
+    for (const member_change& c : changes)
+        if (c.what == change_kind::remove && detail::has_rule(members_) &&
+            members_.disk_of(c.node) != nullptr && is_down(c.node, now))
+            all.push_back({change_kind::add_voter, c.node});
+    auto next = change(latest_members(), all, path);
     if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
+    if (const auto safe = check_responding(*next, now); !safe.has_value())
+        return std::unexpected(safe.error());
     return append_members(*std::move(next), now, out);
 }
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::leave_joint(steady_time now, output& out) -> result<std::uint64_t> {
+    wake(now, out);
     if (const auto free = check_change(); !free.has_value()) return std::unexpected(free.error());
     auto next = consensus::leave_joint(latest_members());
     if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
     return append_members(*std::move(next), now, out);
 }
 
-// What a leader changes without being asked: it ends a joint state, and writes down the disks of new members.
+// What a leader changes without being asked: it ends a joint state, writes down the disks of new members, and draws the
+// id of a cluster that has none.
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::change_by_itself(steady_time now, output& out) {
     const bool leaves = members_.is_joint() && members_.auto_leave;
@@ -162,6 +221,10 @@ void basic_raft<C, E, M>::change_by_itself(steady_time now, output& out) {
     if (std::any_of(peers_.begin(), peers_.end(),
                     [&](const peer_progress& p) { return relearn(p, now, out); }))
         return;
+    if (!has_unheard_ && may_draw_cluster_id(pending_change_)) {
+        draw_cluster_id(now, out);
+        wake(now, out);
+    }
     if (disk_ == 0 || !has_unheard_) return;
     configuration known = members_with_disks();
     if (known != members_) (void)append_members(std::move(known), now, out);
@@ -199,9 +262,12 @@ auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_
     if (!forced.is_voter(identity_.name) || !forced.validate().has_value() || term_ >= max_index)
         return std::unexpected(raft_errc::unknown_member);
     if (disk_ != 0) forced.disks.push_back({identity_.name, disk_});
+    wake(now, out);
     follow(term_ + 1, {}, now, out);
     vote_ = identity_.name;
     promised_until_ = steady_time::min();
+    lost_until_ = 0;
+    if (disk_ != 0 && forced.voters.size() == 1) draw_cluster_id(now, out);
     const std::uint64_t index = log_.next();
     log_.push_members(term_, std::move(forced));
     use_members(now);

@@ -4,6 +4,7 @@
 // The messages between the nodes of `raft` (consensus/raft.hpp), and its records on disk.
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -13,6 +14,7 @@
 
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/entry_run.hpp>
+#include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline v0::consensus {
@@ -80,7 +82,9 @@ struct raft_message {
     std::uint64_t cluster = 0;
     std::uint64_t disk = 0;  ///< the number of the sender's disk
     std::uint64_t term = 0;
-    std::uint64_t index = 0;     ///< the last entry, or the entry before `entries`
+    /// The last entry, or the entry before `entries`. In the answer to a heartbeat, the last entry that the follower
+    /// knows to be the leader's.
+    std::uint64_t index = 0;
     std::uint64_t log_term = 0;  ///< the term of the entry `index`
     std::uint64_t commit = 0;    ///< the commit index
     /// The number of a round of heartbeats, or of a read. In the answer to a vote, the disk of the candidate.
@@ -95,13 +99,17 @@ struct raft_message {
     entry_run<Command> entries{};
     std::vector<std::byte> part{};  ///< a part of a snapshot
     // NOLINTEND(readability-redundant-member-init)
+    std::uint64_t cluster_id = 0;  ///< the id that the sender's cluster has drawn; 0: none yet
+    /// In the answer to a heartbeat with a `cluster_id`: for how long the sender elects no other leader.
+    std::chrono::nanoseconds promise{};
 
     friend bool operator==(const raft_message&, const raft_message&) = default;
 
-    /// Clears all fields but cluster, disk and term. Keeps the memory of the entries.
+    /// Clears all fields but cluster, cluster_id, disk and term. Keeps the memory of the entries.
     void clear() noexcept {
         index = log_term = commit = number = 0;
         clock = offset = size = sum = 0;
+        promise = {};
         entries.begin_at(1);
         if (part.capacity() > 0) part = std::vector<std::byte>();
     }
@@ -119,12 +127,15 @@ struct raft_message {
 /// from their first index on.
 template <class Command>
 struct raft_record {
-    std::uint64_t disk = 0;  ///< in the first record of a disk: its number
+    std::uint64_t disk = 0;  ///< the number of the disk; 0: as before
     std::uint64_t term = 0;
     std::string vote;  ///< the node that this one has voted for in this term
     /// The commit index at this time. Without it, a node could come back with an outdated configuration.
     std::uint64_t commit = 0;
     entry_run<Command> entries;
+    std::uint64_t cluster_id = 0;  ///< the id of the cluster; 0: as before
+    /// With a `cluster_id`: the longest time for which this node may have promised to elect no other leader.
+    std::chrono::nanoseconds promise{};
 
     friend bool operator==(const raft_record&, const raft_record&) = default;
 };
@@ -137,10 +148,68 @@ struct raft_snapshot {
     std::uint64_t index = 0;     ///< the last entry that the state contains
     std::uint64_t log_term = 0;  ///< the term of the entry `index`
     configuration members;
-    std::vector<std::byte> state;  ///< the state of the application
+    std::vector<std::byte> state;        ///< the state of the application
+    std::uint64_t cluster_id = 0;        ///< the id of the cluster; 0: none yet
+    std::chrono::nanoseconds promise{};  ///< as in a record
 
     friend bool operator==(const raft_snapshot&, const raft_snapshot&) = default;
 };
+
+namespace detail {
+
+// Version 2 adds the cluster id, and is written only with one. It marks itself by a bit that version 1 never sets, so
+// that a program which calls `codec` without a version reads both.
+inline constexpr unsigned version_2_kind = 0x80;
+inline constexpr std::uint64_t version_2_bit = std::uint64_t{1} << 63;
+
+inline std::chrono::nanoseconds read_promise(reader& r) {
+    const std::uint64_t count = r.varint();
+    if (count > max_index) (void)r.fail(decode_errc::out_of_range);
+    return std::chrono::nanoseconds(static_cast<std::int64_t>(std::min(count, max_index)));
+}
+
+inline std::uint64_t read_cluster_id(reader& r) {
+    const auto id = r.fixed<std::uint64_t>();
+    if (id == 0) (void)r.fail(decode_errc::invalid_value);
+    return id;
+}
+
+/// Encodes the fields with which records and snapshots begin.
+template <class Stored>
+void encode_ballot(writer& w, const Stored& x) {
+    w.fixed(x.disk);
+    w.varint(x.cluster_id == 0 ? x.term : x.term | version_2_bit);
+    w.string(x.vote);
+    if (x.cluster_id == 0) return;
+    w.fixed(x.cluster_id);
+    w.varint(static_cast<std::uint64_t>(x.promise.count()));
+}
+
+template <class Stored>
+void decode_ballot(reader& r, Stored& x) {
+    x.disk = r.fixed<std::uint64_t>();
+    const std::uint64_t term = r.varint();
+    x.term = term & ~version_2_bit;
+    x.vote = r.value<std::string>();
+    if (term == x.term) return;
+    x.cluster_id = read_cluster_id(r);
+    x.promise = read_promise(r);
+}
+
+/// The `versioned_codec` of a message, a record or a snapshot.
+template <class T>
+struct raft_versions {
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+
+    static std::uint8_t version_of(const T& x) noexcept { return x.cluster_id == 0 ? 1 : 2; }
+    static void encode(writer& w, const T& x, std::uint8_t /*version*/) { codec<T>::encode(w, x); }
+    static std::expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/) {
+        return codec<T>::decode(r);
+    }
+};
+
+}  // namespace detail
 
 }  // namespace coterie::inline v0::consensus
 
@@ -152,13 +221,17 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
     using entries_codec = codec<coterie::consensus::entry_run<Command>>;
 
     static void encode(writer& w, const message& m) {
-        detail::number_run<77> head;
-        head.fixed(
-            static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) << 1 | (m.yes ? 1U : 0U)));
+        detail::number_run<85> head;
+        const bool has_id = m.cluster_id != 0;
+        head.fixed(static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) << 1 |
+                                             (m.yes ? 1U : 0U) |
+                                             (has_id ? consensus::detail::version_2_kind : 0U)));
+        if (has_id) head.fixed(m.cluster_id);
         head.fixed(m.cluster);
         head.fixed(m.disk);
         head.varint(m.term);
         for_each_number(m, [&head](std::uint64_t number) { head.varint(number); });
+        if (has_promise(m)) head.varint(static_cast<std::uint64_t>(m.promise.count()));
         w.raw(head.bytes());
         if (has_entries(m)) entries_codec::encode(w, m.entries);
         if (m.kind == kind::snapshot) w.bytes(m.part);
@@ -170,16 +243,19 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
     }
     /// Decodes into an existing message, and reuses its memory. Errors: those of the reader.
     static void decode_into(reader& r, message& m) {
-        const auto head = r.fixed<std::uint8_t>();
+        const unsigned first = r.fixed<std::uint8_t>();
+        const unsigned head = first & ~consensus::detail::version_2_kind;
         if (head >> 1 > static_cast<unsigned>(kind::proposal))
             return void(r.fail(decode_errc::invalid_value));
         m.kind = static_cast<kind>(head >> 1);
         m.yes = (head & 1) != 0;
+        m.cluster_id = head == first ? 0 : consensus::detail::read_cluster_id(r);
         m.cluster = r.fixed<std::uint64_t>();
         m.disk = r.fixed<std::uint64_t>();
         m.term = r.varint();
         m.clear();
         for_each_number(m, [&r](std::uint64_t& number) { number = r.varint(); });
+        if (has_promise(m)) m.promise = consensus::detail::read_promise(r);
         if (has_entries(m)) entries_codec::decode_into(r, m.entries);
         if (m.kind == kind::snapshot) {
             const auto part = r.bytes();
@@ -188,6 +264,9 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
     }
 
 private:
+    static bool has_promise(const message& m) noexcept {
+        return m.kind == kind::heartbeat_answer && m.cluster_id != 0;
+    }
     static bool has_entries(const message& m) noexcept {
         return m.kind == kind::append || m.kind == kind::proposal;
     }
@@ -252,17 +331,13 @@ struct coterie::codec<coterie::consensus::raft_record<Command>> {
     using record = coterie::consensus::raft_record<Command>;
 
     static void encode(writer& w, const record& x) {
-        w.fixed(x.disk);
-        w.varint(x.term);
-        w.string(x.vote);
+        consensus::detail::encode_ballot(w, x);
         w.varint(x.commit);
         codec<coterie::consensus::entry_run<Command>>::encode(w, x.entries);
     }
     static std::expected<record, decode_error> decode(reader& r) {
         record x;
-        x.disk = r.fixed<std::uint64_t>();
-        x.term = r.varint();
-        x.vote = r.value<std::string>();
+        consensus::detail::decode_ballot(r, x);
         x.commit = r.varint();
         if (std::max(x.term, x.commit) > coterie::consensus::max_index)
             (void)r.fail(decode_errc::out_of_range);
@@ -276,9 +351,7 @@ struct coterie::codec<coterie::consensus::raft_snapshot> {
     using snapshot = coterie::consensus::raft_snapshot;
 
     static void encode(writer& w, const snapshot& x) {
-        w.fixed(x.disk);
-        w.varint(x.term);
-        w.string(x.vote);
+        consensus::detail::encode_ballot(w, x);
         w.varint(x.index);
         w.varint(x.log_term);
         codec<coterie::consensus::configuration>::encode(w, x.members);
@@ -286,9 +359,7 @@ struct coterie::codec<coterie::consensus::raft_snapshot> {
     }
     static std::expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
-        x.disk = r.fixed<std::uint64_t>();
-        x.term = r.varint();
-        x.vote = r.value<std::string>();
+        consensus::detail::decode_ballot(r, x);
         x.index = r.varint();
         x.log_term = r.varint();
         if (std::max({x.term, x.index, x.log_term}) > coterie::consensus::max_index)
@@ -299,3 +370,15 @@ struct coterie::codec<coterie::consensus::raft_snapshot> {
         return r.result(std::move(x));
     }
 };
+
+template <coterie::encodable Command>
+struct coterie::versioned_codec<coterie::consensus::raft_message<Command>>
+    : coterie::consensus::detail::raft_versions<coterie::consensus::raft_message<Command>> {};
+
+template <coterie::encodable Command>
+struct coterie::versioned_codec<coterie::consensus::raft_record<Command>>
+    : coterie::consensus::detail::raft_versions<coterie::consensus::raft_record<Command>> {};
+
+template <>
+struct coterie::versioned_codec<coterie::consensus::raft_snapshot>
+    : coterie::consensus::detail::raft_versions<coterie::consensus::raft_snapshot> {};

@@ -14,10 +14,10 @@ namespace coterie::inline v0::consensus {
 /// The name of a node, its cluster, and the first voters.
 struct raft_identity {
     std::string name;  ///< the name of this node for its peers: 1 to 127 bytes
-    /// The number of the cluster. Nodes refuse messages of another cluster.
+    /// A number of your choice. Nodes refuse messages with another one, also while their disks are empty. Besides, a
+    /// cluster draws an id of its own: see `raft::cluster_id`.
     std::uint64_t cluster = 0;
-    /// A number that no other start of this node has: `host::boot()`. An empty disk takes it as its own number. With 0,
-    /// a member that has lost its data is not detected.
+    /// A number that no other start of this node has. With 0 it is that of the host, or else a random one.
     std::uint64_t boot = 0;
     /// The voters of a new cluster, the same list on each of them; empty for a node that is added later. The first
     /// election needs all of them. Keep the list up to date for the next start: otherwise nodes that have lost their
@@ -56,7 +56,7 @@ struct raft_options {
 
     // Elections.
     bool pre_vote = true;      ///< a node asks whether it would win before it starts an election
-    bool check_quorum = true;  ///< a leader that hears no majority steps down
+    bool check_quorum = true;  ///< a leader that reaches no majority steps down
     /// Whether nodes promise their leader a time in which they elect no other one. Needed for reads by lease.
     bool leases = true;
     bool steps_down_when_removed = true;  ///< a leader that was removed stops leading
@@ -67,7 +67,7 @@ struct raft_options {
     lost_disk on_lost_disk = lost_disk::refused;
 
     // Limits.
-    /// The largest command, in bytes. The `max_message` of the host must be larger, as it is by default.
+    /// The largest command, in bytes. A command must also fit into a message and a record of the host.
     std::size_t max_command_bytes = std::size_t{8} << 20;
     /// Bytes of commands in a message; a larger command goes alone.
     std::size_t max_message_bytes = std::size_t{64} << 10;
@@ -77,7 +77,7 @@ struct raft_options {
     /// election timeout.
     std::size_t max_in_flight_bytes = std::size_t{4} << 20;
     /// Bytes of commands that wait for a majority; then proposals are refused. All of them may be one record on disk,
-    /// so this must be below the host's `log.max_record_bytes`.
+    /// so the host's `log.max_record_bytes` limits it too.
     std::size_t max_uncommitted_bytes = std::size_t{32} << 20;
     std::size_t max_reads = 65'536;  ///< reads that wait; then reads are refused
     /// The largest snapshot, in bytes.

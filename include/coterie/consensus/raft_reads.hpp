@@ -21,6 +21,7 @@
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/raft_mistake.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
 namespace coterie::inline v0::consensus {
@@ -29,6 +30,7 @@ namespace coterie::inline v0::consensus {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
+    COTERIE_ASSERT(role_ == raft_role::leader && !is_hibernating_);
     ++round_;
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
     if (!may_hibernate(now)) {
@@ -40,8 +42,11 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
     const bool begins = proving_.number == 0;
     if (begins) {
         const bool knows_all = has_committed_in_term() || M::has(raft_mistake::read_before_commit);
-        proving_ = {
-            .number = round_, .began = now, .answered = {}, .commit = knows_all ? commit_ : 0};
+        proving_ = {.number = round_,
+                    .began = now,
+                    .answered = {},
+                    .commit = knows_all ? commit_ : 0,
+                    .promise = own_promise()};
         if (self_ != nobody) proving_.answered.insert(static_cast<unsigned>(self_));
         for (waiting_read& r : reads_) {
             if (r.is_confirmed || r.round != 0 || !knows_all) continue;
@@ -69,10 +74,22 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message& m, steady_time now,
                                                 output& out) {
     peer_progress& p = peers_[peer];
+    // The heartbeat was sent after the acknowledgement came, so the follower has lost entries. Entries of earlier terms
+    // it may only have to compare again, after a restart.
+    if (m.index < p.match && m.number > p.match_round) {
+        if (p.match >= first_of_term_)
+            tell({.what = raft_event::kind::log_reverted, .index = m.index, .node = p.name}, out);
+        begin_progress(peer, now);
+        wake(now, out);
+    }
+    if (m.index >= last_index() || m.index > p.arrived) p.moved_at = now;
+    p.arrived = std::max(p.arrived, m.index);
     p.clock = m.clock;
     const bool is_in_time = m.number >= proving_.number || M::has(raft_mistake::read_by_old_round);
     if (proving_.number != 0 && is_in_time && m.number <= round_) {
         proving_.answered.insert(static_cast<unsigned>(peer));
+        if (m.cluster_id != 0 && !p.is_learner)
+            proving_.promise = std::min(proving_.promise, m.promise);
         judge_round(now, out);
     }
     if (p.state == progress_state::snapshot) {
@@ -83,10 +100,13 @@ void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message&
             send_part(peer, p.part_at, out);
         return;
     }
-    take_agreement(peer, m);
+    take_agreement(peer, m, now, out);
+    if (now < p.retry_at) return;
     p.is_paused = false;
-    if (p.match < last_index() || p.state == progress_state::probe)
-        (void)send_append(peer, true, now, out);
+    if (p.match == last_index() && p.state != progress_state::probe) return;
+    // An append may be lost. If it is only slow, more of them would queue behind it, so they back off.
+    p.retry_at = saturating_add(now, std::min((now - p.moved_at) / 2, options_.election_timeout));
+    (void)send_append(peer, true, now, out);
 }
 
 template <replicable C, class E, class M>
@@ -95,6 +115,7 @@ void basic_raft<C, E, M>::judge_round(steady_time now, output& out) {
     const round proven = std::exchange(proving_, {});
     quorum_at_ = now;
     led_from_ = M::has(raft_mistake::lease_from_answer) ? now : proven.began;
+    lease_ = proven.promise;
     if (proven.commit > 0) {
         fresh_clock_ = clock_value(proven.began);
         fresh_commit_ = proven.commit;
@@ -112,7 +133,21 @@ void basic_raft<C, E, M>::judge_round(steady_time now, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message& m, steady_time now,
                                          output& out) {
-    set_commit(std::min(m.commit, last_index()), out);
+    // The leader names what this node has acknowledged, but that may have been with another disk or a later copy of it.
+    // An entry of the leader's own term proves all entries before it.
+    const bool is_proven =
+        term_of(last_index()) == term_ || M::has(raft_mistake::heartbeat_commits_all);
+    const std::uint64_t shared =
+        is_proven ? last_index() : std::min(std::max(commit_, verified_), last_index());
+    set_commit(std::min(m.commit, shared), out);
+    if (m.commit > std::max(last_index(), lost_until_)) {
+        // With its entries this node may have lost its vote of this term.
+        lost_until_ = m.commit;
+        if (vote_.empty()) {
+            vote_ = from;
+            save_ballot(out);
+        }
+    }
     if (m.number == 0) return;  // it only tells what is committed
     // Clocks of an earlier life of this node, or of a liar, are no moments of this one.
     const std::uint64_t age = clock_value(now) - m.clock;
@@ -122,9 +157,11 @@ void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message&
         fresh_commit_ = m.index;
     }
     message& answer = send(from, raft_kind::heartbeat_answer, out, ballot_written());
-    answer.index = last_index();
+    answer.index = shared;
+    if (cluster_id_ != 0) answer.promise = own_promise();
     answer.number = m.number;
     answer.clock = clock_value(now);
+    ask_leader(now, out);
     if (!m.yes || !has_applied_all() || !reads_.empty()) return;
     answer.yes = true;
     is_hibernating_ = true;
@@ -135,14 +172,14 @@ void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message&
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
+    wake(now, out);
     if (leader_.empty()) return std::unexpected(raft_errc::not_leader);
     if (reads_.size() >= options_.max_reads) return std::unexpected(raft_errc::busy);
-    wake(now, out);
     const std::uint64_t number = ++last_read_;
     reads_.push_back(
         {.number = number, .from = {}, .ends_at = saturating_add(now, options_.election_timeout)});
     if (role_ != raft_role::leader) {
-        send(leader_, raft_kind::read, out).number = number;
+        ask_leader(now, out);
     } else if (M::has(raft_mistake::read_without_quorum)) {
         reads_.back().is_confirmed = true;
         release_reads(out);
@@ -150,6 +187,16 @@ auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint
         begin_reads(now, out);
     }
     return number;
+}
+
+// One request stands for all reads up to its number. Reads that come while it is in flight share the next one.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::ask_leader(steady_time now, output& out) {
+    if (reads_.empty() || reads_.back().is_confirmed) return;
+    if (asked_read_ != 0 && now < saturating_add(asked_at_, options_.heartbeat_interval)) return;
+    asked_read_ = reads_.back().number;
+    asked_at_ = now;
+    send(leader_, raft_kind::read, out).number = asked_read_;
 }
 
 // Those that come while a round is under way have the next one in common.
@@ -183,18 +230,15 @@ void basic_raft<C, E, M>::release_reads(output& out) {
 // Nobody will confirm these any more; and what an earlier leader has named may never be committed.
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::fail_reads(output& out) {
-    std::erase_if(reads_, [&](const waiting_read& r) {
-        if (r.is_confirmed && r.index <= commit_) return false;
-        if (r.from.empty()) tell({.what = raft_event::kind::read_failed, .index = r.number}, out);
-        return true;
-    });
+    asked_read_ = 0;
+    expire_reads(steady_time::max(), out);
 }
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::expire_reads(steady_time now, output& out) {
     std::erase_if(reads_, [&](const waiting_read& r) {
-        if (r.is_confirmed || now < r.ends_at) return false;
-        tell({.what = raft_event::kind::read_failed, .index = r.number}, out);
+        if (is_certain(r) || now < r.ends_at) return false;
+        if (r.from.empty()) tell({.what = raft_event::kind::read_failed, .index = r.number}, out);
         return true;
     });
 }
@@ -207,25 +251,29 @@ auto basic_raft<C, E, M>::take_read(const std::string& from, const message& m, s
         return {};
     }
     wake(now, out);
-    reads_.push_back({.number = m.number, .from = from});
+    reads_.push_back({.number = m.number,
+                      .from = from,
+                      .ends_at = saturating_add(now, options_.election_timeout)});
     begin_reads(now, out);
     return {};
 }
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_read_answer(const message& m, output& out) -> result<void> {
-    const auto r = std::find_if(reads_.begin(), reads_.end(), [&m](const waiting_read& w) {
-        return w.from.empty() && w.number == m.number && !w.is_confirmed;
-    });
-    if (r == reads_.end() || role_ == raft_role::leader) return {};
-    if (m.yes) {
-        r->is_confirmed = true;
-        r->index = m.index;
-        release_reads(out);
-    } else {
-        reads_.erase(r);
-        tell({.what = raft_event::kind::read_failed, .index = m.number}, out);
+auto basic_raft<C, E, M>::take_read_answer(const message& m, steady_time now, output& out)
+    -> result<void> {
+    if (role_ != raft_role::follower || leader_.empty() || m.number > last_read_) return {};
+    for (waiting_read& r : reads_) {
+        if (r.is_confirmed || r.number > m.number) continue;
+        r.is_confirmed = m.yes;
+        r.index = m.index;
+        if (!m.yes) r.ends_at = now;
     }
+    if (m.yes)
+        release_reads(out);
+    else
+        expire_reads(now, out);
+    if (m.number == asked_read_) asked_read_ = 0;
+    ask_leader(now, out);
     return {};
 }
 
@@ -241,9 +289,10 @@ auto basic_raft<C, E, M>::shortened(nanoseconds by_my_clock) const noexcept -> n
 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::has_lease(steady_time now) const noexcept {
-    const bool is_handing_over = has_handed_over_ && !M::has(raft_mistake::lease_kept_in_transfer);
-    return role_ == raft_role::leader && options_.leases && !is_handing_over &&
-           now < saturating_add(led_from_, shortened(options_.election_timeout));
+    const bool is_handing_over = handed_over_at_ >= commit_ && handed_over_at_ != 0 &&
+                                 !M::has(raft_mistake::lease_kept_in_transfer);
+    return role_ == raft_role::leader && lease_.count() > 0 && !is_handing_over &&
+           now < saturating_add(led_from_, shortened(lease_));
 }
 
 template <replicable C, class E, class M>

@@ -24,33 +24,53 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
+#include <coterie/quorum/node_set.hpp>
 
 namespace coterie::inline v0::consensus {
 
 // --- the leader ------------------------------------------------------------------------------------
 
+// Returns: the bytes that the commands take.
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::propose(std::span<const C> commands, steady_time now, output& out)
-    -> result<std::uint64_t> {
-    const auto refuse_with = [this](raft_errc why) {
-        ++refused_proposals_;
-        return std::unexpected(why);
-    };
-    if (role_ != raft_role::leader || self_ == nobody) return refuse_with(raft_errc::not_leader);
-    if (!successor_.empty()) return refuse_with(raft_errc::handing_over);
+auto basic_raft<C, E, M>::check_commands(std::span<const C> commands) -> result<std::size_t> {
+    if constexpr (checks_commands)
+        for (const C& c : commands)
+            if (const result<void> good = check_(c); !good.has_value())
+                return std::unexpected(good.error());
     std::size_t bytes = commands.size() * sizeof(C);
     if constexpr (detail::sized_command<C>) {
         bytes = 0;
         for (const C& c : commands) {
             const std::size_t size = detail::command_bytes(c);  // may encode the command
-            if (size > options_.max_command_bytes) return refuse_with(raft_errc::too_large);
+            if (size > options_.max_command_bytes) return std::unexpected(raft_errc::too_large);
             bytes += size;
         }
     }
     if (commands.size() > 1 && bytes > options_.max_uncommitted_bytes)
-        return refuse_with(raft_errc::too_large);
+        return std::unexpected(raft_errc::too_large);
+    return bytes;
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::propose(std::span<const C> commands, steady_time now, output& out)
+    -> result<std::uint64_t> {
+    const result<std::size_t> bytes = role_ == raft_role::leader ? check_commands(commands) : 0;
+    const result<std::uint64_t> index = bytes.has_value()
+                                            ? append_commands(commands, *bytes, now, out)
+                                            : std::unexpected(bytes.error());
+    if (!index.has_value()) ++refused_proposals_;
+    return index;
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::append_commands(std::span<const C> commands, std::size_t bytes,
+                                          steady_time now, output& out) -> result<std::uint64_t> {
+    wake(now, out);
+    if (role_ != raft_role::leader || self_ == nobody)
+        return std::unexpected(raft_errc::not_leader);
+    if (!successor_.empty()) return std::unexpected(raft_errc::handing_over);
     if (waiting_bytes_ > 0 && waiting_bytes_ + bytes > options_.max_uncommitted_bytes)
-        return refuse_with(raft_errc::busy);
+        return std::unexpected(raft_errc::busy);
     if (commands.empty()) return log_.next();
     return append_own([&](entry_run<C>& log) { log.push_all(term_, commands); }, now, out);
 }
@@ -61,6 +81,8 @@ auto basic_raft<C, E, M>::forward(std::span<const C> commands, steady_time now, 
     wake(now, out);
     if (leader_.empty() || role_ == raft_role::leader)
         return std::unexpected(raft_errc::not_leader);
+    if (const result<std::size_t> good = check_commands(commands); !good.has_value())
+        return std::unexpected(good.error());
     const bool has_one = !out.messages.empty() && out.messages.back().to == leader_ &&
                          out.messages.back().message.kind == raft_kind::proposal;
     message* m = has_one ? &out.messages.back().message : nullptr;
@@ -80,6 +102,7 @@ auto basic_raft<C, E, M>::forward(std::span<const C> commands, steady_time now, 
 template <replicable C, class E, class M>
 template <class Push>
 std::uint64_t basic_raft<C, E, M>::append_own(Push&& push, steady_time now, output& out) {
+    COTERIE_ASSERT(role_ == raft_role::leader);
     wake(now, out);
     const std::uint64_t begin = log_.next();
     push(log_);
@@ -93,12 +116,26 @@ std::uint64_t basic_raft<C, E, M>::append_own(Push&& push, steady_time now, outp
     return begin;
 }
 
+// Heartbeats are datagrams and entries go by a stream, so a quorum may respond and yet get no entry.
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::is_stalled(steady_time now) const {
+    if (commit_ == last_index()) return false;
+    quorum::node_set moving;
+    for (unsigned i = 0; i < peers_.size(); ++i)
+        if (i == self_ ||
+            now < saturating_add(peers_[i].moved_at, stall_timeouts_ * options_.election_timeout))
+            moving.insert(i);
+    return !quorums_.is_commit_quorum(moving);
+}
+
 // Returns: whether something was sent.
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, steady_time /*now*/,
                                       output& out) {
     peer_progress& p = peers_[peer];
     if (peer == self_ || p.is_paused || p.state == progress_state::snapshot) return false;
+    COTERIE_ASSERT(is_mutant ||
+                   (role_ == raft_role::leader && p.match < p.next && p.next <= log_.next()));
     if (p.next < log_.first()) {
         begin_snapshot(peer, out);
         return false;
@@ -212,7 +249,9 @@ void basic_raft<C, E, M>::take_refusal(std::size_t peer, const message& m, stead
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::acknowledge(std::size_t peer, std::uint64_t index) noexcept {
     peer_progress& p = peers_[peer];
+    COTERIE_ASSERT(is_mutant || index <= last_index());
     p.match = std::max(p.match, index);
+    p.match_round = round_;
     p.next = std::max(p.next, p.match + 1);
     acknowledged_[peer] = p.match;
 }
@@ -220,6 +259,7 @@ void basic_raft<C, E, M>::acknowledge(std::size_t peer, std::uint64_t index) noe
 // Counting is enough for an entry of this term alone; it commits those before it (section 5.4.2).
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::try_commit(steady_time now, output& out) {
+    COTERIE_ASSERT(role_ == raft_role::leader);
     const quorum_config& quorums =
         M::has(raft_mistake::joint_commits_by_new) ? new_quorums_ : quorums_;
     if (M::has(raft_mistake::removed_leader_counts) && self_ == nobody)
@@ -241,6 +281,7 @@ bool basic_raft<C, E, M>::try_commit(steady_time now, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::set_commit(std::uint64_t index, output& out) {
     if (index <= commit_) return;
+    COTERIE_ASSERT(is_mutant || index <= last_index());
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, commit_ + 1, index + 1));
     const bool is_told = applied_ < commit_;
     commit_ = index;
@@ -343,6 +384,7 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
         waiting_bytes_ += detail::bytes_between(log_, begin, end);
         if (loses_members || members_from(begin) != nullptr) use_members(now);
     }
+    verified_ = std::max(verified_, end - 1);
     const std::uint64_t known = M::has(raft_mistake::commits_unmatched) ? last_index() : end - 1;
     set_commit(std::min(m.commit, known), out);
     // With what is committed: a node that starts again must not go back to members that these entries have outlived.
@@ -383,6 +425,9 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::set_applied(std::uint64_t index, steady_time now, output& out) {
     COTERIE_ASSERT(applied_ <= index && index <= commit_);
     std::size_t mark = log_.marks_until(applied_);
+    // No event has come for what was committed while the application was at work.
+    if (applied_ < index && index < commit_)
+        tell({.what = raft_event::kind::committed, .index = commit_}, out);
     applied_ = index;
     if (arriving_.is_ready && arriving_.index <= index) arriving_ = {};  // it is older by now
     bool has_changed = false;

@@ -21,6 +21,7 @@
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/raft_mistake.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/protocol.hpp>
@@ -42,7 +43,9 @@ void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_tim
                                  .index = applied_,
                                  .log_term = term_of(applied_),
                                  .members = members_,
-                                 .state = {}}};
+                                 .state = {},
+                                 .cluster_id = cluster_id_,
+                                 .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_}};
     out.snapshot->snapshot.state = std::move(state);
     if (M::has(raft_mistake::snapshot_without_members)) out.snapshot->snapshot.members = {};
     const std::uint64_t kept = std::min(options_.kept_entries, applied_);
@@ -110,11 +113,12 @@ void basic_raft<C, E, M>::send_part(std::size_t peer, std::uint64_t at, output& 
 }
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_snapshot_answer(std::size_t peer, const message& m, output& out)
-    -> result<void> {
-    const peer_progress& p = peers_[peer];
+auto basic_raft<C, E, M>::take_snapshot_answer(std::size_t peer, const message& m, steady_time now,
+                                               output& out) -> result<void> {
+    peer_progress& p = peers_[peer];
     const bool is_it = p.state == progress_state::snapshot && m.index == leaving_.index &&
                        m.sum == leaving_.sum && m.offset < leaving_.bytes.size();
+    if (is_it && m.offset > p.part_at) p.moved_at = now;
     // An answer that comes twice must not send everything after it twice.
     if (is_it && m.offset != p.part_at) send_part(peer, m.offset, out);
     return {};
@@ -196,6 +200,7 @@ void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
         log_.drop_before(a.index + 1);
     else
         log_.begin_at(a.index + 1);
+    COTERIE_ASSERT(is_mutant || role_ != raft_role::leader);
     leaving_ = {};
     base_term_ = a.log_term;
     commit_ = applied_ = a.index;
@@ -215,7 +220,9 @@ void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
                                  .index = a.index,
                                  .log_term = a.log_term,
                                  .members = a.members,
-                                 .state = std::move(state)}};
+                                 .state = std::move(state),
+                                 .cluster_id = cluster_id_,
+                                 .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_}};
     members_ = std::move(a.members);
     use_members(now);
     tell({.what = raft_event::kind::members_changed, .index = a.index}, out);

@@ -13,7 +13,6 @@
 //
 //   void run_node(host& node) {
 //       auto& count = *node.add("count", consensus::replicated<counter>({.name = node.name(),
-//                                                                       .boot = node.boot(),
 //                                                                       .first_voters = {"a", "b", "c"}})).value();
 //       count.on_event([](const auto& e) { ... });                 // answered: e.answer
 //       count.call([](auto& c, steady_time now, auto& out) { return c.submit(1, now, out); });

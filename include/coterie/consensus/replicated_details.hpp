@@ -23,6 +23,8 @@
 #include <coterie/consensus/session_table.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/start_number.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
@@ -36,7 +38,8 @@ basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicat
                                          S machine)
     : options_(options),
       raft_(identity, options.raft),
-      random_(identity.boot, "replicated " + identity.name),
+      name_(identity.name),
+      boot_(identity.boot),
       machine_(std::move(machine)) {
     COTERIE_DETAIL_REQUIRE_VALID(options_);
     patience_ = options_.raft.election_timeout;
@@ -48,11 +51,22 @@ replicated_status basic_replicated<S, M>::status() const {
                                     requests_.end(), [](const request& r) { return !r.is_done; });
     return {.raft = raft_.status(),
             .under_way = static_cast<std::size_t>(open),
-            .sessions = sessions_.size()};
+            .sessions = sessions_.size(),
+            .unreadable_snapshots = unreadable_snapshots_};
+}
+
+template <state_machine S, class M>
+void basic_replicated<S, M>::run_on(const host_traits& host) {
+    if (boot_ == 0) boot_ = host.boot;
+    check_.run_on(host, options_.raft);
+    raft_.run_on(host);
 }
 
 template <state_machine S, class M>
 void basic_replicated<S, M>::start(steady_time now, output& out) {
+    if (is_unreadable_) return;
+    random_ =
+        rng(coterie::detail::start_number(name_, boot_, now), "replicated", raft_.log().next());
     raft_.start(now, out);
     raft_.install_snapshot(now, out);  // `restore` has loaded it
     settle(now, out);
@@ -61,6 +75,7 @@ void basic_replicated<S, M>::start(steady_time now, output& out) {
 template <state_machine S, class M>
 auto basic_replicated<S, M>::receive(const std::string& from, const message& m, steady_time now,
                                      output& out) -> result<void> {
+    if (is_unreadable_) return std::unexpected(raft_errc::unreadable);
     const result<void> taken = raft_.receive(from, m, now, out);
     settle(now, out);
     return taken;
@@ -68,6 +83,7 @@ auto basic_replicated<S, M>::receive(const std::string& from, const message& m, 
 
 template <state_machine S, class M>
 void basic_replicated<S, M>::tick(steady_time now, output& out) {
+    if (is_unreadable_) return;
     if (now >= raft_.next_deadline().value_or(steady_time::max())) raft_.tick(now, out);
     if (now >= retry_at_) retry(now);
     if (now >= time_at_) pass_time(now, out);
@@ -76,6 +92,7 @@ void basic_replicated<S, M>::tick(steady_time now, output& out) {
 
 template <state_machine S, class M>
 std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcept {
+    if (is_unreadable_) return std::nullopt;
     const steady_time next =
         std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_, time_at_});
     return next == steady_time::max() ? std::nullopt : std::optional(next);
@@ -83,8 +100,10 @@ std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcep
 
 template <state_machine S, class M>
 void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
-    const bool is_loaded = try_restore(token, s).has_value();
-    COTERIE_ASSERT(is_loaded);
+    if (try_restore(token, s).has_value()) return;
+    is_unreadable_ = true;
+    ++unreadable_snapshots_;
+    raft_.restore(token, s);
 }
 
 template <state_machine S, class M>
@@ -111,6 +130,7 @@ void basic_replicated<S, M>::stream_changed(const std::string& peer, stream_stat
 
 template <state_machine S, class M>
 auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
+    if (is_unreadable_) return std::unexpected(raft_errc::unreadable);
     const result<std::uint64_t> number = raft_.read(now, out);
     settle(now, out);
     return number;
@@ -122,12 +142,14 @@ auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::u
 // waits.
 template <state_machine S, class M>
 void basic_replicated<S, M>::settle(steady_time now, output& out) {
+    if (is_unreadable_) return;
     const std::uint64_t applied = raft_.applied();
     if (raft_.has_arrived_state()) {
         if (load_state(raft_.arrived_state()).has_value()) {
             raft_.install_snapshot(now, out);
             finish_known(out);
         } else {
+            ++unreadable_snapshots_;
             raft_.refuse_snapshot();
         }
     }
@@ -154,13 +176,21 @@ template <state_machine S, class M>
 void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& out) {
     applied_bytes_ += detail::command_bytes(e);
     if (e.client != 0) return take_command(e, out);
-    if (e.sequence == 0) {
+    // An entry of ec43dc4 names no limit. A snapshot then keeps its result, whatever the options are at the next start.
+    const bool is_time = e.sequence % 2 == 0;
+    const std::uint64_t limit = is_time ? e.sequence / 2 : e.acknowledged;
+    has_used_options_ = has_used_options_ || limit == 0;
+    if (is_time) {
         if (M::has(raft_mistake::sessions_expire_locally)) return;
-        constexpr std::uint64_t latest = std::uint64_t{1} << 62;
-        const auto time = static_cast<nanoseconds::rep>(std::min(e.acknowledged, latest));
-        return sessions_.pass_time(nanoseconds(time), options_.session_timeout);
+        const auto time = [](std::uint64_t count) {
+            return nanoseconds(static_cast<nanoseconds::rep>(std::min(count, max_index)));
+        };
+        return sessions_.pass_time(time(e.acknowledged),
+                                   limit == 0 ? options_.session_timeout : time(limit));
     }
-    sessions_.open(index, options_.max_sessions);
+    sessions_.open(index, limit == 0 ? options_.max_sessions
+                                     : static_cast<std::size_t>(
+                                           std::min<std::uint64_t>(limit, ~std::size_t{0})));
     if (e.sequence != asked_by_) return;
     asked_by_ = 0;
     session_ = index;
@@ -170,8 +200,9 @@ void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& o
 
 template <state_machine S, class M>
 void basic_replicated<S, M>::take_command(const entry& e, output& out) {
-    session_verdict verdict =
-        sessions_.judge(e.client, e.sequence, e.acknowledged, options_.max_under_way);
+    // Each client keeps to its own `max_under_way`, which need not be this node's.
+    const session_verdict verdict =
+        sessions_.judge(e.client, e.sequence, e.acknowledged, ~std::uint64_t{0});
     if (verdict == session_verdict::repeated && M::has(raft_mistake::command_applied_twice)) {
         (void)machine_.apply(e.command);
     }
@@ -207,27 +238,40 @@ std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
 }
 
 template <state_machine S, class M>
-auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
-    -> std::expected<void, decode_error> {
+auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
+    -> std::expected<std::pair<session_table<answer>, S>, decode_error> {
     constexpr std::size_t any = ~std::size_t{0};
     reader r(state, {.max_bytes = any, .max_elements = any, .max_memory = any});
     auto sessions = r.read<session_table<answer>>();
     auto machine = r.read<S>();
     if (!r.finish() || !sessions.has_value() || !machine.has_value())
         return std::unexpected(r.error());
-    sessions_ = *std::move(sessions);
-    machine_ = *std::move(machine);
+    return std::pair(*std::move(sessions), *std::move(machine));
+}
+
+template <state_machine S, class M>
+auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
+    -> std::expected<void, decode_error> {
+    auto decoded = decode_state(state);
+    if (!decoded.has_value()) return std::unexpected(decoded.error());
+    sessions_ = std::move(decoded->first);
+    machine_ = std::move(decoded->second);
     is_loaded_ = true;
     return {};
 }
 
 template <state_machine S, class M>
 void basic_replicated<S, M>::save_if_long(steady_time now, output& out) {
-    if (applied_bytes_ < std::max(options_.snapshot_after_bytes, snapshot_bytes_)) return;
+    const bool is_long = applied_bytes_ >= std::max(options_.snapshot_after_bytes, snapshot_bytes_);
+    if (!std::exchange(has_used_options_, false) && !is_long) return;
     std::vector<std::byte> state = encode_state();
     snapshot_bytes_ = state.size();
     applied_bytes_ = 0;
-    raft_.save_snapshot(std::move(state), now, out);
+    // The entries are the only other copy of the state.
+    if (decode_state(state).has_value())
+        raft_.save_snapshot(std::move(state), now, out);
+    else
+        ++unreadable_snapshots_;
 }
 
 // --- this node as a client -------------------------------------------------------------------------
@@ -235,12 +279,15 @@ void basic_replicated<S, M>::save_if_long(steady_time now, output& out) {
 template <state_machine S, class M>
 auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
                                     output& out) -> result<std::uint64_t> {
+    if (is_unreadable_) return std::unexpected(raft_errc::unreadable);
     const std::size_t before = requests_.size();
     if (commands.size() > options_.max_under_way) return std::unexpected(raft_errc::too_large);
     std::size_t bytes = under_way_bytes_;
     for (const auto& c : commands) {
         const std::size_t size = bytes_of(c);
         if (size > options_.raft.max_command_bytes) return std::unexpected(raft_errc::too_large);
+        if (const result<void> good = check_(c); !good.has_value())
+            return std::unexpected(good.error());
         bytes += size;
     }
     if (before - begin_ + commands.size() > options_.max_under_way ||
@@ -328,7 +375,7 @@ void basic_replicated<S, M>::retry(steady_time now) noexcept {
 template <state_machine S, class M>
 void basic_replicated<S, M>::open_session(steady_time now, output& out) {
     if (asked_by_ == 0) asked_by_ = random_() | 1;
-    const entry e{.sequence = asked_by_};
+    const entry e{.sequence = asked_by_, .acknowledged = options_.max_sessions};
     pass_on(std::span(&e, 1), now, out);
 }
 
@@ -382,7 +429,10 @@ void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
     const nanoseconds time = led_from_time_ + (now - led_from_);
     if (M::has(raft_mistake::sessions_expire_locally))
         return sessions_.pass_time(time, options_.session_timeout);
-    const entry e{.acknowledged = static_cast<std::uint64_t>(time.count())};
+    // Until the cluster has an id, a member may run ec43dc4, which would begin a session for this entry.
+    const auto timeout = static_cast<std::uint64_t>(options_.session_timeout.count());
+    const entry e{.sequence = raft_.cluster_id() == 0 ? 0 : 2 * timeout,
+                  .acknowledged = static_cast<std::uint64_t>(time.count())};
     (void)raft_.propose(e, now, out);
 }
 

@@ -17,10 +17,12 @@ namespace coterie::inline v0::consensus {
 template <class Command>
 struct session_command {
     std::uint64_t client = 0;  ///< the number of the client's session; 0: none
-    /// The number of the command, from 1. Without a client: the number by which a node recognizes its new session. Or
-    /// 0: then `acknowledged` is the time in nanoseconds.
+    /// The number of the command, from 1. Without a client an odd number begins a session, and lets a node recognize it
+    /// as its own. An even number lets time pass, and is twice the session timeout in nanoseconds.
     std::uint64_t sequence = 0;
-    std::uint64_t acknowledged = 0;  ///< the client has the answers to all commands up to this one
+    /// The client has the answers to all commands up to this one. Without a client it is the limit of sessions where one
+    /// begins, and else the time in nanoseconds. ec43dc4 wrote 0 for both limits, and each node took its own.
+    std::uint64_t acknowledged = 0;
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     Command command{};
 

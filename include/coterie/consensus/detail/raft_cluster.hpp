@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How `basic_raft` (consensus/basic_raft.hpp) tells its own cluster from others. consensus/raft.hpp includes this
+// header.
+//
+// Equal terms and indexes imply equal entries only within one cluster. So a leader draws an id, each node stores it,
+// and each message carries it. Nodes of ec43dc4 cannot read such messages, so a cluster has an id only once all of its
+// members run a later version.
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include <coterie/consensus/basic_raft.hpp>
+#include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/peer_progress.hpp>
+#include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/raft_message.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/random.hpp>
+
+namespace coterie::inline v0::consensus {
+
+// Stores what this node says of itself in its messages. No message leaves before that is durable.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::save_identity(steady_time now, output& out) {
+    // A longer promise from before the start stays on the disk until it has run out.
+    const bool is_over = now >= saturating_add(started_at_, stored_promise_);
+    stored_promise_ = is_over ? own_promise() : std::max(stored_promise_, own_promise());
+    save_ballot(out);
+    record& r = out.records.back().record;
+    r.disk = disk_;
+    r.cluster_id = cluster_id_;
+    if (cluster_id_ != 0) r.promise = stored_promise_;
+    identity_token_ = last_token_;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::draw_cluster_id(steady_time now, output& out) {
+    cluster_id_ = rng(start_number_, "cluster", term_)() | 1;
+    save_identity(now, out);
+}
+
+// A member that has an id refuses a leader without one, and responds with its id. So if all members follow this leader,
+// none has an id, and no earlier leader can give them one any more.
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::may_draw_cluster_id(std::uint64_t shared_index) const noexcept {
+    return cluster_id_ == 0 && disk_ != 0 &&
+           std::all_of(peers_.begin(), peers_.end(), [&](const peer_progress& p) {
+               return p.name == identity_.name || (p.reads_version_2 && p.match >= shared_index);
+           });
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::is_own_cluster(const std::string& from, const message& m) const noexcept {
+    if (m.cluster != identity_.cluster) return false;
+    // An empty log cannot conflict with any other.
+    if (m.cluster_id == cluster_id_ || last_index() == 0) return true;
+    // This node has entries from before the id. It believes the voters that these entries name.
+    if (cluster_id_ == 0)
+        return m.disk != 0 && detail::disk_number(latest_members(), from) == m.disk;
+    // A node without an id may be new, but must not lead this one or be elected for its log.
+    const bool is_empty = is_vote_request(m) && m.index == 0;
+    return m.cluster_id == 0 && (is_empty || !is_for_followers(m.kind));
+}
+
+// Requires: is_own_cluster.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::adopt_cluster_id(const message& m, steady_time now, output& out) {
+    if (m.cluster_id == cluster_id_ || m.cluster_id == 0) return;
+    if (last_index() == 0 && !is_from_leader(m)) return;
+    cluster_id_ = m.cluster_id;
+    save_identity(now, out);
+}
+
+// The response lets the sender report the conflict too, or adopt the id if it has none yet.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::refuse_cluster(const std::string& from, const message& m, steady_time now,
+                                         output& out) {
+    if (is_for_followers(m.kind)) introduce(from, now, out);
+    if (m.cluster == identity_.cluster && m.cluster_id == 0) return;
+    const std::size_t peer = find(from);
+    steady_time& next = peer == nobody ? report_stranger_at_ : peers_[peer].report_at;
+    if (now < next) return;
+    next = saturating_add(now, options_.election_timeout);
+    tell({.what = raft_event::kind::other_cluster, .node = from}, out);
+}
+
+// Tells a node this one's cluster and version. The term 0 makes it ignore the rest.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::introduce(const std::string& to, steady_time now, output& out) {
+    message& m = send(to, raft_kind::heartbeat_answer, out);
+    m.term = 0;
+    m.clock = clock_value(now);
+}
+
+}  // namespace coterie::inline v0::consensus

@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// Nodes that are not who the others think: of another cluster, with another disk, or with an older copy of their own.
+
+#include <chrono>
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <vector>
+
+#include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/raft.hpp>
+#include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/raft_message.hpp>
+#include <coterie/consensus/raft_options.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/versioned_codec.hpp>
+#include <coterie/core/wire.hpp>
+
+#include "consensus/small_cluster.hpp"
+#include "support/catch.hpp"
+
+namespace {
+
+using coterie::steady_time;
+using coterie::consensus::change_kind;
+using coterie::consensus::raft_errc;
+using coterie::consensus::raft_event;
+using coterie::consensus::raft_kind;
+using coterie::consensus::raft_options;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+using cluster = coterie::test::small_cluster<coterie::consensus::raft<std::int64_t>>;
+using commands = std::vector<std::int64_t>;
+
+void commit(cluster& c, const std::string& leader, const commands& all) {
+    for (const std::int64_t command : all) REQUIRE(c.propose(leader, command).has_value());
+    c.run(milliseconds(500));
+}
+
+void change(cluster& c, change_kind what, const std::string& node) {
+    REQUIRE(c.change("a", {{what, node}}).has_value());
+    c.run(seconds(1));
+}
+
+/// Makes a node look like one of ec43dc4, which does not say that it reads version 2.
+void hide_version(cluster& c, const std::string& old) {
+    c.alter([old](const std::string& from, cluster::message& m) {
+        if (from == old) m.clock &= ~coterie::consensus::detail::version_2_bit;
+    });
+}
+
+TEST_CASE("a node that began alone is refused, and both sides say so") {
+    cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    commit(c, "a", {1, 2, 3});
+    c.add("d", {"d"});
+    c.run(seconds(1));
+    commit(c, "d", {7});
+    change(c, change_kind::add_voter, "d");
+    c.run(seconds(5));
+    CHECK(!c["a"].members().counts("d"));
+    CHECK(c.state("d") == commands{7});
+    for (const char* name : {"a", "d"}) {
+        CHECK(c.count(name, raft_event::other_cluster) >= 1);
+        CHECK(c.count(name, raft_event::other_cluster) <= 7);
+    }
+
+    c.crash("d");
+    c.empty_disk("d");
+    c.add("d");
+    c.run(seconds(5));
+    CHECK(c["a"].members().counts("d"));
+    CHECK(c.state("d") == commands{1, 2, 3});
+}
+
+TEST_CASE("the id of a cluster outlives restarts and snapshots") {
+    cluster c({"a", "b", "c"}, {.kept_entries = 0});
+    REQUIRE(c.elect("a"));
+    const std::uint64_t id = c["a"].cluster_id();
+    REQUIRE(id != 0);
+    commit(c, "a", {1});
+    c.save_snapshot("a");
+    c.add("d");
+    change(c, change_kind::add_learner, "d");
+    REQUIRE(c["d"].status().snapshots_installed == 1);
+    for (const char* name : {"a", "b", "d"}) {
+        c.restart(name);
+        CHECK(c[name].cluster_id() == id);
+    }
+}
+
+TEST_CASE("a cluster sends version 1 until its last member is upgraded, and then draws one id") {
+    cluster c({"a", "b", "c"});
+    hide_version(c, "c");
+    bool has_sent_id = false;
+    c.lose([&](const cluster::letter& l) {
+        has_sent_id = has_sent_id || l.what.cluster_id != 0;
+        return false;
+    });
+    REQUIRE(c.elect("a"));
+    commit(c, "a", {1});
+    c.run(seconds(5));
+    CHECK(!has_sent_id);
+
+    // Only its author learns the id. The next leader must take that one, and not draw its own.
+    c.alter({});
+    c.lose([](const cluster::letter& l) { return l.what.cluster_id != 0; });
+    c.run(seconds(10));
+    const std::uint64_t id = c["a"].cluster_id();
+    REQUIRE(id != 0);
+    REQUIRE(c.leader() != "a");
+    CHECK(c[c.leader()].cluster_id() == 0);
+    c.lose({});
+    c.run(seconds(5));
+    commit(c, c.leader(), {2});
+    for (const char* name : {"a", "b", "c"}) {
+        CHECK(c[name].cluster_id() == id);
+        CHECK(c.state(name) == commands{1, 2});
+    }
+}
+
+TEST_CASE("a node with entries and no id yet does not join another cluster") {
+    cluster c({"a", "b", "c"});
+    hide_version(c, "e");
+    REQUIRE(c.elect("a"));
+    for (const char* name : {"d", "e"}) c.add(name, {"d", "e"});
+    REQUIRE(c.elect("d"));
+    commit(c, "d", {7});
+    commit(c, "a", {1, 2});
+    REQUIRE(c["d"].cluster_id() == 0);
+    change(c, change_kind::add_voter, "d");
+    CHECK(c["d"].cluster_id() == 0);
+    CHECK(c.state("d") == commands{7});
+    CHECK(c.count("d", raft_event::other_cluster) > 0);
+}
+
+TEST_CASE("after force_members the old disks are another cluster") {
+    cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    commit(c, "a", {1});
+    c.crash("b");
+    c.crash("c");
+    REQUIRE(c.call("a", [](auto& n, steady_time now, auto& out) {
+                 return n.force_members({"a"}, now, out);
+             }).has_value());
+    c.run(seconds(5));
+    commit(c, "a", {2});
+    c.start("b");
+    c.start("c");
+    c.run(seconds(10));
+    CHECK(c.count("a", raft_event::other_cluster) > 0);
+    commit(c, "a", {3});
+    CHECK(c.state("a") == commands{1, 2, 3});
+}
+
+TEST_CASE("a value takes version 2 with a cluster id, and version 1 without") {
+    const auto check = []<class T>(T x) {
+        for (const std::uint8_t version : {std::uint8_t{1}, std::uint8_t{2}}) {
+            x.cluster_id = version == 1 ? 0 : 0x1122334455667788;
+            x.promise = seconds(version - 1);
+            std::vector<std::byte> bytes;
+            coterie::writer w(bytes);
+            coterie::encode_newest(w, x);
+            CHECK(bytes[0] == std::byte{version});
+            coterie::reader r(bytes);
+            CHECK(coterie::decode_version<T>(r) == x);
+            CHECK(coterie::decode<T>(coterie::encode(x)) == x);
+        }
+    };
+    check(cluster::message{.kind = raft_kind::heartbeat_answer, .term = 3, .clock = ~0ULL});
+    check(coterie::consensus::raft_record<int>{.disk = 1, .term = 3, .vote = "a", .entries = {}});
+    check(coterie::consensus::raft_snapshot{.term = 3, .vote = "a", .members = {}, .state = {}});
+}
+
+TEST_CASE("a lost disk is detected whatever boot is") {
+    for (const std::uint64_t boot : {0U, 5U}) {
+        cluster c({});
+        c.set_boot(boot);
+        for (const char* name : {"a", "b", "c"}) c.add(name, {"a", "b", "c"});
+        REQUIRE(c.elect("a"));
+        commit(c, "a", {1});
+        c.lose_disk("b");
+        c.run(seconds(1));
+        CHECK(c.count("a", raft_event::disk_lost) == 1);
+    }
+}
+
+TEST_CASE("a follower that starts from an older copy of its disk is reported and repaired") {
+    cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    commit(c, "a", {1});
+    const auto restore = c.back_up("b");
+    commit(c, "a", {2, 3});
+    c.restart("b");
+    c.run(seconds(1));
+    CHECK(c.count("a", raft_event::log_reverted) == 0);
+    restore();
+    c.run(seconds(1));
+    CHECK(c.count("a", raft_event::log_reverted) == 1);
+    CHECK(c.state("b") == commands{1, 2, 3});
+}
+
+TEST_CASE("a follower that knows of its loss elects nobody who lacks the lost entries") {
+    cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    commit(c, "a", {1});
+    const auto restore = c.back_up("b");
+    c.crash("c");
+    commit(c, "a", {2});
+    c.lose([](const cluster::letter& l) { return l.what.kind == raft_kind::append; });
+    restore();
+    c.run(milliseconds(300));
+    c.crash("a");
+    c.lose({});
+    c.start("c");
+    c.run(seconds(20));
+    CHECK(c.leader().empty());
+    c.start("a");
+    c.run(seconds(20));
+    CHECK(c.state("c") == commands{1, 2});
+}
+
+TEST_CASE("a heartbeat commits no entry that the follower has not compared with its leader") {
+    cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    c.isolate("a");
+    commit(c, "a", {7, 8, 9});
+    const auto restore = c.back_up("a");
+    c.run(seconds(5));
+    commit(c, c.leader(), {1});
+    c.heal();
+    c.run(seconds(5));
+    REQUIRE(c.state("a") == commands{1});
+    restore();
+    c.run(seconds(1));
+    CHECK(c.state("a") == commands{1});
+    CHECK(c.faults().empty());
+}
+
+TEST_CASE("a change that removes a voter and adds it again replaces its disk") {
+    cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    commit(c, "a", {1});
+    c.lose_disk("b");
+    c.run(seconds(1));
+    REQUIRE(c.change("a", {{change_kind::remove, "b"}, {change_kind::add_voter, "b"}}).has_value());
+    c.run(seconds(3));
+    c.crash("c");
+    commit(c, "a", {2});
+    CHECK(c.state("b") == commands{1, 2});
+}
+
+TEST_CASE(
+    "with a rule, a lost disk is removed, and its member counts only after it has caught up") {
+    cluster c({"a", "b", "c", "d"}, {}, "choose(2, a, b, c, d)");
+    REQUIRE(c.elect("a"));
+    commit(c, "a", {1});
+    CHECK(c.change("a", {{change_kind::remove, "b"}}) == std::unexpected(raft_errc::bad_change));
+    c.lose_disk("b");
+    c.run(seconds(1));
+    c.lose(
+        [](const cluster::letter& l) { return l.to == "b" && l.what.kind == raft_kind::append; });
+    change(c, change_kind::remove, "b");
+    CHECK(!c["a"].members().counts("b"));
+
+    // Its responses to heartbeats are no quorum.
+    c.cut("a", "c");
+    c.cut("a", "d");
+    c.run(milliseconds(1'500));
+    CHECK(c.leader() != "a");
+    c.heal();
+    c.lose({});
+    c.run(seconds(10));
+    CHECK(c["a"].members().counts("b"));
+    CHECK(c.state("b") == commands{1});
+}
+
+TEST_CASE("a healthy voter is not removed beside a dead one") {
+    for (const int hibernate_after : {0, 2}) {
+        cluster c({"a", "b", "c"}, raft_options{.hibernate_after = seconds(hibernate_after)});
+        REQUIRE(c.elect("a"));
+        c.run(seconds(10));
+        c.crash("c");
+        c.run(milliseconds(500));
+        for (const raft_errc why : {raft_errc::change_pending, raft_errc::no_quorum}) {
+            for (const change_kind what : {change_kind::remove, change_kind::add_learner})
+                for (const char* healthy : {"a", "b"})
+                    CHECK(c.change("a", {{what, healthy}}) == std::unexpected(why));
+            c.run(seconds(2));
+        }
+        change(c, change_kind::remove, "c");
+        CHECK(c["b"].members().voters == std::vector<std::string>{"a", "b"});
+    }
+}
+
+}  // namespace
