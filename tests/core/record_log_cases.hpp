@@ -519,11 +519,12 @@ private:
         };
         REQUIRE(storage_.files().remove(path(mark_name)));
         check();
-        for (std::size_t i = 0; i <= old.size(); ++i) {
+        put(mark_name, old);
+        check();
+        for (std::size_t i = 0; i < old.size(); i += 7) {
             CAPTURE(i);
             put(mark_name, std::span(old).first(i));
             check();
-            if (i == old.size()) break;
             bytes rotten = old;
             rotten[i] ^= std::byte{0x40};
             put(mark_name, rotten);

@@ -87,6 +87,9 @@ TEST_CASE("the bytes of a log") {
         "e7dc581a 00000000 0100000000000000 00000000 0f7d2e1b";
     const std::string snapshot =
         "636c6f6773000001 0100000000000000 0f7d2e1b cee53832 7374617465 90c69c50";
+    const std::string mark =
+        "636c6f6764000001 0000000000000000 0f7d2e1b 59d593c0"
+        "0100000000000000 0100000000000000 0100000000000000 74178b9b";
     const std::string segment_path = "log/00000000000000000001.log";
     const std::string snapshot_path = "log/00000000000000000001.snapshot";
 
@@ -99,6 +102,7 @@ TEST_CASE("the bytes of a log") {
     REQUIRE(l.add_to_snapshot(bytes_of("state")));
     REQUIRE(l.finish_snapshot());
     CHECK(machine.disk.read(snapshot_path) == test::from_hex(snapshot));
+    CHECK(machine.disk.read("log/durable") == test::from_hex(mark));
 
     // Whoever wrote them.
     simulated other;
@@ -227,7 +231,7 @@ TEST_CASE("a segment that is removed after a loss of power is found") {
     const auto refused = disk_log::open(machine.disk, "log");
     REQUIRE_FALSE(refused.has_value());
     CHECK(to_string(refused.error()) ==
-          "log/00000000000000000002.log: records are missing; restore the newest content of this "
+          "log/00000000000000000002.log: records are missing: restore the newest content of this "
           "file, or treat the whole directory as a lost disk");
 }
 

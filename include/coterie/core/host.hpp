@@ -470,7 +470,7 @@ inline host_status host::status() const noexcept {
     host_status all = status_;
     for (const detail::any_hosted* p : protocols_)
         if (const auto& why = p->problem_;
-            why.has_value() && (why->is_disk_full() || can_repeat(why->code)))
+            why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
             all.is_disk_full = true;
     return all;
 }

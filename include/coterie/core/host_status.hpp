@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 
+#include <coterie/core/file_system.hpp>
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/core/status_text.hpp>
 #include <coterie/core/text.hpp>
@@ -55,9 +56,19 @@ struct host_error {
     friend bool operator==(const host_error&, const host_error&) = default;
 };
 
+namespace detail {
+
+/// Returns true if a call failed for lack of room or quota, whether or not it can be repeated.
+[[nodiscard]] constexpr bool found_no_room(const record_log_error& why) noexcept {
+    return why.code == record_log_errc::no_space ||
+           (why.code == record_log_errc::files_failed && why.cause == file_errc::no_space);
+}
+
+}  // namespace detail
+
 /// Returns the host's error for an error of the log.
 [[nodiscard]] inline host_error storage_error(const record_log_error& why) {
-    return {why.is_disk_full() ? host_errc::disk_full : host_errc::storage, to_string(why)};
+    return {detail::found_no_room(why) ? host_errc::disk_full : host_errc::storage, to_string(why)};
 }
 
 /// The counters of a host.

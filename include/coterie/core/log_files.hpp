@@ -29,6 +29,15 @@ inline std::unexpected<record_log_error> log_error(record_log_errc code, std::st
         record_log_error{.code = code, .file = std::move(file), .offset = offset});
 }
 
+/// Returns the error for durable records that a file no longer has. Its text says what to do, in the place of an option.
+inline std::unexpected<record_log_error> missing_records(std::string file,
+                                                         std::uint64_t offset = 0) {
+    auto error = log_error(record_log_errc::missing, std::move(file), offset);
+    error.error().option =
+        "restore the newest content of this file, or treat the whole directory as a lost disk";
+    return error;
+}
+
 inline constexpr std::size_t log_name_digits = 20;
 
 /// The number in a name such as "00000000000000000012.log". Empty for every other name.

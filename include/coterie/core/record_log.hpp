@@ -519,9 +519,9 @@ auto record_log<Files>::check_progress(const std::vector<file_entry>& found) -> 
             if (const auto done = progress_.read(files_, f.size); !done.has_value()) return done;
     const detail::log_progress& was = progress_.last();
     if (covered_ < was.covered)
-        return detail::log_error(record_log_errc::missing, files_.path(was.covered, ".snapshot"));
+        return detail::missing_records(files_.path(was.covered, ".snapshot"));
     if ((segments_.empty() ? 0 : segments_.back().first) < was.segment)
-        return detail::log_error(record_log_errc::missing, files_.path(was.segment, ".log"));
+        return detail::missing_records(files_.path(was.segment, ".log"));
     return {};
 }
 
@@ -542,9 +542,9 @@ auto record_log<Files>::check_segments() -> result<void> {
         }
         if (is_last) return end_after_crash(*records);
         if (records->number() == end) continue;
-        const bool is_short = records->offset() == segments_[i].size;
-        return detail::log_error(is_short ? record_log_errc::missing : record_log_errc::damaged,
-                                 records->path(), records->offset());
+        if (records->offset() == segments_[i].size)
+            return detail::missing_records(records->path(), records->offset());
+        return detail::log_error(record_log_errc::damaged, records->path(), records->offset());
     }
 }
 
@@ -558,7 +558,7 @@ auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
     synced_ = written_ = std::max(*synced, covered_);
     next_ = std::max(written_ + 1, last.number());
     if (next_ <= progress_.last().synced)
-        return detail::log_error(record_log_errc::missing, last.path(), last.offset());
+        return detail::missing_records(last.path(), last.offset());
     return {};
 }
 

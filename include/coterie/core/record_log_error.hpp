@@ -26,8 +26,7 @@ enum class record_log_errc : std::uint8_t {
     /// Bytes that were durable have changed. To do: restore a backup, or start from an empty disk and copy
     /// from other nodes.
     damaged,
-    /// Durable records are missing because a file was removed, cut short or replaced by an older copy. To do: restore
-    /// the file, or treat the directory as a lost disk.
+    /// Records are missing because a file was removed. To do: restore the file, or start from an empty disk.
     missing,
     /// A later version of the library wrote the file. To do: use that version.
     unsupported_version,
@@ -85,19 +84,9 @@ struct record_log_error {
         }
         if (!file.empty()) out.append(": ");
         out.append(code == record_log_errc::files_failed ? describe(cause) : describe(code));
-        if (code == record_log_errc::missing)
-            out.append(
-                "; restore the newest content of this file, or treat the whole directory as a lost "
-                "disk");
         if (option.empty()) return;
         out.append(": ");
         out.append(option);
-    }
-
-    /// Returns true if the call failed for lack of room or quota, whether or not it can be repeated.
-    [[nodiscard]] constexpr bool is_disk_full() const noexcept {
-        return code == record_log_errc::no_space ||
-               (code == record_log_errc::files_failed && cause == file_errc::no_space);
     }
 
     friend bool operator==(const record_log_error&, const record_log_error&) = default;
