@@ -3,10 +3,12 @@
 // Any files are a record log, or are refused; and a log has no record that was not written with its checksum.
 //
 // The input says what the files hold. Its first byte is the number that the snapshot covers, 0 for none. Then come pieces:
-// a byte of which the two lowest bits are the kind and the others a number, the size, and as many bytes.
+// a byte of which the two lowest bits are the kind and the others a number, the size, and as many bytes. The remains of a
+// crash with the number 63 are an entry of the high-water mark instead.
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -15,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include <coterie/core/bits.hpp>
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/record_frame.hpp>
@@ -54,6 +57,10 @@ public:
             input = input.subspan(2 + size);
         }
         end_file();
+        if (progress_.empty()) return;
+        begin_file("log/durable", 'd', 0);
+        content_.insert(content_.end(), progress_.begin(), progress_.end());
+        end_file();
     }
 
     [[nodiscard]] bool has(std::uint64_t number, std::span<const std::byte> record) const {
@@ -69,6 +76,7 @@ private:
             case 1:  // a mark
                 return add_frame({.number = next_ - 1, .size = 0, .unsynced = 0, .sum = salt}, {});
             case 2:  // what a crash left
+                if (number == 63) return add_progress(data);
                 content_.insert(content_.end(), data.begin(), data.end());
                 return;
             default:  // the next segment, and records that are missing between the two
@@ -82,6 +90,13 @@ private:
         add_frame({.number = next_, .size = size, .unsynced = unsynced, .sum = crc32c(data, salt)},
                   data);
         records_[next_++].emplace(data.begin(), data.end());
+    }
+    // An entry of 24 bytes gets its checksum, and any other is torn.
+    void add_progress(std::span<const std::byte> data) {
+        progress_.insert(progress_.end(), data.begin(), data.end());
+        if (data.size() != 24) return;
+        progress_.resize(progress_.size() + 4);
+        detail::store<std::endian::little>(crc32c(data, salt), &progress_[progress_.size() - 4]);
     }
     void add_frame(const detail::record_frame& f, std::span<const std::byte> data) {
         std::array<std::byte, detail::record_frame::header_size> header{};
@@ -105,6 +120,7 @@ private:
     sim::disk* disk_;
     std::string name_;
     bytes content_;
+    bytes progress_;
     std::uint64_t next_ = 1;
     std::map<std::uint64_t, std::set<bytes>> records_;
 };
