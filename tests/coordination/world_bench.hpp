@@ -33,8 +33,9 @@ namespace coterie::test {
 class world_bench final : public coordination_bench {
 public:
     explicit world_bench(std::size_t servers, std::uint64_t seed = test::seed(),
-                         const coordination::server_options& options = {})
-        : world_(seed), net_(world_), options_(options) {
+                         const coordination::server_options& options = {},
+                         const sim::host_limits& limits = {})
+        : world_(seed), net_(world_, limits), options_(options) {
         for (std::size_t i = 0; i < servers; ++i) servers_.push_back("s" + std::to_string(i));
         for (const std::string& name : servers_)
             net_.add(name, [this](host& node) { run_server(node); });
@@ -86,6 +87,8 @@ public:
             ->protocol()
             .keys();
     }
+    /// The options that a server gets at its next start.
+    [[nodiscard]] coordination::server_options& server_options() noexcept { return options_; }
     [[nodiscard]] sim::world& world() noexcept { return world_; }
     [[nodiscard]] const std::vector<std::string>& servers() const noexcept { return servers_; }
     [[nodiscard]] trace::node_id id(const std::string& name) const { return *world_.find(name); }

@@ -6,7 +6,7 @@
 // (adapt/zookeeper.hpp). For programs with threads, adapt/coordinator.hpp has the same as blocking calls.
 //
 //   void run_node(host& node) {
-//       auto& c = *node.add("coordination", coordination::client({.servers = {"a", "b", "c"}}, node.random())).value();
+//       auto& c = *node.add("coordination", coordination::client({.servers = {"a", "b", "c"}}, rng(node.boot()))).value();
 //       c.on_event([](const coordination::client_event& e) {
 //           if (e.what == e.acquired) begin_to_work(e.token);
 //           if (e.what == e.lost) stop_at_once();
@@ -40,6 +40,7 @@
 #include <coterie/coordination/watch.hpp>
 #include <coterie/coordination/worker_ids.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/status_text.hpp>
@@ -84,7 +85,8 @@ public:
     using error = client_errc;
     using output = protocol_output<address, message, event>;
 
-    /// Requires: options.find_bad() == nullptr.
+    /// The number of a lease comes from `random`, the time and the host's boot number. Requires:
+    /// options.find_bad() == nullptr; without a host, a different `random` for each client.
     client(client_options options, rng random)
         : session_(std::move(options), random), random_(random) {}
 
@@ -145,6 +147,8 @@ public:
     }
     [[nodiscard]] client_status status() const;
 
+    /// Takes the boot number and the limits of the host. A call above the limits fails with `too_large`.
+    void run_on(const host_traits& host) noexcept { session_.run_on(host); }
     /// The functions of `protocol` and `stream_protocol`.
     static void start(steady_time /*now*/, output& /*out*/) {}
     std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,

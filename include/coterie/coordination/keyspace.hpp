@@ -6,6 +6,8 @@
 //
 //   node.add("keys", consensus::replicated<keyspace>({...}));
 //
+// The limits decide what a request does. So replicas that are made with different limits must begin with `set_limits`.
+//
 // It has no clock. A lease ends when the server asks for it (`expire`), and only if it was not renewed meanwhile.
 
 #include <algorithm>
@@ -20,7 +22,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -31,7 +32,7 @@
 
 namespace coterie::inline v0::coordination {
 
-/// Limits of a store's keys. All nodes of a cluster need the same.
+/// Limits of a store's keys.
 struct keyspace_limits {
     /// Changes of a transaction, and also its conditions; etcd has the same limit.
     std::size_t max_changes = 128;
@@ -58,6 +59,8 @@ struct keyspace_limits {
             return "max_ttl: expected more than 0, and min_ttl or more";
         return nullptr;
     }
+
+    friend bool operator==(const keyspace_limits&, const keyspace_limits&) = default;
 };
 
 /// The keys and leases of a store, and the last changes. A value with a codec.
@@ -80,10 +83,18 @@ public:
     keyspace() = default;
     /// Makes a store without keys. The first transaction makes the revision after `revision`.
     explicit keyspace(const keyspace_limits& limits, std::uint64_t revision = 1)
-        : limits_(limits), revision_(revision), forgotten_(revision) {
+        : revision_(revision), forgotten_(revision) {
         COTERIE_DETAIL_REQUIRE_VALID(limits);
-        // The decoder refuses a snapshot in which a lease could have no ttl.
-        limits_.min_ttl = std::max(limits_.min_ttl, std::chrono::nanoseconds(1));
+        adopt(limits);
+    }
+
+    /// Returns a request that replaces the limits. Keys and leases above the new limits stay. Servers refuse it from
+    /// clients. It is a transaction on the empty key, so ec43dc4 reads it and changes nothing.
+    [[nodiscard]] static request set_limits(keyspace_limits limits);
+    /// Returns whether a request is one of `set_limits`.
+    [[nodiscard]] static bool sets_limits(const request& q) {
+        return q.what == request_kind::commit && q.changes.then.size() == 1 &&
+               q.changes.then[0].key.empty() && q.changes.then[0].value == limits_tag;
     }
 
     /// Carries out a request that changes something: grant, renew, revoke, expire, commit. Other requests are
@@ -94,6 +105,8 @@ public:
     /// Returns whether a poll has an answer now.
     [[nodiscard]] bool has_news(const key_range& keys, std::uint64_t after) const;
 
+    /// Returns the limits that hold now.
+    [[nodiscard]] const keyspace_limits& limits() const noexcept { return limits_; }
     /// Returns the revision of the last change.
     [[nodiscard]] std::uint64_t revision() const noexcept { return revision_; }
     /// Returns the leases by their numbers.
@@ -119,13 +132,29 @@ private:
                 .modified = e.second.modified,
                 .lease = e.second.lease};
     }
+    // The overheads are constants and not `sizeof`, because replicas on all platforms must count alike.
     [[nodiscard]] static std::size_t bytes_of(std::string_view key, std::string_view value) {
-        return key.size() + value.size() + sizeof(entry);
+        return key.size() + value.size() + 56;
+    }
+    [[nodiscard]] static std::size_t bytes_of(const transaction& t) {
+        const std::size_t strings =
+            t.held_bytes() - t.when.size() * sizeof(condition) - t.then.size() * sizeof(change);
+        return strings + t.when.size() * 40 + t.then.size() * 80;
     }
     [[nodiscard]] reply answer_with(store_errc error) const {
         return {.error = error, .revision = revision_};
     }
 
+    static constexpr std::string_view limits_tag = "limits 1";
+
+    template <class Use>
+    static void for_each_limit(keyspace_limits& l, Use&& visit);
+    void adopt(const keyspace_limits& limits) {
+        limits_ = limits;
+        // The decoder refuses a snapshot in which a lease could have no ttl.
+        limits_.min_ttl = std::max(limits_.min_ttl, std::chrono::nanoseconds(1));
+    }
+    reply take_limits(const std::vector<condition>& values);
     reply grant(const request& q);
     reply end_lease(std::uint64_t number);
     reply commit(const transaction& t);
@@ -153,7 +182,43 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
+/// Calls `visit(std::uint64_t&)` for each limit. It may change the limit.
+template <class Use>
+void keyspace::for_each_limit(keyspace_limits& l, Use&& visit) {
+    for (std::size_t* const limit : {&l.max_changes, &l.max_request_bytes, &l.max_answer_bytes,
+                                     &l.max_bytes, &l.max_history, &l.max_leases}) {
+        std::uint64_t value = *limit;
+        visit(value);
+        *limit = static_cast<std::size_t>(std::min<std::uint64_t>(value, ~std::size_t{0}));
+    }
+    for (std::chrono::nanoseconds* const limit : {&l.min_ttl, &l.max_ttl}) {
+        auto value = static_cast<std::uint64_t>(limit->count());
+        visit(value);
+        *limit = std::chrono::nanoseconds(static_cast<std::int64_t>(value));
+    }
+}
+
+inline request keyspace::set_limits(keyspace_limits limits) {
+    transaction t{.then = {coordination::put({}, std::string(limits_tag))}};
+    for_each_limit(limits, [&t](std::uint64_t value) { t.when.push_back({{}, value}); });
+    return {.what = request_kind::commit, .changes = std::move(t)};
+}
+
+inline reply keyspace::take_limits(const std::vector<condition>& values) {
+    keyspace_limits limits;
+    std::size_t count = 0;
+    for_each_limit(limits, [&](std::uint64_t& value) {
+        if (count < values.size()) value = values[count].modified;
+        ++count;
+    });
+    if (count != values.size() || limits.find_bad() != nullptr)
+        return answer_with(store_errc::invalid);
+    adopt(limits);
+    return answer_with(store_errc::none);
+}
+
 inline reply keyspace::apply(const request& q) {
+    if (sets_limits(q)) return take_limits(q.changes.when);
     switch (q.what) {
         case request_kind::grant: return grant(q);
         case request_kind::renew: {
@@ -212,7 +277,7 @@ inline store_errc keyspace::judge_room(const transaction& t) const {
 
 inline store_errc keyspace::judge(const transaction& t) const {
     if (t.when.size() > limits_.max_changes || t.then.size() > limits_.max_changes ||
-        t.held_bytes() > limits_.max_request_bytes)
+        bytes_of(t) > limits_.max_request_bytes)
         return store_errc::too_large;
     std::set<std::string_view> changed;
     for (const change& c : t.then) {
@@ -365,7 +430,7 @@ struct coterie::codec<coterie::coordination::keyspace> {
 
     static void encode(writer& w, const keyspace& k) {
         auto limits = k.limits_;
-        for_each_limit(limits, [&w](auto limit) { w.varint(static_cast<std::uint64_t>(limit)); });
+        keyspace::for_each_limit(limits, [&w](std::uint64_t limit) { w.varint(limit); });
         w.varint(k.revision_);
         w.varint(k.forgotten_);
         w.varint(k.leases_.size());
@@ -387,9 +452,7 @@ struct coterie::codec<coterie::coordination::keyspace> {
         const auto is_possible = [&k](const key_value& c) {
             return c.created <= c.modified && 0 < c.modified && c.modified <= k.revision_;
         };
-        for_each_limit(k.limits_, [&r](auto& limit) {
-            limit = static_cast<std::remove_reference_t<decltype(limit)>>(r.varint());
-        });
+        keyspace::for_each_limit(k.limits_, [&r](std::uint64_t& limit) { limit = r.varint(); });
         k.revision_ = r.varint();
         k.forgotten_ = r.varint();
         if (k.limits_.min_ttl.count() <= 0 || k.limits_.max_ttl < k.limits_.min_ttl ||
@@ -421,22 +484,5 @@ struct coterie::codec<coterie::coordination::keyspace> {
             k.history_bytes_ += keyspace::bytes_of(k.history_.back().key, k.history_.back().value);
         }
         return r.result(std::move(k));
-    }
-
-private:
-    template <class Use>
-    static void for_each_limit(coterie::coordination::keyspace_limits& l, Use&& use) {
-        use(l.max_changes);
-        use(l.max_request_bytes);
-        use(l.max_answer_bytes);
-        use(l.max_bytes);
-        use(l.max_history);
-        use(l.max_leases);
-        std::uint64_t least = static_cast<std::uint64_t>(l.min_ttl.count());
-        std::uint64_t most = static_cast<std::uint64_t>(l.max_ttl.count());
-        use(least);
-        use(most);
-        l.min_ttl = std::chrono::nanoseconds(static_cast<std::int64_t>(least));
-        l.max_ttl = std::chrono::nanoseconds(static_cast<std::int64_t>(most));
     }
 };

@@ -31,6 +31,7 @@ public:
             // What was put has ended with its lease.
             c.store.take_back(c.number);
             lease_ = modified_ = 0;
+            retry_at_ = steady_time::max();
             is_putting_ = false;
         }
         if (is_done_ || (is_ending_ && lease_ != 0)) return;

@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -43,8 +44,8 @@ struct replicated_server {
 /// Adds a server of shared keys to a node. Clients use it by `name`; the keys are a second protocol, `name` and
 /// "-keys".
 ///
-/// `on_answer(event)` is called for each answer to a `server::ask`. Requires: as for `consensus::replicated`; the same
-/// limits on all nodes. Errors: those of host::add.
+/// `on_answer(event)` is called for each answer to a `server::ask`. A node puts its `options.limits` into the log before its
+/// first change, and they then hold on all nodes. Requires: as for `consensus::replicated`. Errors: those of host::add.
 std::expected<replicated_server, host_error> add_replicated_server(
     host& node, const std::string& name, const consensus::raft_identity& identity,
     const server_options& options = {}, consensus::replicated_options log = {},
@@ -57,6 +58,17 @@ namespace detail {
 // Commands and reads have numbers of their own. As names at the server, one kind is even and the other odd.
 [[nodiscard]] constexpr std::uint64_t name_of_command(std::uint64_t number) { return 2 * number; }
 [[nodiscard]] constexpr std::uint64_t name_of_read(std::uint64_t number) { return 2 * number + 1; }
+
+/// Puts the limits into the log, unless this process has done so. So no replay depends on a node's options.
+inline void log_limits(const keyspace_limits& own, std::optional<keyspace_limits>& logged,
+                       hosted<replicated_keys>& keys) {
+    keys.call([&](replicated_keys& k, steady_time now, replicated_keys::output& out) {
+        // Without a cluster id a member may run ec43dc4, which keeps the limits that it has.
+        const keyspace_limits wanted = k.log().cluster_id() != 0 ? own : k.machine().limits();
+        if (logged != wanted && k.submit(keyspace::set_limits(wanted), now, out).has_value())
+            logged = wanted;
+    });
+}
 
 /// Has the cluster do what a server asks for.
 inline void pass_on(const server_event& e, hosted<server>& clients, hosted<replicated_keys>& keys) {
@@ -110,12 +122,15 @@ inline std::expected<replicated_server, host_error> add_replicated_server(
     const auto clients = node.add(name, server((*keys)->protocol().machine(), options));
     if (!clients.has_value()) return std::unexpected(clients.error());
     const replicated_server both{*clients, *keys};
-    both.clients->on_event([both, on_answer = std::move(on_answer)](const server_event& e) mutable {
-        if (e.what != server_event::answered)
-            detail::pass_on(e, *both.clients, *both.keys);
-        else if (on_answer)
-            on_answer(e);
-    });
+    both.clients->on_event(
+        [both, on_answer = std::move(on_answer), own = options.limits,
+         logged = std::optional<keyspace_limits>()](const server_event& e) mutable {
+            if (e.what == server_event::apply) detail::log_limits(own, logged, *both.keys);
+            if (e.what != server_event::answered)
+                detail::pass_on(e, *both.clients, *both.keys);
+            else if (on_answer)
+                on_answer(e);
+        });
     both.keys->on_event([both, own = node.name()](const replicated_keys::event& e) {
         both.clients->call([&](server& s, steady_time now, server::output& out) {
             detail::pass_back(e, own, s, now, out);

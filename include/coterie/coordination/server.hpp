@@ -20,12 +20,14 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/coordination/detail/can_travel.hpp>
 #include <coterie/coordination/keyspace.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/status_text.hpp>
 
@@ -145,6 +147,8 @@ public:
     /// ends early.
     void look_after_leases(bool does, steady_time now);
 
+    /// Takes the limits of the host. A response above them is replaced by the error `too_large`.
+    void run_on(const host_traits& host) noexcept { host_ = host; }
     /// The functions of `protocol`.
     void start(steady_time now, output& out);
     std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
@@ -168,14 +172,15 @@ private:
     [[nodiscard]] std::optional<std::uint64_t> take_name(std::uint64_t name);
     void finish(std::uint64_t number, reply answer, output& out);
     void check_leases(steady_time now, output& out);
-    /// All keys, for who has seen later ones: this store has forgotten them when it ended.
-    [[nodiscard]] reply anew(const key_range& keys) const {
-        reply all = own_.read({.what = request_kind::list, .keys = keys});
+    /// All keys, for a poll that cannot get the single changes.
+    [[nodiscard]] reply anew(const key_range& range) const {
+        reply all = keys().read({.what = request_kind::list, .keys = range});
         all.is_whole = all.error == store_errc::none;
         return all;
     }
 
     server_options options_;
+    host_traits host_;
     keyspace own_;
     const keyspace* others_ = nullptr;
     std::map<std::uint64_t, waiting_request> waiting_;
@@ -234,6 +239,8 @@ inline std::uint64_t server::begin(waiting_request w, steady_time now, output& o
     // Polls leave room for what keeps leases alive.
     if (waiting_.size() > (is_poll ? options_.max_waiting / 2 : options_.max_waiting)) {
         finish(number, {.error = store_errc::unavailable}, out);
+    } else if (keyspace::sets_limits(asked)) {
+        finish(number, {.error = store_errc::invalid}, out);
     } else if (is_poll) {
         if (others_ == nullptr && asked.revision > own_.revision())
             finish(number, anew(asked.keys), out);
@@ -275,15 +282,22 @@ inline void server::finish(std::uint64_t number, reply answer, output& out) {
     if (at == waiting_.end()) return;
     const waiting_request w = std::move(at->second);
     waiting_.erase(at);
-    if (w.asked.what == request_kind::expire) return;
+    if (w.asked.what == request_kind::expire) {
+        // Many leases that end together can fill the log's queue. The next check asks again.
+        if (const auto end = ends_.find(w.asked.lease);
+            end != ends_.end() && answer.error == store_errc::unavailable)
+            end->second.when = steady_time::min();
+        return;
+    }
     if (w.from.empty()) {
         out.events.push_back(
             {{.what = event::answered, .number = number, .answer = std::move(answer)}});
     } else {
-        out.messages.push_back(
-            {.to = w.from,
-             .message = {.number = w.number, .is_answer = true, .answer = std::move(answer)},
-             .via = channel::stream});
+        message m{.number = w.number, .is_answer = true, .answer = std::move(answer)};
+        if (w.asked.what == request_kind::poll && !detail::can_travel(m, host_))
+            m.answer = anew(w.asked.keys);
+        if (!detail::can_travel(m, host_)) m.answer = {.error = store_errc::too_large};
+        out.messages.push_back({.to = w.from, .message = std::move(m), .via = channel::stream});
     }
 }
 

@@ -23,12 +23,15 @@
 #include <vector>
 
 #include <coterie/coordination/client_options.hpp>
+#include <coterie/coordination/detail/can_travel.hpp>
 #include <coterie/coordination/lease.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/core/detail/start_number.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/retry/backoff.hpp>
@@ -59,6 +62,9 @@ public:
           random_(random),
           lease_(options_.lease),
           next_question_(1 + random_() % first_question) {}
+
+    /// Takes the boot number and the limits of the host. A request above the limits fails with `too_large`.
+    void run_on(const host_traits& host) noexcept { host_ = host; }
 
     /// Returns the options of the client.
     [[nodiscard]] const client_options& options() const noexcept { return options_; }
@@ -164,7 +170,9 @@ private:
                                                            .cap = std::chrono::seconds(1)};
 
     client_options options_;
+    host_traits host_;
     rng random_;
+    std::uint64_t salt_ = 0;  // of the numbers of leases and requests; 0: nothing was sent yet
     coordination::lease lease_;
     calls calls_;
     std::vector<lane> lanes_;
@@ -187,7 +195,7 @@ inline void session::send(std::uint64_t question, call& c, steady_time now) {
     const request_kind what = c.asked.what;
     // A copy that comes late would bring a lease back that has ended, and its marks would begin anew.
     constexpr std::uint64_t most = std::uint64_t{1} << 62;  // etcd has signed numbers
-    if (what == request_kind::grant) c.asked.lease = 1 + random_() % most;
+    if (what == request_kind::grant) c.asked.lease = 1 + (random_() ^ salt_) % most;
     if (what == request_kind::grant || c.number == 0) c.asked_at = now;
     c.number = question * sends + (c.number + 1) % sends;
     c.server = server_;
@@ -207,6 +215,12 @@ inline void session::send(std::uint64_t question, call& c, steady_time now) {
 }
 
 inline std::uint64_t session::begin(call c, steady_time now) {
+    if (salt_ == 0) {
+        // Two processes with equal random numbers would share a lease, and each would believe that it holds its locks.
+        salt_ =
+            coterie::detail::start_number("session", std::max<std::uint64_t>(host_.boot, 1), now);
+        next_question_ = 1 + (next_question_ ^ salt_) % first_question;
+    }
     const std::uint64_t question = next_question_++;
     send(question, calls_.emplace(question, std::move(c)).first->second, now);
     return question;
@@ -231,9 +245,12 @@ inline void session::retry_later(call& c, bool may_be_done, steady_time now) {
 }
 
 inline std::uint64_t session::ask(std::uint64_t owner, request q, steady_time now) {
-    if (waiting() < options_.max_waiting)
-        return begin({.asked = std::move(q), .owner = owner}, now);
-    report(owner, q.what, {.error = store_errc::unavailable}, next_question_);
+    store_message m{.number = ~std::uint64_t{0}, .asked = std::move(q)};
+    const bool fits = detail::can_travel(m, host_);
+    if (fits && waiting() < options_.max_waiting)
+        return begin({.asked = std::move(m.asked), .owner = owner}, now);
+    report(owner, m.asked.what, {.error = fits ? store_errc::unavailable : store_errc::too_large},
+           next_question_);
     return next_question_++;
 }
 
@@ -296,7 +313,8 @@ inline void session::tick(steady_time now) {
         is_renewing_ = true;
         begin({.asked = {.what = request_kind::renew, .lease = lease_.number()}}, now);
     }
-    if (now >= check_at_) retry_due(now);
+    // A retry can make other requests due.
+    while (now >= check_at_ && check_at_ != steady_time::max()) retry_due(now);
     while (!queue_.empty() && queue_.front().until <= now) {
         const std::uint64_t owner = queue_.front().owner;
         queue_.pop_front();
@@ -365,7 +383,11 @@ inline void session::close(std::uint64_t owner, steady_time now) {
 
 inline void session::commit(std::uint64_t owner, transaction t, steady_time now) {
     if (waiting() >= options_.max_waiting) return report_commit(owner, store_errc::unavailable);
-    queue_.push_back({owner, std::move(t), saturating_add(now, options_.timeout)});
+    store_message m{.asked = {.what = request_kind::commit, .changes = std::move(t)}};
+    // The message will also have its number, and the condition and the change of a mark.
+    if (!detail::can_travel(m, host_, 2 * options_.marks.size() + 128))
+        return report_commit(owner, store_errc::too_large);
+    queue_.push_back({owner, std::move(m.asked.changes), saturating_add(now, options_.timeout)});
     want_lease(now);
     send_queued(now);
 }
