@@ -74,7 +74,8 @@ TEST_CASE("swim does as much, and finds a crash as soon, as memberlist") {
     for (const auto& [n, datagrams] : sizes) {
         INFO(n << " nodes");
         std::vector<double> detections;
-        for (std::uint64_t seed = 1; seed <= 15; ++seed) {
+        // Small clusters are cheap to run, and their median is close to the lower bound.
+        for (std::uint64_t seed = 1; seed <= std::max<std::size_t>(15, 960 / n); ++seed) {
             const measured m = measure(n, seed);
             CHECK(m.datagrams == Approx(datagrams).margin(.005));
             detections.push_back(m.detection);

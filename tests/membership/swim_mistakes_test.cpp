@@ -124,12 +124,12 @@ public:
             const membership::swim_options& options)
         : base(identity, options), record_(&r), me_(record::index_of(identity.name)) {
         seen_.resize(r.members.size());
-        truth().process = (*this->members().begin()).profile().process;
         truth().highest = std::max(truth().highest, identity.incarnation);
     }
 
     void start(steady_time now, output& out) {
         watch(nullptr, out, [&] { base::start(now, out); });
+        truth().process = (*this->members().begin()).profile().process;
     }
     void tick(steady_time now, output& out) {
         watch(nullptr, out, [&] { base::tick(now, out); });
@@ -652,23 +652,23 @@ std::vector<planted> all_mistakes() {
         in_swim("it is refuted with an equal incarnation", refuted_with_equal, 1),
         in_swim("others refute it", others_refute, 1),
         in_swim("a restart does not raise the incarnation", restart_not_raised, 3),
-        in_swim("who leaves objects to that", leaver_refutes, 9),
+        in_swim("who leaves objects to that", leaver_refutes, 51),
         in_swim("who has left is forgotten too soon", forgotten_too_soon, 7),
         in_swim("a nack counts as an ack", nack_is_ack, 7),
         in_swim("any answer counts", any_answer_counts, 68),
         in_swim("who does not answer is dead at once", dead_at_once, 1),
         in_swim("each accusation begins a suspicion anew", suspicion_begins_anew, 7),
         in_swim("one accuser counts as several", one_accuser_confirms, 1),
-        in_swim("a node's own pause is ignored", own_pause_ignored, 8),
+        in_swim("a node's own pause is ignored", own_pause_ignored, 90),
         in_swim("the dead are not told", dead_not_told, 1),
         in_swim("newcomers are not probed", newcomer_not_probed, 5),
-        in_swim("states are not exchanged", states_not_exchanged, 5),
+        in_swim("states are not exchanged", states_not_exchanged, 1),
         in_swim("news is told once", told_once, 5),
-        in_swim("two queues fill a datagram each", two_budgets, 1),
+        in_swim("two queues fill a datagram each", two_budgets, 12),
         in_swim("a broadcast is repeated", broadcast_repeated, 1),
         in_swim("broadcasts get what room is left", broadcasts_starve, 4),
         in_swim("an old profile wins", old_profile_wins, 1),
-        in_swim("a stranger is helped", stranger_helped, 2),
+        in_swim("a stranger is helped", stranger_helped, 7),
     };
 }
 

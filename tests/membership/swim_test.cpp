@@ -7,12 +7,15 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <coterie/core/text.hpp>
 #include <coterie/membership/swim.hpp>
 
+#include "membership/many_members.hpp"
 #include "membership/one_node.hpp"
 #include "support/catch.hpp"
 
@@ -327,4 +330,106 @@ TEST_CASE("a broadcast is refused where it would displace one that was never sen
     CHECK(a.protocol.broadcast("x", a.now, a.out).error() == membership::swim_errc::busy);
     (void)a.wait(1s);
     CHECK(a.protocol.broadcast("x", a.now, a.out).has_value());
+}
+
+TEST_CASE("each start is another process, whatever its boot number is") {
+    const std::uint64_t boot = GENERATE(0U, 7U);
+    node listener("z", 1);
+    std::set<std::uint32_t> processes;
+    std::set<std::chrono::nanoseconds> first_ticks;
+    for (const auto& [name, hour] : {std::pair("a", 1), std::pair("b", 1), std::pair("a", 2)}) {
+        const steady_time now(hour * 1h);
+        swim s({.name = name, .address = "x:1", .boot = boot});
+        swim::output out;
+        s.start(now, out);
+        processes.insert(s.members().find(name)->profile().process);
+        first_ticks.insert(*s.next_deadline() - now);
+        REQUIRE(s.broadcast("hello", now, out).has_value());
+        REQUIRE(s.receive("z", message_of({}, swim_kind::ping, 1), now, out).has_value());
+        CHECK(listener.take(name, out.messages.at(0).message) ==
+              told{{swim_event_kind::broadcast, name, "hello"}});
+    }
+    CHECK(processes.size() == 3);
+    CHECK(first_ticks.size() == 3);
+}
+
+TEST_CASE("the response to a request of an earlier process is no name conflict") {
+    node a("a", 1, {}, 5);
+    const auto earlier = profile_of("a:7101", 9);
+    CHECK(a.take("b", message_of({alive("a", 4, earlier)}, swim_kind::state_answer, 1)).empty());
+}
+
+TEST_CASE("a confirmation that makes a suspicion overdue is no pause") {
+    node a("a", 1);
+    a.take("node-0", news_of_many(200, ""));
+    a.take("node-0", message_of({believed("node-1", member_state::suspect, 1, 3)}));
+    for (const steady_time end = a.now + 15s; a.now < end;) answer_round(a);
+    for (const std::uint32_t accuser : {5U, 7U})
+        a.take("node-0", message_of({believed("node-1", member_state::suspect, 1, accuser)}));
+    a.protocol.tick(a.now, a.out);
+    CHECK(a.protocol.status().pauses == 0);
+    CHECK(a.state_of("node-1") == member_state::dead);
+}
+
+TEST_CASE("the longest gossip interval leaves no deadline in the past") {
+    node a("a", 1, {.gossip_interval = std::chrono::nanoseconds::max()});
+    a.take("b", message_of({alive("b", 1, profile_of("b:1"))}));
+    a.protocol.leave(a.now, a.out);
+    CHECK(a.protocol.next_deadline() > a.now);
+}
+
+TEST_CASE("calls of join do not displace the configured contacts") {
+    node a("a", 1, {.contacts = {"seed"}});
+    for (int i = 0; i < 100; ++i) a.protocol.join(std::to_string(i), a.now, a.out);
+    (void)a.wait(100s);
+    CHECK(std::ranges::any_of(a.out.messages, [](const auto& m) { return m.to == "seed"; }));
+}
+
+TEST_CASE("a node sends and accepts only what its host carries") {
+    const std::size_t most = GENERATE(400U, 2'000U);
+    swim a({.name = "a", .address = "a:1"});
+    a.run_on({.boot = 1, .max_message = most});
+    const steady_time now(1h);
+    swim::output out;
+    a.start(now, out);
+    CHECK(a.set_metadata(std::string(512, 'x'), now, out).has_value() == (most > 512));
+    CHECK(a.broadcast(std::string(512, 'x'), now, out).has_value() == (most > 512));
+    CHECK(a.set_metadata(std::string(300, 'x'), now, out).has_value());
+    REQUIRE(a.receive("b", news_of_many(100, std::string(200, 'x')), now, out).has_value());
+    for (const swim_kind kind : {swim_kind::ping, swim_kind::state_request})
+        REQUIRE(a.receive("b", message_of({}, kind, 1), now, out).has_value());
+    node b("b", 2);
+    for (const auto& m : out.messages) {
+        CHECK(encode(m.message).size() <= most);
+        b.take("a", m.message);
+    }
+    CHECK(b.protocol.members().size() == 102);
+}
+
+TEST_CASE("a node that has left does not acknowledge probes of an earlier process") {
+    node a("a", 1);
+    a.protocol.leave(a.now, a.out);
+    a.take("b", message_of({alive("a", 5, profile_of("a:7101", 9))}, swim_kind::ping, 1));
+    CHECK(a.out.messages.empty());
+}
+
+TEST_CASE("reports of dead members do not keep a node from reporting a broken link") {
+    node a("a", 1, {.max_reports = 1});
+    std::vector<std::byte> reporter = profile_of("d:1");
+    writer w(reporter);
+    w.fixed(static_cast<std::uint8_t>(membership::link_report::both_ways));
+    w.string("c");
+    a.take("b", message_of({alive("b", 1, profile_of("b:1")), alive("c", 1, profile_of("c:1")),
+                            alive("d", 1, reporter), believed("d", member_state::dead, 1)}));
+    for (int i = 0; i < 200; ++i) {
+        a.wait(100ms);
+        for (const auto& m : swim::output(a.out).messages) {
+            if (m.to != "b" || m.via != channel::datagram) continue;
+            const bool is_ping = m.message.kind() == swim_kind::ping;
+            a.take("b", message_of({}, is_ping ? swim_kind::ack : swim_kind::indirect_ack,
+                                   m.message.sequence()));
+        }
+    }
+    CHECK(a.protocol.broken_links() ==
+          std::vector<membership::broken_link>{{"a", "c"}, {"c", "a"}});
 }

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
@@ -70,7 +71,7 @@ public:
     /// Joins the cluster of another node. Asks that node again while nobody answers.
     void join(const std::string& peer, steady_time now, output& out);
     /// Tells the others that this node leaves. End the process when `has_left()`, or after some seconds. To come back,
-    /// make a new object with another `boot`.
+    /// make a new object.
     void leave(steady_time now, output& out);
     /// Returns whether the others have been told that this node leaves.
     [[nodiscard]] bool has_left() const noexcept {
@@ -83,6 +84,8 @@ public:
     /// Errors: too_large; busy, if 64 others wait to be sent for the first time.
     std::expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
 
+    /// Adds the host's `boot` to that of the identity, and keeps messages within the host's limits.
+    void run_on(const host_traits& host);
     /// See `protocol`.
     void start(steady_time now, output& out);
     std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
@@ -148,7 +151,15 @@ private:
 
     // What this node says of itself.
     void announce(steady_time t);
+    void store_own_profile();
     [[nodiscard]] std::vector<std::byte> encode_own_profile() const;
+    // Whether a profile or a broadcast of this node fits a datagram, if its strings have so many bytes.
+    [[nodiscard]] bool can_send(std::size_t bytes) const noexcept {
+        constexpr std::size_t fields = 16;  // of a profile
+        constexpr std::size_t around = 21;  // of the news that carries it
+        return bytes + fields <= max_profile &&
+               head_size + around + identity_.name.size() + fields + bytes <= options_.max_packet;
+    }
 
     // What it learns.
     void learn_news(const message& m, steady_time t, output& out);
@@ -224,9 +235,9 @@ private:
 
     swim_identity identity_;
     swim_options options_;
-    std::uint32_t process_;
+    std::uint32_t process_ = 0;  // drawn by `start`, as are `random_` and `sequence_`
     std::uint32_t rival_ = 0;
-    rng random_;
+    rng random_{0};
     detail::member_rows rows_;
     detail::suspicion_table suspicions_;
     detail::rumor_queue rumors_;
@@ -253,8 +264,10 @@ private:
     std::size_t next_old_ = 0;      // to be forgotten
     std::uint64_t announcing_ = 0;  // parts of an announcement to the dead that are due, in 1/1024
     std::size_t next_contact_ = 0;
+    std::size_t configured_contacts_ = 0;  // those of `join` follow them
     std::uint64_t broadcast_number_ = 0;
     bool has_just_joined_ = false;
+    bool is_replaced_ = false;  // this node has left, and its name stands for another process
     std::uint32_t sequence_ = 0;
     std::uint32_t announced_ = 0;  // the sequence when this node has last said something of itself
     bool gives_way_ = false;       // the next message has no room kept for a broadcast

@@ -51,6 +51,8 @@ struct member_row {
     std::uint16_t size = 0;                 // of the announcement, in bytes
     std::uint16_t profile_size = 0;         // at its end
     member_state state = member_state::alive;
+    // A process at another address was refused under this name, and the known one has not responded since.
+    bool is_contested = false;
 
     [[nodiscard]] std::span<const std::byte> news() const noexcept { return {announcement, size}; }
     [[nodiscard]] std::span<const std::byte> profile() const noexcept {

@@ -15,9 +15,10 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/core/detail/start_number.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/membership/basic_swim.hpp>
@@ -39,8 +40,6 @@ template <class M>
 basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
     : identity_(std::move(identity)),
       options_(std::move(coterie::detail::checked(options))),
-      process_(static_cast<std::uint32_t>(coterie::detail::mix64(identity_.boot) >> 32) | 1),
-      random_(identity_.boot, "swim"),
       health_(options_.health_levels) {
     // The limits in swim_options::find_bad() are the sizes of these arrays.
     static_assert(most_helpers == 8 && most_doubts == 8 &&
@@ -53,7 +52,6 @@ basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
     // A large cluster multiplies this interval, which must not overflow.
     options_.push_pull_interval =
         std::clamp(options_.push_pull_interval, nanoseconds(0), nanoseconds::max() / 64);
-    sequence_ = static_cast<std::uint32_t>(random_());
     const std::vector<std::byte> profile = encode_own_profile();
     rows_.add(
         {.name = identity_.name, .profile_incarnation = identity_.incarnation, .profile = profile},
@@ -61,11 +59,24 @@ basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
     rows_[self].incarnation = identity_.incarnation;
     rumors_.reserve(1);
     std::erase(options_.contacts, identity_.name);
-    if (options_.contacts.size() > most_contacts) options_.contacts.resize(most_contacts);
+    configured_contacts_ = options_.contacts.size();
+}
+
+template <class M>
+void basic_swim<M>::run_on(const host_traits& host) {
+    if (host.boot != 0) identity_.boot = rng(identity_.boot, "host", host.boot)();
+    const std::size_t carried = std::max(
+        head_size, std::min({host.max_message, host.limits.max_bytes, host.limits.max_elements}));
+    options_.max_packet = std::min(options_.max_packet, carried);
+    options_.max_state_part = std::min(options_.max_state_part, carried - head_size);
 }
 
 template <class M>
 void basic_swim<M>::start(steady_time now, output& out) {
+    random_ = rng(coterie::detail::start_number(identity_.name, identity_.boot, now));
+    process_ = static_cast<std::uint32_t>(random_()) | 1;
+    announced_ = sequence_ = static_cast<std::uint32_t>(random_());
+    store_own_profile();
     const auto begin = [&](nanoseconds interval) {
         return options_.staggers
                    ? saturating_add(now,
@@ -77,8 +88,9 @@ void basic_swim<M>::start(steady_time now, output& out) {
     probe_at_ = begin(options_.probe_interval);
     gossip_at_ = begin(options_.gossip_interval);
     push_pull_at_ = begin(options_.push_pull_interval);
-    for (const std::string& peer : options_.contacts)
-        send_state(peer, swim_kind::state_request, out);
+    // Further contacts are asked one by one if none of these responds.
+    for (std::size_t i = 0; i < std::min(options_.contacts.size(), most_contacts); ++i)
+        send_state(options_.contacts[i], swim_kind::state_request, out);
 }
 
 template <class M>
@@ -87,7 +99,8 @@ void basic_swim<M>::join(const std::string& peer, steady_time now, output& out) 
     if (peer == identity_.name) return;
     auto& contacts = options_.contacts;
     if (std::ranges::find(contacts, peer) == contacts.end()) {
-        if (contacts.size() == most_contacts) contacts.erase(contacts.begin());
+        if (contacts.size() == configured_contacts_ + most_contacts)
+            contacts.erase(contacts.end() - std::ptrdiff_t{most_contacts});
         contacts.push_back(peer);
     }
     send_state(peer, swim_kind::state_request, out);
@@ -142,7 +155,9 @@ template <class M>
 std::expected<void, swim_errc> basic_swim<M>::set_metadata(std::string metadata, steady_time now,
                                                            output& /*out*/) {
     const steady_time t = notice_pause(now);
-    if (metadata.size() > options_.max_metadata) return std::unexpected(swim_errc::too_large);
+    if (metadata.size() > options_.max_metadata ||
+        !can_send(identity_.address.size() + metadata.size()))
+        return std::unexpected(swim_errc::too_large);
     identity_.metadata = std::move(metadata);
     announce(t);
     return {};
@@ -152,7 +167,8 @@ template <class M>
 std::expected<void, swim_errc> basic_swim<M>::broadcast(std::string_view payload, steady_time now,
                                                         output& /*out*/) {
     const steady_time t = notice_pause(now);
-    if (payload.size() > options_.max_broadcast) return std::unexpected(swim_errc::too_large);
+    if (payload.size() > options_.max_broadcast || !can_send(payload.size()))
+        return std::unexpected(swim_errc::too_large);
     if (broadcasts_.is_full()) return std::unexpected(swim_errc::busy);
     ++broadcast_number_;
     (void)broadcasts_.is_news(process_, broadcast_number_, t);
@@ -263,12 +279,11 @@ template <class M>
 std::vector<std::byte> basic_swim<M>::encode_own_profile() const {
     std::vector<std::byte> links;
     writer lw(links);
-    const std::size_t room =
-        max_profile - 16 - identity_.address.size() - identity_.metadata.size();
+    const std::size_t own = identity_.address.size() + identity_.metadata.size();
     for (const doubt& d : doubts_) {
         if (!d.report.has_value()) continue;
         const std::string_view name = rows_[d.target].name();
-        if (links.size() + name.size() + 2 > room) break;
+        if (!can_send(own + links.size() + name.size() + 2)) break;
         lw.fixed(static_cast<std::uint8_t>(*d.report));
         lw.string(name);
     }
@@ -284,12 +299,17 @@ std::vector<std::byte> basic_swim<M>::encode_own_profile() const {
 }
 
 template <class M>
-void basic_swim<M>::announce(steady_time t) {
-    detail::member_row& me = rows_[self];
-    if (me.incarnation < max_incarnation) ++me.incarnation;
+void basic_swim<M>::store_own_profile() {
     const std::vector<std::byte> profile = encode_own_profile();
-    rows_.announce(
-        self, {.name = identity_.name, .profile_incarnation = me.incarnation, .profile = profile});
+    rows_.announce(self, {.name = identity_.name,
+                          .profile_incarnation = rows_[self].incarnation,
+                          .profile = profile});
+}
+
+template <class M>
+void basic_swim<M>::announce(steady_time t) {
+    if (rows_[self].incarnation < max_incarnation) ++rows_[self].incarnation;
+    store_own_profile();
     note_reporter(self);
     announced_ = next_sequence();
     spread(self, t);
@@ -318,7 +338,7 @@ template <class M>
 void basic_swim<M>::pass_gossip_times(steady_time t) {
     if (gossip_at_ > t) return;
     const auto passed = (t - gossip_at_) / options_.gossip_interval + 1;
-    gossip_at_ += passed * options_.gossip_interval;
+    gossip_at_ = saturating_add(gossip_at_, passed * options_.gossip_interval);
 }
 
 // --- details: what it learns -------------------------------------------------------------------------
@@ -364,7 +384,9 @@ std::expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, c
         if (was_dead && options_.push_pull_interval.count() > 0) greet(from, t, out);
     }
     switch (m.kind()) {
-        case swim_kind::ping: send(from, swim_kind::ack, m.sequence(), out); break;
+        case swim_kind::ping:
+            if (!is_replaced_) send(from, swim_kind::ack, m.sequence(), out);
+            break;
         case swim_kind::ack:
         case swim_kind::indirect_ack:
         case swim_kind::nack: take_answer(m, sender, t, out); break;
@@ -523,8 +545,12 @@ void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_
     }
     if (me.state == member_state::left) {
         if (M::has(swim_mistake::leaver_refutes)) rows_.set_state(self, member_state::alive, t);
-        // Another process has come in its place: there is nothing more to say.
-        if (other != 0 && is_newer) return rumors_.take(self);
+        // The others believe in another process. If it is a later one, there is nothing more to say. If it is an
+        // earlier one, this node must not keep it alive by acknowledging its probes.
+        if (other != 0 && is_newer) {
+            is_replaced_ = true;
+            return rumors_.take(self);
+        }
         if (is_newer) rows_[self].incarnation = n.incarnation;
         if (is_newer || n.state < me.state) spread(self, t);
         return;
@@ -574,8 +600,11 @@ std::optional<swim_event_kind> basic_swim<M>::take_profile(row_id id, const swim
     const member_profile p = member_profile::decode(now_reader);
     const bool has_moved = before.address != p.address;
     if (has_moved && before.process != p.process && is_up(row.state) &&
-        options_.moves == address_change::after_death)
+        options_.moves == address_change::after_death) {
+        row.is_contested = true;
         return std::nullopt;
+    }
+    row.is_contested = false;
     std::optional<swim_event_kind> change;
     if (has_moved || before.metadata != p.metadata ||
         !std::ranges::equal(before.unreachable, p.unreachable))
@@ -623,6 +652,8 @@ void basic_swim<M>::accuse(row_id id, std::uint32_t accuser, steady_time t, outp
             rows_[id].suspicion = suspicions_.begin(id, accuser, terms(), t);
         } else if (suspicions_.confirm(row.suspicion, accuser,
                                        M::has(swim_mistake::one_accuser_confirms))) {
+            // The shorter time may be over already. A deadline in the past would look like a pause of this process.
+            judge_from_ = std::max(judge_from_, t);
             spread(id, t);
         }
     }

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -54,12 +55,15 @@ void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequ
             .encode(w);
     const std::size_t most = options_.max_packet - head_size;
     if (std::exchange(must_object_, false)) encode_belief(w, self, false);
-    if (options_.tells_suspects && !is_everybody_alive()) {
-        const auto id = rows_.id_of(to);
+    const row_id receiver = is_everybody_alive() ? nobody : rows_.id_of(to).value_or(nobody);
+    const member_state believed = receiver == nobody ? member_state::alive : rows_[receiver].state;
+    if (options_.tells_suspects && believed != member_state::alive) {
         const std::size_t before = news_.size();
-        if (id.has_value() && rows_[*id].state != member_state::alive) encode_belief(w, *id, false);
+        encode_belief(w, receiver, false);
         if (news_.size() > most) news_.resize(before);
     }
+    // A broadcast is sent only a few times, and a member that is down would use one of them up.
+    const bool has_broadcasts = !broadcasts_.is_empty() && is_up(believed);
     // News would count as told, over a link that may carry nothing.
     const std::size_t room = is_doubted(to) ? news_.size() : most;
     const std::size_t limit =
@@ -72,7 +76,7 @@ void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequ
         return false;
     };
     std::size_t reserved = 0;
-    if (!std::exchange(gives_way_, false) && !broadcasts_.is_empty() &&
+    if (!std::exchange(gives_way_, false) && has_broadcasts &&
         !M::has(swim_mistake::broadcasts_starve))
         reserved = std::min(room - news_.size(), broadcasts_.front().size());
     if (!rumors_.is_empty()) {
@@ -90,7 +94,7 @@ void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequ
             },
             [&] { return news_.size() + shortest_news > within; });
     }
-    if (!broadcasts_.is_empty()) {
+    if (has_broadcasts) {
         const std::size_t within = M::has(swim_mistake::two_budgets) ? news_.size() + room : room;
         broadcasts_.send(limit, [&](const detail::queued_broadcast& b) {
             const std::size_t before = news_.size();
@@ -114,18 +118,20 @@ void basic_swim<M>::send_state(std::string_view to, swim_kind kind, output& out,
     if (sequence == 0) sequence = next_sequence();
     std::vector<std::byte> part;
     writer w(part);
-    const auto send_part = [&](bool is_last) {
-        out.messages.push_back({.to = std::string(to),
-                                .message = message(kind, process_, sequence, part, is_last),
-                                .via = channel::stream});
-        part.clear();
+    const auto send_part = [&](std::size_t size, bool is_last) {
+        out.messages.push_back(
+            {.to = std::string(to),
+             .message = message(kind, process_, sequence, std::span(part).first(size), is_last),
+             .via = channel::stream});
+        part.erase(part.begin(), part.begin() + static_cast<std::ptrdiff_t>(size));
     };
     for (row_id id = 0; id < rows_.bound(); ++id) {
         if (rows_[id].announcement == nullptr) continue;
+        const std::size_t before = part.size();
         encode_belief(w, id, true);
-        if (part.size() >= options_.max_state_part && id + 1 < rows_.bound()) send_part(false);
+        if (before > 0 && part.size() > options_.max_state_part) send_part(before, false);
     }
-    send_part(true);
+    send_part(part.size(), true);
 }
 
 template <class M>

@@ -28,7 +28,7 @@ struct swim_identity {
     /// The name that peers use: 1 to 127 bytes. On a host it must be the host's name.
     std::string name;
     std::string address;     ///< where others reach it: up to 255 bytes
-    std::uint64_t boot = 0;  ///< a number that no other start of this node has: `host::boot()`
+    std::uint64_t boot = 0;  ///< a seed for this start; a host adds its own, so 0 is fine
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::string metadata{};  ///< a text of the application that all members see, up to 512 bytes
     /// A number above every earlier incarnation of this node, if you know one. With 1, the node asks the others.

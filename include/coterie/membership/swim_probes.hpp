@@ -107,7 +107,8 @@ void basic_swim<M>::take_answer(const message& m, std::optional<row_id> sender, 
         if (is_helper && M::has(swim_mistake::nack_is_ack)) return succeed();
         if (is_helper && probe_.nacked < probe_.asked) return void(++probe_.nacked);
     } else if (m.kind() == swim_kind::indirect_ack) {
-        if (is_helper || is_any) {
+        // A helper that accepts new addresses at once may have reached the process that this node has refused.
+        if ((is_helper && !rows_[probe_.target].is_contested) || is_any) {
             begin_doubt(probe_.target);
             return succeed();
         }
@@ -115,6 +116,7 @@ void basic_swim<M>::take_answer(const message& m, std::optional<row_id> sender, 
                 is_accepted(m.process(), process_of(rows_[by].profile()))) ||
                is_any) {
         const auto time = std::chrono::duration_cast<std::chrono::microseconds>(t - probe_.sent);
+        rows_[probe_.target].is_contested = false;
         rows_[probe_.target].round_trip = static_cast<std::uint32_t>(
             std::clamp<std::int64_t>(time.count(), 1, std::numeric_limits<std::uint32_t>::max()));
         return succeed();
@@ -259,8 +261,9 @@ std::optional<link_report> basic_swim<M>::report_of(row_id id, std::string_view 
 
 template <class M>
 std::size_t basic_swim<M>::count_reports(std::string_view about) const {
-    return static_cast<std::size_t>(std::ranges::count_if(
-        reporters_, [&](row_id id) { return report_of(id, about).has_value(); }));
+    return static_cast<std::size_t>(std::ranges::count_if(reporters_, [&](row_id id) {
+        return is_up(rows_[id].state) && report_of(id, about).has_value();
+    }));
 }
 
 template <class M>
@@ -307,7 +310,10 @@ void basic_swim<M>::forget(row_id id) {
     if (probe_.target == id) probe_.target = nobody;
     rumors_.take(id);
     std::erase(reporters_, id);
+    const bool was_reported = std::ranges::any_of(
+        doubts_, [&](const doubt& d) { return d.target == id && d.report.has_value(); });
     std::erase_if(doubts_, [&](const doubt& d) { return d.target == id; });
+    if (was_reported) announce(called_at_);
     std::erase_if(requests_, [&](const request& r) { return r.target == id; });
     rows_.remove(id);
 }
