@@ -50,6 +50,7 @@ set(slow_files
     replication/copying_holes
     replication/holes
     replication/leader_follower_mistakes
+    replication/leader_follower_swarm
     replication/lost_updates
     replication/options
     replication/replicated_map_mistakes

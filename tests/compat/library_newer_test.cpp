@@ -149,7 +149,7 @@ TEST_CASE("a protocol with a record or snapshot of a newer version is refused an
     CAPTURE(protocol, is_snapshot);
     const folder_copy copy(releases().back() / "cluster");
     const auto folder = copy.path() / "a" / protocol;
-    (is_snapshot ? add_snapshot : add_record)(folder, bytes_of("\2 is the version of this"));
+    (is_snapshot ? add_snapshot : add_record)(folder, bytes_of("\77 is the version of this"));
     add_crash_remains(folder);
     folder_host a(copy.path(), "a", 20, {.defer_repair = true});
     if (protocol == "ledger") {

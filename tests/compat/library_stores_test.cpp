@@ -182,7 +182,7 @@ TEST_CASE("the leader and follower of each release have their logs, and go on") 
 TEST_CASE("a host accepts the packet of each release's host, and sends the same") {
     using replication::leader_follower;
     for (const auto& release : releases()) {
-        const auto packet = named_bytes(release / "packets.txt").at("shipped");
+        auto packet = named_bytes(release / "packets.txt").at("shipped");
         const folder_copy copy(release / "cluster");
         folder_host a(copy.path() / "new", "a", 1), b(copy.path() / "new", "b", 2);
         auto* const follower = b.add("shipped", leader_follower({.name = "b"})).value();
@@ -193,6 +193,8 @@ TEST_CASE("a host accepts the packet of each release's host, and sends the same"
             .value()
             ->call([](auto& p, auto now, auto& out) { REQUIRE(p.lead(5, now, out).has_value()); });
         folder_host::run({&a});
+        // The byte after the protocol's name is the newest version that the sender reads.
+        packet.at(sizeof "shipped") = std::byte{versioned_codec<leader_follower::message>::newest};
         CHECK(hex_of(a.first_packet) == hex_of(packet));
     }
 }

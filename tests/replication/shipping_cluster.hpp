@@ -30,7 +30,9 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
+#include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/leader_follower.hpp>
 
@@ -68,6 +70,17 @@ public:
     /// The commands that a node has applied, with their indexes.
     using application = std::vector<std::pair<std::uint64_t, std::string>>;
 
+    /// A record or a snapshot.
+    struct write {
+        persist_token token;
+        std::vector<std::byte> bytes;
+        bool is_snapshot = false;
+    };
+    /// What a node has stored.
+    struct disk {
+        std::vector<write> records;
+        std::optional<write> snapshot;
+    };
     /// A message on its way.
     struct letter {
         std::string from, to;
@@ -97,10 +110,10 @@ public:
         machine& m = machines_.at(name);
         if (!m.running.has_value()) FAIL(name << " does not run");
         if constexpr (std::is_void_v<decltype(f(*m.running, now_, out))>) {
-            f(*m.running, now_, out);
+            f(*m.running, now_on(name), out);
             carry_out(name, out);
         } else {
-            auto result = f(*m.running, now_, out);
+            auto result = f(*m.running, now_on(name), out);
             carry_out(name, out);
             return result;
         }
@@ -166,6 +179,10 @@ public:
         machines_.at(name).is_applying = is_applying;
         if (is_applying && is_running(name)) apply(name);
     }
+    /// Whether the application of a node can read snapshots.
+    void set_loading(const std::string& name, bool is_loading) {
+        machines_.at(name).is_loading = is_loading;
+    }
     /// The application takes back what came after an entry.
     void undo_after(const std::string& name, std::uint64_t index) {
         std::erase_if(machines_.at(name).state, [&](const auto& x) { return x.first > index; });
@@ -220,12 +237,20 @@ public:
 
     /// Moves time without telling anybody.
     void wait(std::chrono::nanoseconds time) { now_ += time; }
+    /// Sets the rate of a node's clock. Requires: the node is down.
+    void set_clock(const std::string& name, std::int64_t percent) {
+        machines_.at(name).clock_percent = percent;
+    }
     /// Calls all nodes for which it is time.
     void tick() {
         for (const std::string& name : members_) {
             const auto due = is_running(name) ? (*this)[name].next_deadline() : std::nullopt;
-            if (due.has_value() && *due <= now_)
-                call(name, [](node& n, steady_time now, output& out) { n.tick(now, out); });
+            if (!due.has_value() || *due > now_on(name)) continue;
+            call(name, [&](node& n, steady_time now, output& out) {
+                n.tick(now, out);
+                if (n.next_deadline().value_or(steady_time::max()) <= now)
+                    fault(name + " has a deadline in the past");
+            });
         }
     }
     /// Moves time in steps, calls nodes when they want it, and delivers all messages.
@@ -283,6 +308,7 @@ public:
         m.running.emplace(
             replication::leader_follower_identity{.name = name, .cluster = 7, .members = members_},
             options_);
+        if (host_.has_value()) m.running->run_on(*host_);
         if (m.snapshot.has_value())
             m.running->restore(m.snapshot->token, read<node::snapshot>(m.snapshot->bytes));
         for (const write& r : m.records) m.running->replay(r.token, read<node::record>(r.bytes));
@@ -294,10 +320,21 @@ public:
     }
     /// The node starts again, with an empty disk.
     void lose_disk(const std::string& name) {
-        crash(name);
-        machines_.at(name) = {};
+        set_disk(name, {});
         start(name);
     }
+    /// Returns a copy of a node's disk.
+    [[nodiscard]] disk backup(const std::string& name) const { return machines_.at(name); }
+    /// The node stops and gets another disk.
+    void set_disk(const std::string& name, const disk& d) {
+        crash(name);
+        machine& m = machines_.at(name);
+        static_cast<disk&>(m) = d;
+        m.durable = d.snapshot.has_value() ? d.snapshot->token : 0;
+        if (!d.records.empty()) m.durable = d.records.back().token;
+    }
+    /// Sets the host of nodes that start from now on. A message or record above its limits is a fault.
+    void set_host(const host_traits& host) { host_ = host; }
     /// How nodes are set up that start from now on.
     void set_options(const options_type& options) { options_ = options; }
     /// Adds a node that no leader knows.
@@ -313,22 +350,17 @@ public:
     void fault(std::string what) { faults_.push_back(std::move(what)); }
 
 private:
-    struct write {
-        persist_token token;
-        std::vector<std::byte> bytes;
-        bool is_snapshot = false;
-    };
-    struct machine {
+    struct machine : disk {
         std::optional<node> running;
         bool writes_at_once = true;
         std::deque<write> writing;
-        std::vector<write> records;  // on the disk
-        std::optional<write> snapshot;
         persist_token durable = 0;
         std::vector<std::pair<persist_token, letter>> held_letters;
         std::vector<std::pair<persist_token, event>> held_events;
         std::vector<event> events;
         bool is_applying = true;
+        bool is_loading = true;
+        std::int64_t clock_percent = 100;
         application state;
     };
 
@@ -357,14 +389,27 @@ private:
         return state;
     }
 
+    [[nodiscard]] steady_time now_on(const std::string& name) const {
+        return steady_time(now_.time_since_epoch() / 100 * machines_.at(name).clock_percent);
+    }
+    template <class T>
+    std::vector<std::byte> encode_within(const T& x, std::size_t host_traits::* limit) {
+        auto bytes = encode(x);
+        if (bytes.size() > host_.value_or(host_traits()).*limit)
+            fault(std::to_string(bytes.size()) + " bytes are above the host's limit");
+        return bytes;
+    }
+
     void carry_out(const std::string& name, output& out) {
         machine& m = machines_.at(name);
-        for (const auto& r : out.records) m.writing.push_back({r.token, encode(r.record)});
+        for (const auto& r : out.records)
+            m.writing.push_back({r.token, encode_within(r.record, &host_traits::max_record)});
         if (out.snapshot.has_value())
             m.writing.push_back({out.snapshot->covers, encode(out.snapshot->snapshot), true});
-        for (const auto& sent : out.messages)
-            m.held_letters.push_back(
-                {sent.after, {name, sent.to, read<message>(encode(sent.message))}});
+        for (const auto& sent : out.messages) {
+            const auto bytes = encode_within(sent.message, &host_traits::max_message);
+            m.held_letters.push_back({sent.after, {name, sent.to, read<message>(bytes)}});
+        }
         for (const auto& e : out.events) m.held_events.push_back({e.after, e.event});
         release(name);
         if (m.writes_at_once) finish_writes(name);
@@ -404,6 +449,7 @@ private:
         } else if (e.what == kind::snapshot_ready) {
             call(name, [&](node& n, steady_time, output& out) {
                 (void)n.install_snapshot(out, [&](std::span<const std::byte> bytes) {
+                    if (!m.is_loading) return false;
                     m.state = state_of(bytes);
                     if (bytes_of(m.state) != std::vector(bytes.begin(), bytes.end()))
                         fault(name + " loads a state that nobody had");
@@ -428,6 +474,7 @@ private:
 
     names members_;
     options_type options_;
+    std::optional<host_traits> host_;
     bool keeps_applied_;
     std::map<std::string, machine> machines_;
     std::deque<letter> mail_;
@@ -437,5 +484,15 @@ private:
     std::function<void(const std::string&, const event&)> listener_;
     names faults_;
 };
+
+/// Returns the message as a node of ec43dc4 sends or receives it.
+inline shipping_cluster::letter in_version_1(shipping_cluster::letter l) {
+    std::vector<std::byte> bytes;
+    writer w(bytes);
+    versioned_codec<shipping_cluster::message>::encode(w, l.what, 1);
+    reader r(bytes);
+    l.what = versioned_codec<shipping_cluster::message>::decode(r, 1).value();
+    return l;
+}
 
 }  // namespace coterie::test

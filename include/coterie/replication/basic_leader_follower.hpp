@@ -2,8 +2,8 @@
 #pragma once
 
 // The class behind `leader_follower`. Include replication/leader_follower.hpp, which says what it is for. Its functions
-// are defined in leader_follower_details.hpp (calls, epochs, disk), leader_follower_shipping.hpp (entries) and
-// leader_follower_states.hpp (snapshots).
+// are defined in leader_follower_details.hpp (calls, epochs, disk), leader_follower_shipping.hpp (entries),
+// leader_follower_states.hpp (snapshots) and detail/leader_follower_peers.hpp (foreign and reverted disks).
 
 #include <concepts>
 #include <cstddef>
@@ -17,6 +17,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/leader_follower_event.hpp>
@@ -30,7 +31,8 @@ namespace coterie::inline v0::replication {
 ///
 /// It satisfies `persistent_protocol` and `stream_protocol`. `Mistakes` is for the library's tests.
 /// Complexity: a call takes time linear in the members and in the bytes that it moves. Memory: the entries since the
-/// last snapshot and the limits of leader_follower_options, whatever peers send. Thread safety: none.
+/// last snapshot and the limits of leader_follower_options, whatever peers send; for uncommitted entries see
+/// `max_log_bytes`. Thread safety: none.
 template <class Mistakes = no_leader_follower_mistakes>
 class basic_leader_follower {
 public:
@@ -64,7 +66,7 @@ public:
     /// that nobody chooses it to lead. Errors: not_leader, unknown_node; other_mode, because a semi-synchronous leader
     /// never waits for a certain follower.
     result<void> drop(std::string_view node, steady_time now, output& out);
-    /// Counts a dropped follower or a new node again, as soon as it has everything that was acknowledged. Then the
+    /// Counts a dropped follower or a new node again, once it responds that it has all acknowledged entries. Then the
     /// event `in_sync` comes, and the node may be chosen to lead. Count a new node as a member in the choice of a
     /// leader before you admit it. Errors: not_leader; unknown_node for this node itself.
     result<void> admit(const std::string& node, steady_time now, output& out);
@@ -91,11 +93,11 @@ public:
     /// Saves the application's state after `applied()` as a snapshot. It takes the place of the entries up to there.
     void save_snapshot(std::vector<std::byte> state, output& out);
     /// Sends the application's state after `applied()` to a follower: the answer to `snapshot_wanted`. Errors:
-    /// not_leader, too_large.
+    /// not_leader, too_large, no_state.
     result<void> send_snapshot(std::vector<std::byte> state, steady_time now, output& out);
     /// Loads the state that `snapshot_ready` has announced. Calls `load(std::span<const std::byte> state)`, which makes
     /// it the application's state and returns whether it could. Returns: false if `load` could not, or if the state is
-    /// not needed any more.
+    /// not needed any more. If `load` could not, the log stays as it is, and a follower asks its leader for a state.
     template <std::predicate<std::span<const std::byte>> F>
     bool install_snapshot(output& out, F&& load);
 
@@ -119,6 +121,8 @@ public:
     /// Returns the state of this node and its counters.
     [[nodiscard]] leader_follower_status status() const;
 
+    /// Takes the boot number and the size limits of the host. See core/host_traits.hpp.
+    void run_on(const host_traits& host);
     /// See `persistent_protocol`, `stream_protocol`.
     void start(steady_time now, output& out);
     result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
@@ -134,6 +138,9 @@ private:
     using mistake = leader_follower_mistake;
 
     static constexpr std::size_t most_writes = 1'024;
+    // The most bytes that the fields of a message take beside one command, and that the start of an epoch takes.
+    static constexpr std::size_t header_bytes = 192;
+    static constexpr std::size_t start_bytes = 27;
 
     /// A record on its way to the disk, and the last entry that is durable with it.
     struct write {
@@ -151,9 +158,17 @@ private:
         bool is_asked = false;     // such a message is under way
         bool is_full = false;      // its stream
         bool wants_state = false;
-        std::uint64_t state_from = 0;  // the first entry after which a state helps it
-        std::uint64_t part_of = 0;     // the state that is sent
-        std::uint64_t part_at = 0;     // the part that is under way
+        bool is_greeted = false;  // it has asked for a message with a tag
+        bool is_foreign = false;
+        bool is_doubted = false;  // it has lost entries, and perhaps a later epoch too
+        // These are sequence numbers of the leader's messages.
+        std::uint64_t ignored_until = 0;  // responses up to here may be from an earlier disk
+        std::uint64_t matched_at = 0;     // the last one sent when `matched` was raised
+        std::uint64_t answered = 0;       // the last one that it has responded to
+        std::uint64_t has_all_of = 0;     // the last state that it has received whole
+        std::uint64_t state_from = 0;     // the first entry after which a state helps it
+        std::uint64_t part_of = 0;        // the state that is sent
+        std::uint64_t part_at = 0;        // the part that is under way
         // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
         steady_time progress_at{};
         steady_time heard_at{};
@@ -184,6 +199,7 @@ private:
     void tell(event e, output& out, persist_token after = 0) const {
         out.events.push_back({std::move(e), after});
     }
+    void warn(kind what, const std::string& node, steady_time now, output& out);
     message& send(const std::string& to, shipping_kind what, output& out, persist_token after = 0);
     void join(std::uint64_t epoch, const std::string& leader, output& out);
     void tell_joined(output& out) const;
@@ -193,10 +209,17 @@ private:
     [[nodiscard]] follower* find(std::string_view name) noexcept;
     [[nodiscard]] result<void> check(const std::string& from, const message& m) const;
 
+    // Clusters and disks of peers.
+    [[nodiscard]] bool is_foreign(const message& m) const noexcept;
+    void turn_away(const std::string& from, const message& m, steady_time now, output& out);
+    bool asks_for_tag(const std::string& from, const message& m, steady_time now, output& out);
+    void take_reverted(follower& f, output& out);
+    void resolve_doubts();
+
     // Entries: a leader's part.
     void send_entries(follower& f, steady_time now, output& out);
     void send_heartbeat(follower& f, output& out);
-    message* open_message(const follower& f, output& out) const;
+    message* open_message(const follower& f, std::size_t more, output& out) const;
     void count_in(follower& f, output& out);
     result<void> take_taken(follower& f, const message& m, steady_time now, output& out);
     result<void> take_refused(follower& f, const message& m, steady_time now, output& out);
@@ -204,6 +227,7 @@ private:
     void advance(output& out);
     // And a follower's.
     result<void> take_append(const std::string& from, const message& m, output& out);
+    [[nodiscard]] bool has_room() const noexcept;
     void refuse_entries(const std::string& from, const message& m, output& out);
     void discard_after(std::uint64_t index, output& out);
     void answer(const std::string& to, std::uint64_t index, output& out);
@@ -223,6 +247,8 @@ private:
 
     leader_follower_identity identity_;
     leader_follower_options options_;
+    std::optional<host_traits> host_;
+    std::size_t message_room_ = ~std::size_t{0};  // what the host carries beside the header
 
     // On the disk.
     std::uint64_t epoch_ = 0;
@@ -236,9 +262,19 @@ private:
 
     std::string leader_;
     bool is_leader_ = false;
+    // A leader's own, and on a follower those of the leader's last message.
+    std::uint64_t tag_ = 0;
+    std::uint64_t sequence_ = 0;
+    std::uint64_t untagged_epoch_ = 0;  // of the leader that was asked for a tag
+    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
+    steady_time untagged_from_{};  // when its messages are accepted without one
+    std::optional<steady_time> warned_at_{};
+    // NOLINTEND(readability-redundant-member-init)
     std::uint64_t commit_ = 0;
     std::uint64_t applied_ = 0;
-    bool is_state_lost_ = false;  // the state holds entries that were discarded
+    bool is_state_lost_ = false;  // the state holds entries that were discarded, or was unreadable
+    bool is_unreadable_ =
+        false;  // it was lost because this node's own snapshot could not be loaded
     bool is_length_told_ = false;
     arriving_state arriving_;
 
@@ -252,12 +288,14 @@ private:
     steady_time heartbeat_at_{};
     leaving_state leaving_;
     std::uint64_t last_state_ = 0;
-    bool is_state_asked_ = false;
+    std::optional<steady_time> state_asked_at_;
+    std::uint64_t doubted_at_ = 0;  // the last message sent before a follower was doubted
 
     std::uint64_t refused_messages_ = 0;
     std::uint64_t refused_appends_ = 0;
     std::uint64_t discarded_ = 0;
     std::uint64_t snapshots_installed_ = 0;
+    std::uint64_t unreadable_snapshots_ = 0;
 };
 
 }  // namespace coterie::inline v0::replication

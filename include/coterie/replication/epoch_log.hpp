@@ -7,8 +7,10 @@
 // An entry is a run of bytes. The first entry of an epoch has no bytes: it only says that the epoch has begun. Two logs
 // that have an entry with the same index and epoch are equal up to there. So the first entries of epochs tell how far
 // two logs are equal. The log remembers them also for entries that are gone.
+//
+// That rule holds only while an epoch has one leader. Each leader therefore draws a tag for its epoch. Logs with
+// different tags for one epoch belong to different clusters.
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -18,8 +20,19 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/count_leading.hpp>
+#include <coterie/quorum/elementary.hpp>
 
 namespace coterie::inline v0::replication {
+
+namespace detail {
+
+// <algorithm> would cost a fifth of the lines that leader_follower.hpp may have.
+using crdt::detail::count_leading;
+using quorum::detail::larger;
+using quorum::detail::smaller;
+
+}  // namespace detail
 
 /// The greatest index and the greatest epoch of a log.
 inline constexpr std::uint64_t max_log_number = std::uint64_t{1} << 62;
@@ -28,6 +41,7 @@ inline constexpr std::uint64_t max_log_number = std::uint64_t{1} << 62;
 struct epoch_start {
     std::uint64_t index = 0;
     std::uint64_t epoch = 0;
+    std::uint64_t tag = 0;  ///< a number that the leader has drawn; 0 if it is not known
 
     friend bool operator==(const epoch_start&, const epoch_start&) = default;
 };
@@ -53,6 +67,17 @@ public:
         const std::size_t until = starts_until(index);
         return until == 0 ? 0 : starts_[until - 1].epoch;
     }
+    /// Returns the tag of an epoch, or 0 if it is not known. Complexity: logarithmic in the epochs.
+    [[nodiscard]] std::uint64_t tag_of(std::uint64_t epoch) const noexcept {
+        const std::size_t until = epochs_until(epoch);
+        return until > 0 && starts_[until - 1].epoch == epoch ? starts_[until - 1].tag : 0;
+    }
+    /// Returns the start of the oldest epoch that has a tag, or zeros.
+    [[nodiscard]] epoch_start origin() const noexcept {
+        for (const epoch_start& start : starts_)
+            if (start.tag != 0) return start;
+        return {};
+    }
     /// Returns whether an entry begins an epoch, and so has no bytes. Requires: it is here.
     [[nodiscard]] bool begins_epoch(std::uint64_t index) const noexcept {
         const std::size_t until = starts_until(index);
@@ -72,10 +97,8 @@ public:
     /// Returns the last entry up to `index` whose epoch is no later than this one.
     [[nodiscard]] std::uint64_t last_within(std::uint64_t index,
                                             std::uint64_t epoch) const noexcept {
-        const auto later = std::upper_bound(
-            starts_.begin(), starts_.end(), epoch,
-            [](std::uint64_t e, const epoch_start& start) { return e < start.epoch; });
-        return later == starts_.end() || later->index > index ? index : later->index - 1;
+        const std::size_t later = epochs_until(epoch);
+        return later == starts_.size() ? index : detail::smaller(index, starts_[later].index - 1);
     }
     /// Returns the last entry up to which both logs are equal. Entries that neither log remembers count as equal.
     /// Complexity: logarithmic in the epochs here, for each epoch of the other log.
@@ -93,6 +116,17 @@ public:
         starts_.push_back({last() + 1, epoch});
         ends_.push_back(gone_ + bytes_.size());
     }
+    /// Gives the last epoch a tag, if it is this epoch and has none. Returns: whether the log has changed.
+    bool set_tag(std::uint64_t epoch, std::uint64_t tag) noexcept {
+        if (tag == 0 || starts_.empty() || starts_.back().epoch != epoch || starts_.back().tag != 0)
+            return false;
+        starts_.back().tag = tag;
+        return true;
+    }
+    /// Removes the tags, for a peer that does not know them.
+    void clear_tags() noexcept {
+        for (epoch_start& start : starts_) start.tag = 0;
+    }
     /// Adds the entries of another log after `after`, up to `until`. Requires: `after` is the last entry here, and the
     /// other log has them.
     void add(const epoch_log& from, std::uint64_t after, std::uint64_t until);
@@ -107,9 +141,10 @@ public:
 
     friend bool operator==(const epoch_log& a, const epoch_log& b) noexcept {
         if (a.base_ != b.base_ || a.starts_ != b.starts_ || a.bytes_ != b.bytes_) return false;
-        return std::equal(
-            a.ends_.begin(), a.ends_.end(), b.ends_.begin(), b.ends_.end(),
-            [&](std::uint64_t x, std::uint64_t y) { return x - a.gone_ == y - b.gone_; });
+        if (a.ends_.size() != b.ends_.size()) return false;
+        for (std::size_t i = 0; i < a.ends_.size(); ++i)
+            if (a.ends_[i] - a.gone_ != b.ends_[i] - b.gone_) return false;
+        return true;
     }
 
 private:
@@ -118,10 +153,13 @@ private:
     // The number of epochs that begin up to an entry.
     [[nodiscard]] std::size_t starts_until(std::uint64_t index) const noexcept {
         if (!starts_.empty() && starts_.back().index <= index) return starts_.size();
-        const auto after = std::upper_bound(
-            starts_.begin(), starts_.end(), index,
-            [](std::uint64_t i, const epoch_start& start) { return i < start.index; });
-        return static_cast<std::size_t>(after - starts_.begin());
+        return detail::count_leading(starts_,
+                                     [index](const epoch_start& s) { return s.index <= index; });
+    }
+    // The number of epochs that are no later than this one.
+    [[nodiscard]] std::size_t epochs_until(std::uint64_t epoch) const noexcept {
+        return detail::count_leading(starts_,
+                                     [epoch](const epoch_start& s) { return s.epoch <= epoch; });
     }
     // Where an entry begins in the bytes, also the one after the last.
     [[nodiscard]] std::size_t begin_of(std::uint64_t index) const noexcept {
@@ -139,7 +177,7 @@ private:
 // --- details ---------------------------------------------------------------------------------------
 
 inline std::uint64_t epoch_log::common_with(const epoch_log& other) const noexcept {
-    std::uint64_t index = std::min(last(), other.last());
+    std::uint64_t index = detail::smaller(last(), other.last());
     for (;;) {
         const std::size_t here = starts_until(index);
         const std::size_t there = other.starts_until(index);
@@ -172,7 +210,7 @@ inline epoch_log epoch_log::part(std::uint64_t after, std::uint64_t until, bool 
     if (with_starts) {
         x.starts_.assign(starts_.begin(), starts_.begin() + static_cast<std::ptrdiff_t>(known));
     } else if (known > 0) {
-        x.starts_.push_back({after, starts_[known - 1].epoch});
+        x.starts_.push_back({after, starts_[known - 1].epoch, starts_[known - 1].tag});
     }
     if (until > after) x.add(*this, after, until);
     return x;
@@ -200,7 +238,7 @@ inline void epoch_log::drop_until(std::uint64_t index) {
 
 }  // namespace coterie::inline v0::replication
 
-/// The base, where epochs begin, the size of each entry, then the bytes of all.
+/// The base, where epochs begin, the size of each entry, then the bytes of all. A zero announces the tag of an epoch.
 template <>
 struct coterie::codec<coterie::replication::epoch_log> {
     using log = coterie::replication::epoch_log;
@@ -210,6 +248,10 @@ struct coterie::codec<coterie::replication::epoch_log> {
         w.varint(x.starts_.size());
         coterie::replication::epoch_start before;
         for (const auto& start : x.starts_) {
+            if (start.tag != 0) {
+                w.varint(0);
+                w.fixed(start.tag);
+            }
             w.varint(start.index - before.index);
             w.varint(start.epoch - before.epoch);
             before = start;
@@ -241,7 +283,7 @@ struct coterie::codec<coterie::replication::epoch_log> {
         // Each entry is of an epoch, and each epoch begins here or before.
         const bool has_epochs =
             x.last() == 0 ||
-            (!x.starts_.empty() && x.starts_[0].index <= std::max<std::uint64_t>(x.base_, 1));
+            (!x.starts_.empty() && x.starts_[0].index <= (x.base_ == 0 ? 1 : x.base_));
         if (r.ok() && (!has_epochs || start < x.starts_.size()))
             (void)r.fail(decode_errc::invalid_value);
         if (!r.ok() || !r.count_memory(static_cast<std::size_t>(bytes), 1))
@@ -257,13 +299,15 @@ private:
         x.starts_.reserve(r.reservable(count, sizeof(x.starts_[0])));
         coterie::replication::epoch_start at;
         for (std::size_t i = 0; i < count && r.ok(); ++i) {
-            const std::uint64_t entries = r.varint();
+            std::uint64_t entries = r.varint();
+            const std::uint64_t tag = entries == 0 ? r.fixed<std::uint64_t>() : 0;
+            if (tag != 0) entries = r.varint();
             const std::uint64_t epochs = r.varint();
             constexpr std::uint64_t most = coterie::replication::max_log_number;
             if (entries == 0 || epochs == 0 || entries > most - at.index ||
                 epochs > most - at.epoch)
                 return void(r.fail(decode_errc::invalid_value));
-            at = {at.index + entries, at.epoch + epochs};
+            at = {at.index + entries, at.epoch + epochs, tag};
             x.starts_.push_back(at);
         }
     }

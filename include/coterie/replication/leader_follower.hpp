@@ -22,7 +22,7 @@
 //   1. Take an epoch that nobody has had.
 //   2. Call `follow(epoch, "")` on at least n - k members. Wait for `joined` on each: it takes nothing from the old leader now.
 //   3. Ask these for their `position()`. Call `lead(epoch)` on the one with the greatest.
-// A member that has lost its disk does not count here until the next leader has sent it the log.
+// A member that has lost its disk does not count here until a leader has sent it the log (`in_sync`).
 //
 // Entries up to `committed()` may be applied. In semi-synchronous and synchronous mode they are never taken back. In
 // asynchronous mode a follower may have applied entries that the next leader does not have. The event `discarded` names
@@ -31,10 +31,11 @@
 //
 // If the nodes should elect the leader themselves, take consensus/raft.hpp.
 
-#include <coterie/replication/basic_leader_follower.hpp>     // IWYU pragma: export
-#include <coterie/replication/leader_follower_details.hpp>   // IWYU pragma: export
-#include <coterie/replication/leader_follower_shipping.hpp>  // IWYU pragma: export
-#include <coterie/replication/leader_follower_states.hpp>    // IWYU pragma: export
+#include <coterie/replication/basic_leader_follower.hpp>         // IWYU pragma: export
+#include <coterie/replication/detail/leader_follower_peers.hpp>  // IWYU pragma: export
+#include <coterie/replication/leader_follower_details.hpp>       // IWYU pragma: export
+#include <coterie/replication/leader_follower_shipping.hpp>      // IWYU pragma: export
+#include <coterie/replication/leader_follower_states.hpp>        // IWYU pragma: export
 
 namespace coterie::inline v0::replication {
 

@@ -4,7 +4,6 @@
 // What `basic_leader_follower` (replication/basic_leader_follower.hpp) does: how calls are taken, who leads, and what is written to
 // disk. replication/leader_follower.hpp includes it.
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -14,6 +13,8 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/start_number.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/replication/basic_leader_follower.hpp>
 #include <coterie/replication/epoch_log.hpp>
@@ -32,7 +33,25 @@ basic_leader_follower<M>::basic_leader_follower(leader_follower_identity identit
     COTERIE_ASSERT(!identity_.name.empty());
     COTERIE_DETAIL_REQUIRE_VALID(options_);
     // A leader waits for a multiple of this time, which must not overflow.
-    options_.answer_timeout = std::min(options_.answer_timeout, options_.answer_timeout.max() / 4);
+    options_.answer_timeout =
+        detail::smaller(options_.answer_timeout, options_.answer_timeout.max() / 4);
+}
+
+template <class M>
+void basic_leader_follower<M>::run_on(const host_traits& host) {
+    host_ = host;
+    const auto room = [](std::size_t limit) {
+        return limit - detail::smaller(limit, header_bytes);
+    };
+    message_room_ = room(detail::smaller(detail::smaller(host.max_message, host.limits.max_bytes),
+                                         host.limits.max_memory));
+    const std::size_t most = detail::smaller(message_room_, room(host.max_record));
+    options_.max_command_bytes = detail::smaller(options_.max_command_bytes, most);
+    // The encoding of entries takes less than twice their memory.
+    options_.max_message_bytes = detail::smaller(
+        detail::smaller(options_.max_message_bytes, most / 2), host.limits.max_elements);
+    options_.snapshot_part_bytes =
+        detail::smaller(options_.snapshot_part_bytes, host.limits.max_elements);
 }
 
 template <class M>
@@ -47,16 +66,32 @@ auto basic_leader_follower<M>::find(std::string_view name) noexcept -> follower*
     return nullptr;
 }
 
+// Tells of a fault that every repeated message shows again, at most once in an `answer_timeout`.
+template <class M>
+void basic_leader_follower<M>::warn(kind what, const std::string& node, steady_time now,
+                                    output& out) {
+    if (warned_at_.has_value() && now < saturating_add(*warned_at_, options_.answer_timeout))
+        return;
+    warned_at_ = now;
+    tell({.what = what, .node = node}, out);
+}
+
 template <class M>
 auto basic_leader_follower<M>::send(const std::string& to, shipping_kind what, output& out,
                                     persist_token after) -> message& {
     // Who has forgotten an epoch could take entries of an earlier one, or lead in it twice.
-    if (!M::has(mistake::epoch_not_durable)) after = std::max(after, epoch_token_);
+    if (!M::has(mistake::epoch_not_durable)) after = detail::larger(after, epoch_token_);
     if (after <= durable_token_) after = 0;
     out.messages.push_back({.to = to, .message = {.kind = what}, .after = after});
     message& m = out.messages.back().message;
     m.cluster = identity_.cluster;
     m.epoch = epoch_;
+    m.tag = tag_;
+    if (what == shipping_kind::append || what == shipping_kind::state) {
+        ++sequence_;
+        m.origin = log_.origin();
+    }
+    if (tag_ != 0) m.sequence = sequence_;
     return m;
 }
 
@@ -64,7 +99,7 @@ auto basic_leader_follower<M>::send(const std::string& to, shipping_kind what, o
 template <class M>
 auto basic_leader_follower<M>::check(const std::string& from, const message& m) const
     -> result<void> {
-    if (m.cluster != identity_.cluster) return no(error::other_cluster);
+    if (is_foreign(m)) return no(error::other_cluster);
     if (m.epoch == 0 || m.epoch > max_log_number || from == identity_.name)
         return no(error::contradiction);
     const bool is_from_leader = m.kind == shipping_kind::append || m.kind == shipping_kind::state;
@@ -86,8 +121,13 @@ auto basic_leader_follower<M>::check(const std::string& from, const message& m) 
 template <class M>
 auto basic_leader_follower<M>::receive(const std::string& from, const message& m, steady_time now,
                                        output& out) -> result<void> {
-    if (const auto good = check(from, m); !good.has_value()) return refuse(good.error());
+    if (const auto good = check(from, m); !good.has_value()) {
+        if (good.error() == error::other_cluster) turn_away(from, m, now, out);
+        if (good.error() == error::too_large) warn(kind::undeliverable, from, now, out);
+        return refuse(good.error());
+    }
     const bool is_from_leader = m.kind == shipping_kind::append || m.kind == shipping_kind::state;
+    if (is_from_leader && asks_for_tag(from, m, now, out)) return {};
     if (m.epoch < epoch_ && !M::has(mistake::old_epoch_accepted)) {
         // A leader that was replaced learns it here.
         if (is_from_leader) send(from, shipping_kind::refused, out);
@@ -96,13 +136,20 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
     if (m.epoch > epoch_) join(m.epoch, is_from_leader ? from : std::string(), out);
     if (is_from_leader) {
         leader_ = from;
+        tag_ = m.tag;
+        sequence_ = m.sequence;
         return m.kind == shipping_kind::append ? take_append(from, m, out)
                                                : take_state(from, m, out);
     }
     if (!is_leader_) return {};  // it was, a moment ago
     follower* const f = find(from);
     if (f == nullptr) return refuse(error::unknown_node);
+    // A response without a tag comes from ec43dc4, or is for a message that a host sent in version 1.
+    if (m.tag != 0 && (m.tag != tag_ || m.sequence <= f->ignored_until)) return {};
     f->heard_at = now;
+    if (m.kind != shipping_kind::state_answer) f->is_foreign = false;
+    f->answered = m.tag != 0 ? detail::larger(f->answered, m.sequence) : sequence_;
+    resolve_doubts();
     if (m.kind == shipping_kind::taken) return take_taken(*f, m, now, out);
     if (m.kind == shipping_kind::refused) return take_refused(*f, m, now, out);
     take_state_answer(*f, m, now, out);
@@ -146,12 +193,16 @@ leader_follower_status basic_leader_follower<M>::status() const {
                              .refused_messages = refused_messages_,
                              .refused_appends = refused_appends_,
                              .discarded = discarded_,
-                             .snapshots_installed = snapshots_installed_};
+                             .snapshots_installed = snapshots_installed_,
+                             .unreadable_snapshots = unreadable_snapshots_,
+                             .needs_state = is_state_lost_ || arriving_.is_own};
     for (const follower& f : followers_)
         s.followers.push_back({.node = f.name,
                                .counts = f.counts,
                                .matched = f.matched,
-                               .lag = log_.last() - f.matched});
+                               .lag = log_.last() - f.matched,
+                               .needs_state = f.wants_state,
+                               .is_other_cluster = f.is_foreign});
     return s;
 }
 
@@ -164,14 +215,20 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
     if (epoch > max_log_number) return no(error::contradiction);
     // After a restart it may have lost entries that others have of it. New ones would take their numbers.
     if (epoch == epoch_ && (!leader_.empty() || position().epoch == epoch)) return no(error::taken);
-    if (is_state_lost_) return no(error::no_state);
+    // A node with an unreadable snapshot may have the only complete log, so it must be able to ship it.
+    if (is_state_lost_ && !is_unreadable_) return no(error::no_state);
     if (is_leader_) step_down(epoch, out);
     if (!arriving_.is_own) arriving_ = {};
     epoch_ = epoch;
     leader_ = identity_.name;
     is_leader_ = true;
-    is_state_asked_ = false;
+    state_asked_at_.reset();
+    tag_ = coterie::detail::start_number(identity_.name, host_.has_value() ? host_->boot : 0, now);
+    sequence_ = doubted_at_ = 0;
+    // A leader from a backup must not repeat the number of a state.
+    last_state_ = tag_ >> 32;
     log_.begin_epoch(epoch);
+    log_.set_tag(epoch, tag_);
     begin_ = log_.last();
     durable_ = 0;
     write_entries(begin_ - 1, out);
@@ -208,6 +265,7 @@ void basic_leader_follower<M>::join(std::uint64_t epoch, const std::string& lead
     if (!arriving_.is_own && !M::has(mistake::parts_mixed)) arriving_ = {};
     epoch_ = epoch;
     leader_ = leader;
+    tag_ = 0;
     write_entries(log_.last(), out);
     epoch_token_ = last_token_;
     tell_joined(out);
@@ -226,7 +284,7 @@ void basic_leader_follower<M>::step_down(std::uint64_t epoch, output& out) {
     writes_.clear();
     leaving_ = {};
     tell({.what = kind::fenced, .index = epoch}, out);
-    const std::uint64_t first = std::max(commit_, begin_) + 1;
+    const std::uint64_t first = detail::larger(commit_, begin_) + 1;
     if (first <= log_.last() && !M::has(mistake::unknown_not_told))
         tell({.what = kind::unknown, .first = first, .index = log_.last()}, out);
 }
@@ -256,10 +314,12 @@ auto basic_leader_follower<M>::admit(const std::string& node, steady_time now, o
                               .progress_at = now,
                               .heard_at = now});
         f = &followers_.back();
-        send_heartbeat(*f, out);
     }
     f->is_admitted = true;
-    count_in(*f, out);
+    f->is_doubted = false;
+    // The node may have got another disk since its last response.
+    f->ignored_until = sequence_;
+    send_heartbeat(*f, out);
     return {};
 }
 
@@ -268,6 +328,7 @@ void basic_leader_follower<M>::stream_changed(const std::string& peer, stream_st
                                               steady_time now, output& out) {
     follower* const f = find(peer);
     if (f == nullptr) return;
+    if (state == stream_state::too_large) warn(kind::undeliverable, peer, now, out);
     f->is_full = state == stream_state::full;
     // What was sent may be lost.
     if (!f->is_probed) f->next = f->matched + 1;
@@ -286,10 +347,17 @@ template <class M>
 void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
     const bool is_covered = installed_token_ > durable_token_ && out.snapshot.has_value() &&
                             out.snapshot->covers == last_token_;
+    const auto takes_more = [&](const record& r) {
+        const epoch_log& e = r.entries;
+        if (r.epoch != epoch_ || e.last() != after ||
+            e.tag_of(e.epoch_at(after)) != log_.tag_of(e.epoch_at(after)))
+            return false;
+        const std::size_t memory = e.memory(e.base(), after) + log_.memory(after, log_.last());
+        return !host_.has_value() || memory + header_bytes <= host_->max_record / 2;
+    };
     const bool is_open = !out.snapshot.has_value() && !out.records.empty() &&
                          out.records.back().token == last_token_ &&
-                         out.records.back().record.epoch == epoch_ &&
-                         out.records.back().record.entries.last() == after;
+                         takes_more(out.records.back().record);
     if (is_covered) {
         // A record would come before the state that it follows.
         out.snapshot->snapshot.epoch = epoch_;
@@ -322,14 +390,16 @@ template <class M>
 void basic_leader_follower<M>::replay(persist_token token, const record& r) {
     last_token_ = durable_token_ = token;
     epoch_ = r.epoch;
-    if (r.entries.empty()) return;
-    log_.truncate(r.entries.base());
-    log_.add(r.entries, r.entries.base(), r.entries.last());
+    if (!r.entries.empty()) {
+        log_.truncate(r.entries.base());
+        log_.add(r.entries, r.entries.base(), r.entries.last());
+    }
+    log_.set_tag(r.epoch, r.entries.tag_of(r.epoch));
 }
 
 template <class M>
 void basic_leader_follower<M>::persisted(persist_token token, steady_time /*now*/, output& out) {
-    durable_token_ = std::max(durable_token_, token);
+    durable_token_ = detail::larger(durable_token_, token);
     std::size_t done = 0;
     while (done < writes_.size() && writes_[done].token <= token) durable_ = writes_[done++].last;
     writes_.erase(writes_.begin(), writes_.begin() + static_cast<std::ptrdiff_t>(done));

@@ -20,19 +20,19 @@ enum class leader_follower_errc : std::uint8_t {
     not_leader,
     /// Too many bytes wait to be acknowledged or for a snapshot. To do: try again later, and answer `snapshot_due`.
     busy,
-    /// A command or a state is above a limit of leader_follower_options. To do: divide it, or raise the limit.
+    /// A command or a state is above a limit of leader_follower_options or of the host. To do: divide it, or raise the limit.
     too_large,
     /// The epoch is over. To do: choose a leader again, with a higher epoch.
     outdated,
     /// This epoch already has a leader. To do: take an epoch that no leader has had.
     taken,
-    /// The application's state holds entries that were discarded. To do: let another node lead, or call `rewound`.
+    /// The application's state holds discarded entries, or is not loaded. To do: let another node lead, or call `rewound`.
     no_state,
     /// The leader sends nothing to a node of this name. To do: correct the name, or call `admit` first.
     unknown_node,
     /// Only the synchronous mode has this call. To do: leave it out.
     other_mode,
-    /// A message comes from another cluster. To do: correct the addresses, or `cluster` in the identity.
+    /// A message comes from another cluster. To do: correct the addresses or `cluster`, or empty the wrong node's disk.
     other_cluster,
     /// A message says what no correct node sends. To do: look for a node with another version, or damaged data.
     contradiction,
@@ -45,7 +45,8 @@ enum class leader_follower_errc : std::uint8_t {
         case leader_follower_errc::too_large: return "too large";
         case leader_follower_errc::outdated: return "of an earlier epoch";
         case leader_follower_errc::taken: return "this epoch has a leader";
-        case leader_follower_errc::no_state: return "the state holds discarded entries";
+        case leader_follower_errc::no_state:
+            return "the state holds discarded entries or is not loaded";
         case leader_follower_errc::unknown_node: return "no follower of this name";
         case leader_follower_errc::other_mode: return "only in synchronous mode";
         case leader_follower_errc::other_cluster: return "message of another cluster";
@@ -78,6 +79,9 @@ struct leader_follower_event {
         snapshot_wanted,  ///< a follower needs the present state: call `send_snapshot`
         snapshot_ready,   ///< a state has come: call `install_snapshot`
         in_sync,          ///< `node` counts from now on: it has everything that was acknowledged
+        other_cluster,  ///< `node` and this node belong to different clusters, and exchange no entries
+        log_reverted,  ///< `node` has lost entries that it had on disk; do not choose it before `in_sync`
+        undeliverable,  ///< an entry or a state to or from `node` is above a limit: raise that limit
     };
     using enum kind;
 
@@ -96,6 +100,8 @@ struct shipping_status {
     bool counts = false;        ///< whether entries may wait for it before they are acknowledged
     std::uint64_t matched = 0;  ///< the last entry that it is known to have on disk
     std::uint64_t lag = 0;      ///< entries that it is not known to have
+    bool needs_state = false;   ///< it applies nothing until it has loaded the leader's state
+    bool is_other_cluster = false;  ///< it has the log of another cluster
 };
 
 /// The state of a node and its counters, for operators.
@@ -114,6 +120,8 @@ struct leader_follower_status {
     std::uint64_t refused_appends = 0;   ///< see leader_follower_errc
     std::uint64_t discarded = 0;         ///< entries that were discarded
     std::uint64_t snapshots_installed = 0;
+    std::uint64_t unreadable_snapshots = 0;  ///< states that the application could not load
+    bool needs_state = false;  ///< this node applies nothing until it has loaded a state
 
     /// Appends name=value for each; of followers their lag.
     void append_to(std::string& out) const {
@@ -129,13 +137,17 @@ struct leader_follower_status {
         if (is_leader) {
             std::string lags;
             for (const shipping_status& f : followers)
-                lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
+                lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag) +
+                        (f.is_other_cluster ? ":other_cluster" : "") +
+                        (f.needs_state ? ":needs_state" : "");
             append_field(out, "lag", lags);
         }
         append_field(out, "refused_messages", refused_messages);
         append_field(out, "refused_appends", refused_appends);
         append_field(out, "discarded", discarded);
         append_field(out, "snapshots_installed", snapshots_installed);
+        append_field(out, "unreadable_snapshots", unreadable_snapshots);
+        append_field(out, "needs_state", needs_state);
     }
 };
 

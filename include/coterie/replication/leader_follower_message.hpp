@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/epoch_log.hpp>
 
@@ -17,11 +18,12 @@ namespace coterie::inline v0::replication {
 
 /// The purpose of a message between a leader and a follower.
 enum class shipping_kind : std::uint8_t {
-    append,        ///< entries; without any, a heartbeat
-    taken,         ///< the follower has on disk what the leader has, up to `index`
-    refused,       ///< it has not the entry before these; or its epoch is a later one
-    state,         ///< a part of the application's state after `entries.base()`
-    state_answer,  ///< which part comes next
+    append,         ///< entries; without any, a heartbeat
+    taken,          ///< the follower has on disk what the leader has, up to `index`
+    refused,        ///< it has not the entry before these; or its epoch is a later one
+    state,          ///< a part of the application's state after `entries.base()`
+    state_answer,   ///< which part comes next
+    other_cluster,  ///< the receiver of an append or a state belongs to another cluster
 };
 
 [[nodiscard]] constexpr const char* describe(shipping_kind kind) noexcept {
@@ -31,6 +33,7 @@ enum class shipping_kind : std::uint8_t {
         case shipping_kind::refused: return "refused";
         case shipping_kind::state: return "state";
         case shipping_kind::state_answer: return "state answer";
+        case shipping_kind::other_cluster: return "other cluster";
     }
     return "unknown message";
 }
@@ -55,6 +58,10 @@ struct shipping_message {
     /// Append: the entries, and the epoch of the one before. State: where epochs began.
     epoch_log entries{};
     std::vector<std::byte> part{};  ///< of a state
+    /// The tag of the leader's epoch, which a response repeats. If it is 0, the next two fields are not sent.
+    std::uint64_t tag = 0;
+    std::uint64_t sequence = 0;  ///< counts the leader's messages; a response repeats it
+    epoch_start origin{};        ///< append and state: `origin()` of the leader's log
     // NOLINTEND(readability-redundant-member-init)
 
     friend bool operator==(const shipping_message&, const shipping_message&) = default;
@@ -88,9 +95,30 @@ struct shipping_snapshot {
     friend bool operator==(const shipping_snapshot&, const shipping_snapshot&) = default;
 };
 
+// --- details ---------------------------------------------------------------------------------------
+
+namespace detail {
+
+/// Version 2 of a record or snapshot has tags. One without tags stays readable for ec43dc4.
+template <class T, epoch_log T::* Log>
+struct tagged_versions {
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+
+    static std::uint8_t version_of(const T& x) noexcept {
+        return (x.*Log).origin().tag == 0 ? oldest : newest;
+    }
+    static void encode(writer& w, const T& x, std::uint8_t /*version*/) { codec<T>::encode(w, x); }
+    static std::expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/) {
+        return codec<T>::decode(r);
+    }
+};
+
+}  // namespace detail
+
 }  // namespace coterie::inline v0::replication
 
-/// A kind, then the fields that this kind has.
+/// A kind, then the fields that this kind has. The top bit of the kind announces a tag.
 template <>
 struct coterie::codec<coterie::replication::shipping_message> {
     using message = coterie::replication::shipping_message;
@@ -98,7 +126,10 @@ struct coterie::codec<coterie::replication::shipping_message> {
     using log = coterie::replication::epoch_log;
 
     static void encode(writer& w, const message& m) {
-        w.fixed(static_cast<std::uint8_t>(m.kind));
+        w.fixed(
+            static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) | (m.tag != 0 ? tagged : 0)));
+        if (m.tag != 0) w.fixed(m.tag);
+        if (m.tag != 0 && has_entries(m)) w.fixed(m.origin.tag);
         for_each_number(m, [&w](std::uint64_t number) { w.varint(number); });
         if (m.kind == kind::taken) w.boolean(m.wants_state);
         if (has_entries(m)) codec<log>::encode(w, m.entries);
@@ -106,10 +137,14 @@ struct coterie::codec<coterie::replication::shipping_message> {
     }
     static std::expected<message, decode_error> decode(reader& r) {
         message m;
-        const auto what = r.fixed<std::uint8_t>();
-        if (what > static_cast<std::uint8_t>(kind::state_answer))
+        const unsigned what = r.fixed<std::uint8_t>();
+        const bool has_tag = what >= tagged;
+        m.kind = static_cast<kind>(what & ~tagged);
+        if (has_tag) m.tag = r.fixed<std::uint64_t>();
+        if (m.kind > (has_tag ? kind::other_cluster : kind::state_answer) ||
+            (has_tag && m.tag == 0))
             return r.fail(decode_errc::invalid_value);
-        m.kind = static_cast<kind>(what);
+        if (has_tag && has_entries(m)) m.origin.tag = r.fixed<std::uint64_t>();
         for_each_number(m, [&r](std::uint64_t& number) { number = r.varint(); });
         if (m.kind == kind::taken) m.wants_state = r.boolean();
         if (has_entries(m)) m.entries = r.value<log>();
@@ -121,11 +156,18 @@ struct coterie::codec<coterie::replication::shipping_message> {
     }
 
 private:
+    static constexpr unsigned tagged = 0x80;
+
     static bool has_entries(const message& m) noexcept {
         return m.kind == kind::append || m.kind == kind::state;
     }
     template <class Message, class Use>
     static void for_each_number(Message& m, Use&& use) {
+        if (m.tag != 0) use(m.sequence);
+        if (m.tag != 0 && has_entries(m)) {
+            use(m.origin.index);
+            use(m.origin.epoch);
+        }
         use(m.cluster);
         use(m.epoch);
         switch (m.kind) {
@@ -146,7 +188,28 @@ private:
                 use(m.number);
                 use(m.offset);
                 break;
+            case kind::other_cluster: break;
         }
+    }
+};
+
+/// Version 1 has no tags.
+template <>
+struct coterie::versioned_codec<coterie::replication::shipping_message> {
+    using message = coterie::replication::shipping_message;
+
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+
+    static void encode(writer& w, const message& m, std::uint8_t version) {
+        if (version == newest) return codec<message>::encode(w, m);
+        message untagged = m;
+        untagged.tag = 0;
+        untagged.entries.clear_tags();
+        codec<message>::encode(w, untagged);
+    }
+    static std::expected<message, decode_error> decode(reader& r, std::uint8_t /*version*/) {
+        return codec<message>::decode(r);
     }
 };
 
@@ -188,3 +251,13 @@ struct coterie::codec<coterie::replication::shipping_snapshot> {
         return r.result(std::move(x));
     }
 };
+
+template <>
+struct coterie::versioned_codec<coterie::replication::shipping_record>
+    : replication::detail::tagged_versions<replication::shipping_record,
+                                           &replication::shipping_record::entries> {};
+
+template <>
+struct coterie::versioned_codec<coterie::replication::shipping_snapshot>
+    : replication::detail::tagged_versions<replication::shipping_snapshot,
+                                           &replication::shipping_snapshot::log> {};

@@ -62,11 +62,12 @@ struct leader_follower_options {
     /// The bytes of entries that are not acknowledged. Above it, appends are refused.
     std::size_t max_waiting_bytes = std::size_t{32} << 20;
     /// The bytes of all entries in memory. Above it, appends are refused until a snapshot is saved. The event
-    /// `snapshot_due` comes at half of it.
+    /// `snapshot_due` comes at half of it. A follower that no snapshot can relieve holds up to twice this or twice the
+    /// default, whichever is more.
     std::size_t max_log_bytes = std::size_t{256} << 20;
     /// The bytes of entries that stay after a snapshot, for followers that are a little behind.
     std::size_t kept_bytes = std::size_t{4} << 20;
-    /// The largest state that a leader sends, in bytes.
+    /// The largest state that a leader sends or a follower accepts, in bytes.
     std::size_t max_snapshot_bytes = std::size_t{1} << 30;
     /// The bytes of a state in one message; one message is under way.
     std::size_t snapshot_part_bytes = std::size_t{256} << 10;

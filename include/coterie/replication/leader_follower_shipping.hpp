@@ -4,7 +4,6 @@
 // How entries get from the leader of `basic_leader_follower` (replication/basic_leader_follower.hpp) to its followers, and when they
 // are acknowledged. replication/leader_follower.hpp includes it.
 
-#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -33,6 +32,7 @@ auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady
     if (!is_leader_) return refuse_it(error::not_leader);
     if (command.size() > options_.max_command_bytes) return refuse_it(error::too_large);
     const std::uint64_t before = log_.last();
+    note_length(out);  // The log may be full since the restart, or in spite of a snapshot.
     if (log_.memory(commit_, before) >= options_.max_waiting_bytes ||
         log_.memory(log_.base(), before) >= options_.max_log_bytes || before == max_log_number)
         return refuse_it(error::busy);
@@ -54,14 +54,15 @@ void basic_leader_follower<M>::note_length(output& out) {
 
 // Entries of one output go in one message.
 template <class M>
-auto basic_leader_follower<M>::open_message(const follower& f, output& out) const -> message* {
+auto basic_leader_follower<M>::open_message(const follower& f, std::size_t more, output& out) const
+    -> message* {
     std::size_t left = followers_.size();
     for (auto m = out.messages.rbegin(); m != out.messages.rend() && left > 0; ++m, --left) {
         message& sent = m->message;
         if (m->to != f.name || sent.kind != shipping_kind::append || sent.entries.empty()) continue;
         const epoch_log& e = sent.entries;
-        const bool has_room = e.memory(e.base(), e.last()) < options_.max_message_bytes;
-        return has_room && e.last() + 1 == f.next && sent.epoch == epoch_ ? &sent : nullptr;
+        const bool fits = e.memory(e.base(), e.last()) + more <= options_.max_message_bytes;
+        return fits && e.last() + 1 == f.next && sent.epoch == epoch_ ? &sent : nullptr;
     }
     return nullptr;
 }
@@ -71,14 +72,15 @@ void basic_leader_follower<M>::send_entries(follower& f, steady_time now, output
     while (f.next <= log_.last() && !f.is_full && !(f.is_probed && f.is_asked)) {
         const std::uint64_t before = f.next - 1;
         if (before < log_.base()) return want_state(f, log_.base(), now, out);
-        if (!f.is_probed &&
-            log_.memory(std::max(f.matched, log_.base()), before) >= options_.max_in_flight_bytes)
+        if (!f.is_probed && log_.memory(detail::larger(f.matched, log_.base()), before) >=
+                                options_.max_in_flight_bytes)
             return;
         std::uint64_t until = f.next;
         while (until < log_.last() && log_.memory(before, until + 1) <= options_.max_message_bytes)
             ++until;
         if (f.is_probed || before == f.matched) f.progress_at = now;
-        if (message* const open = f.is_probed ? nullptr : open_message(f, out)) {
+        if (message* const open =
+                f.is_probed ? nullptr : open_message(f, log_.memory(before, until), out)) {
             open->entries.add(log_, before, until);
         } else {
             message& m = send(f.name, shipping_kind::append, out);
@@ -108,16 +110,18 @@ auto basic_leader_follower<M>::take_taken(follower& f, const message& m, steady_
     if (m.index > log_.last()) return refuse(error::contradiction);
     if (m.index > f.matched) {
         f.matched = m.index;
+        f.matched_at = sequence_;
         f.progress_at = now;
     }
     if (f.is_probed) f.next = f.matched + 1;
-    f.next = std::max(f.next, f.matched + 1);
+    f.next = detail::larger(f.next, f.matched + 1);
     f.is_probed = f.is_asked = false;
+    // The follower's own snapshot may hold all that is committed, and its log begins after that.
     if (m.wants_state)
-        want_state(f, begin_, now, out);
+        want_state(f, f.wants_state ? begin_ : detail::larger(begin_, commit_), now, out);
     else
         f.wants_state = false;
-    count_in(f, out);
+    if (m.index == f.matched) count_in(f, out);
     advance(out);
     send_entries(f, now, out);
     return {};
@@ -128,11 +132,16 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
                                             output& out) -> result<void> {
     // A late answer, to what was sent before the present question.
     if (f.is_probed ? m.asked + 1 != f.next : m.asked < f.matched) return {};
-    if (m.index < f.matched) f.matched = 0;  // it has lost its disk
-    const std::uint64_t equal = log_.last_within(std::min(m.index, log_.last()), m.log_epoch);
+    const std::uint64_t equal =
+        log_.last_within(detail::smaller(m.index, log_.last()), m.log_epoch);
+    if (equal < f.matched) {
+        // A refusal that was overtaken by an acknowledgement proves nothing.
+        if (m.tag != 0 && m.sequence <= f.matched_at) return {};
+        take_reverted(f, out);
+    }
     const bool was_asked = f.is_probed && f.next == equal + 1;
     f.is_probed = true;
-    f.next = std::max(equal, log_.base()) + 1;
+    f.next = detail::larger(equal, log_.base()) + 1;
     if (equal < m.least) {
         // Its state holds entries that this log does not have. One from this epoch is told from those that it has had.
         want_state(f, begin_, now, out);
@@ -151,7 +160,7 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
 // Who was admitted counts as soon as it has all that was acknowledged, in this epoch and before.
 template <class M>
 void basic_leader_follower<M>::count_in(follower& f, output& out) {
-    if (!f.is_admitted || f.matched < std::max(commit_, begin_)) return;
+    if (!f.is_admitted || f.matched < detail::larger(commit_, begin_)) return;
     f.is_admitted = false;
     f.counts = true;
     tell({.what = kind::in_sync, .node = f.name}, out);
@@ -165,17 +174,19 @@ std::uint64_t basic_leader_follower<M>::safe_until() {
     const std::uint64_t own = counts_unwritten ? log_.last() : durable_;
     if (options_.mode == shipping_mode::asynchronous) return own;
     reached_.clear();
-    for (const follower& f : followers_)
-        if (f.counts) reached_.push_back(f.matched);
-    std::sort(reached_.begin(), reached_.end(),
-              [](std::uint64_t a, std::uint64_t b) { return a > b; });
+    for (const follower& f : followers_) {
+        if (!f.counts) continue;
+        const std::size_t ahead =
+            detail::count_leading(reached_, [&f](std::uint64_t x) { return x >= f.matched; });
+        reached_.insert(reached_.begin() + static_cast<std::ptrdiff_t>(ahead), f.matched);
+    }
     if (M::has(mistake::follower_counted_twice) && !reached_.empty())
         reached_.insert(reached_.begin(), reached_[0]);
     if (M::has(mistake::leader_counts_as_follower)) reached_.insert(reached_.begin(), own);
     const bool is_synchronous = options_.mode == shipping_mode::synchronous;
     const std::size_t needed = is_synchronous ? reached_.size() : options_.acknowledging_followers;
     if (needed > reached_.size()) return 0;
-    return needed == 0 ? own : std::min(own, reached_[needed - 1]);
+    return needed == 0 ? own : detail::smaller(own, reached_[needed - 1]);
 }
 
 template <class M>
@@ -186,7 +197,7 @@ void basic_leader_follower<M>::advance(output& out) {
     // An entry of an earlier epoch may be on many disks and still lose against one of a later epoch. It is safe when one of this
     // epoch is, which stands after it.
     if (safe < begin_ && !M::has(mistake::acknowledges_old_epoch)) return;
-    const std::uint64_t first = std::max(commit_, begin_) + 1;
+    const std::uint64_t first = detail::larger(commit_, begin_) + 1;
     commit(safe, out);
     if (first <= safe) tell({.what = kind::acknowledged, .first = first, .index = safe}, out);
 }
@@ -199,21 +210,20 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
     const epoch_log& sent = m.entries;
     std::uint64_t equal = log_.common_with(sent);
     if (M::has(mistake::previous_not_checked) && sent.base() <= log_.last())
-        equal = std::max(equal, sent.base());
+        equal = detail::larger(equal, sent.base());
     if (equal < sent.base()) {
         refuse_entries(from, m, out);
         return {};
     }
     // Where the log is full, the leader sends again what is left out here.
-    const bool has_room = log_.memory(log_.base(), log_.last()) < options_.max_log_bytes;
-    if (equal < sent.last() && has_room) {
+    if (equal < sent.last() && has_room()) {
         if (equal < saved_) {
             refuse_entries(from, m, out);
             return {};
         }
         if (equal < log_.last()) {
             if (M::has(mistake::diverged_log_kept))
-                equal = std::min(log_.last(), sent.last());
+                equal = detail::smaller(log_.last(), sent.last());
             else
                 discard_after(equal, out);
         }
@@ -222,14 +232,26 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
             write_entries(equal, out);
         }
         equal = sent.last();
-        note_length(out);
     }
+    // The first entry of the epoch may have come in version 1.
+    if (log_.set_tag(m.epoch, m.tag)) write_entries(log_.last(), out);
     // An entry of this epoch is the leader's, and so is all before it.
     if (position().epoch == m.epoch) equal = log_.last();
-    commit(std::min(m.index, equal), out);
+    commit(detail::smaller(m.index, equal), out);
+    if (!sent.empty()) note_length(out);
     answer(from, equal, out);
     if (M::has(mistake::old_epoch_accepted)) out.messages.back().message.epoch = m.epoch;
     return {};
+}
+
+// A snapshot frees only committed entries. After a restart nothing is committed until the new leader's first entry has
+// arrived, so a follower that refused all entries above its limit would wait for ever.
+template <class M>
+bool basic_leader_follower<M>::has_room() const noexcept {
+    const std::size_t memory = log_.memory(log_.base(), log_.last());
+    if (commit_ > saved_) return memory < options_.max_log_bytes;
+    return memory / 2 <
+           detail::larger(options_.max_log_bytes, leader_follower_options().max_log_bytes);
 }
 
 template <class M>
@@ -237,7 +259,7 @@ void basic_leader_follower<M>::answer(const std::string& to, std::uint64_t index
     const persist_token written = M::has(mistake::append_not_durable) ? 0 : last_token_;
     message& m = send(to, shipping_kind::taken, out, written);
     m.index = index;
-    m.wants_state = is_state_lost_ && !arriving_.is_ready;
+    m.wants_state = is_state_lost_ && (!arriving_.is_ready || arriving_.is_own);
 }
 
 // Tells the leader where the logs could be equal, so that each question skips an epoch.
@@ -249,7 +271,7 @@ void basic_leader_follower<M>::refuse_entries(const std::string& from, const mes
     message& answer = send(from, shipping_kind::refused, out, last_token_);
     answer.asked = before;
     answer.index = equal >= before ? equal
-                                   : log_.last_within(std::min(before, log_.last()),
+                                   : log_.last_within(detail::smaller(before, log_.last()),
                                                       m.entries.epoch_at(before));
     answer.log_epoch = log_.epoch_at(answer.index);
     answer.least = saved_;
@@ -260,7 +282,7 @@ void basic_leader_follower<M>::discard_after(std::uint64_t index, output& out) {
     discarded_ += log_.last() - index;
     tell({.what = kind::discarded, .first = index + 1, .index = log_.last()}, out);
     log_.truncate(index);
-    commit_ = std::min(commit_, index);
+    commit_ = detail::smaller(commit_, index);
     if (applied_ <= index) return;
     applied_ = index;
     if (M::has(mistake::discarded_stays_applied)) return;

@@ -4,7 +4,6 @@
 // Snapshots of `basic_leader_follower` (replication/basic_leader_follower.hpp): on a node's own disk, and for followers that cannot
 // catch up by the log. replication/leader_follower.hpp includes it.
 
-#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -48,7 +47,7 @@ template <class M>
 bool basic_leader_follower<M>::rewound(std::uint64_t index) noexcept {
     if (!is_state_lost_ || index < log_.base() || index > applied_) return false;
     applied_ = index;
-    is_state_lost_ = false;
+    is_state_lost_ = is_unreadable_ = false;
     arriving_ = {};
     return true;
 }
@@ -58,7 +57,7 @@ bool basic_leader_follower<M>::rewound(std::uint64_t index) noexcept {
 template <class M>
 void basic_leader_follower<M>::want_state(follower& f, std::uint64_t from, steady_time now,
                                           output& out) {
-    f.state_from = from;
+    f.state_from = f.wants_state ? detail::larger(f.state_from, from) : from;
     if (std::exchange(f.wants_state, true)) return;
     f.part_of = 0;
     serve_states(now, out);
@@ -71,10 +70,13 @@ void basic_leader_follower<M>::serve_states(steady_time now, output& out) {
         if (!f.wants_state) continue;
         is_wanted = true;
         // The entries after it have to be here.
-        const std::uint64_t least = std::max(f.state_from, log_.base());
+        const std::uint64_t least = detail::larger(f.state_from, log_.base());
         if (leaving_.number != 0 && leaving_.starts.base() >= least) {
             if (f.part_of != leaving_.number) send_part(f, 0, now, out);
-        } else if (applied_ >= least && !std::exchange(is_state_asked_, true)) {
+        } else if (applied_ >= least && !arriving_.is_own && !is_state_lost_ &&
+                   (!state_asked_at_.has_value() ||
+                    now >= saturating_add(*state_asked_at_, options_.answer_timeout))) {
+            state_asked_at_ = now;
             tell({.what = kind::snapshot_wanted}, out);
         }
     }
@@ -84,9 +86,10 @@ void basic_leader_follower<M>::serve_states(steady_time now, output& out) {
 template <class M>
 auto basic_leader_follower<M>::send_snapshot(std::vector<std::byte> state, steady_time now,
                                              output& out) -> result<void> {
-    is_state_asked_ = false;
     if (!is_leader_) return no(error::not_leader);
+    if (arriving_.is_own || is_state_lost_) return no(error::no_state);
     if (state.size() > options_.max_snapshot_bytes) return no(error::too_large);
+    state_asked_at_.reset();
     const std::uint64_t index = M::has(mistake::snapshot_covers_too_much) ? commit_ : applied_;
     leaving_ = {.number = ++last_state_, .starts = log_.part(index, index, true), .bytes = {}};
     leaving_.bytes = std::move(state);
@@ -109,19 +112,31 @@ void basic_leader_follower<M>::send_part(follower& f, std::uint64_t at, steady_t
     m.size = leaving_.bytes.size();
     m.entries = leaving_.starts;
     const auto rest = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(at));
-    const auto part =
-        rest.first(is_first ? 0 : std::min(rest.size(), options_.snapshot_part_bytes));
+    const std::size_t starts = m.entries.starts().size() * start_bytes;
+    const std::size_t room = message_room_ > starts ? message_room_ - starts : 1;
+    const auto part = rest.first(
+        is_first
+            ? 0
+            : detail::smaller(detail::smaller(rest.size(), options_.snapshot_part_bytes), room));
     m.part.assign(part.begin(), part.end());
 }
 
 template <class M>
 void basic_leader_follower<M>::take_state_answer(follower& f, const message& m, steady_time now,
                                                  output& out) {
+    // The follower asks for a tag (see asks_for_tag), and the host now knows that it reads one.
+    if (m.number == 0 && !std::exchange(f.is_greeted, true))
+        return stream_changed(f.name, stream_state::ready, now, out);
     const bool is_it = f.wants_state && f.part_of == m.number && m.number == leaving_.number;
     // An answer that comes twice must not send everything after it twice.
     if (!is_it || m.number == 0 || m.offset == f.part_at) return;
     f.progress_at = now;
-    if (m.offset < leaving_.bytes.size()) send_part(f, m.offset, now, out);
+    if (m.offset >= leaving_.bytes.size()) return void(f.has_all_of = m.number);
+    for (const follower& x : followers_)
+        if (x.wants_state && x.has_all_of != m.number) return send_part(f, m.offset, now, out);
+    // All that want this state have had it whole and could not load it. The next one may be readable.
+    leaving_ = {};
+    serve_states(now, out);
 }
 
 // --- details: from a leader ------------------------------------------------------------------------
@@ -129,13 +144,14 @@ void basic_leader_follower<M>::take_state_answer(follower& f, const message& m, 
 template <class M>
 auto basic_leader_follower<M>::take_state(const std::string& from, const message& m, output& out)
     -> result<void> {
-    if (arriving_.is_own) return {};  // the application has not loaded even that
+    // The application has not tried to load even its own state.
+    if (arriving_.is_own && !is_state_lost_) return {};
     if (has(m.entries) && (!is_state_lost_ || m.entries.base() < log_.base())) {
         answer(from, position().epoch == m.epoch ? log_.last() : m.entries.base(), out);
         return {};
     }
     arriving_state& a = arriving_;
-    const bool is_same = a.number == m.number && a.size == m.size;
+    const bool is_same = !a.is_own && a.number == m.number && a.size == m.size;
     if (!is_same && !(M::has(mistake::parts_mixed) && a.number != 0)) a = {};
     if (!a.is_ready) {
         a.number = m.number;
@@ -160,19 +176,23 @@ bool basic_leader_follower<M>::install_snapshot(output& out, F&& load) {
     // The log has got there by itself.
     const bool is_needed = is_own || is_state_lost_ || !is_known;
     const bool is_loaded = is_needed && load(std::span<const std::byte>(arriving_.bytes));
-    if (is_own && !is_loaded) return false;
+    if (is_needed && !is_loaded) ++unreadable_snapshots_;
+    if (is_own && !is_loaded) {
+        is_state_lost_ = is_unreadable_ = true;
+        return false;
+    }
     arriving_state a = std::exchange(arriving_, {});
     if (!is_loaded) return false;
     if (is_own) {
         // The state is that which the log continues.
     } else if (is_known) {
         applied_ = a.starts.base();
-        commit_ = std::max(commit_, applied_);
+        commit_ = detail::larger(commit_, applied_);
         ++snapshots_installed_;
     } else {
         replace_log(std::move(a), out);
     }
-    is_state_lost_ = false;
+    is_state_lost_ = is_unreadable_ = false;
     if (commit_ > applied_) tell({.what = kind::committed, .index = commit_}, out);
     return true;
 }

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How `basic_leader_follower` (replication/basic_leader_follower.hpp) treats a peer whose disk is not what it should
+// be: the disk of another cluster, or one that has lost entries. replication/leader_follower.hpp includes it.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include <coterie/core/clock.hpp>
+#include <coterie/replication/basic_leader_follower.hpp>
+#include <coterie/replication/epoch_log.hpp>
+#include <coterie/replication/leader_follower_message.hpp>
+#include <coterie/replication/leader_follower_options.hpp>
+
+namespace coterie::inline v0::replication {
+
+// --- details: other clusters -----------------------------------------------------------------------
+
+template <class M>
+bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
+    if (m.cluster != identity_.cluster || m.kind == shipping_kind::other_cluster) return true;
+    if (m.kind != shipping_kind::append && m.kind != shipping_kind::state) return false;
+    const auto differs = [this](const epoch_start& start) {
+        const std::uint64_t own = log_.tag_of(start.epoch);
+        return own != 0 && start.tag != 0 && own != start.tag;
+    };
+    if (differs(m.origin) || differs({.epoch = m.epoch, .tag = m.tag})) return true;
+    for (const epoch_start& start : m.entries.starts())
+        if (differs(start)) return true;
+    // The logs may share no epoch. Unless the mode is asynchronous, every later leader has the first committed entry.
+    // An earlier leader may lack it, but then it has committed nothing.
+    const std::uint64_t first = log_.epoch_at(1);
+    return options_.mode != shipping_mode::asynchronous && commit_ > 0 && m.origin.index == 1 &&
+           first != 0 && first != m.origin.epoch && (m.epoch >= epoch_ || m.index > 0);
+}
+
+template <class M>
+void basic_leader_follower<M>::turn_away(const std::string& from, const message& m, steady_time now,
+                                         output& out) {
+    if (m.origin.tag != 0) send(from, shipping_kind::other_cluster, out).tag = m.tag;
+    follower* const f = find(from);
+    if (f == nullptr) return warn(kind::other_cluster, from, now, out);
+    if (m.kind == shipping_kind::other_cluster) {
+        if (m.tag != tag_) return;
+        if (f->matched > 0) take_reverted(*f, out);
+        f->is_probed = f->is_asked = true;
+    }
+    if (!std::exchange(f->is_foreign, true)) tell({.what = kind::other_cluster, .node = from}, out);
+}
+
+// A host sends version 1, which has no tags, until it has heard from the peer. A leader of another cluster could
+// change this log with such a message. So the follower first sends a response that says nothing, and the next message
+// has a tag. A leader that runs ec43dc4 never sends one, and is accepted after a second.
+template <class M>
+bool basic_leader_follower<M>::asks_for_tag(const std::string& from, const message& m,
+                                            steady_time now, output& out) {
+    if (m.tag != 0 && m.epoch >= untagged_epoch_) untagged_epoch_ = 0;
+    if (m.tag != 0 || !host_.has_value() || log_.origin().tag == 0) return false;
+    if (m.epoch > untagged_epoch_) {
+        untagged_epoch_ = m.epoch;
+        untagged_from_ = saturating_add(now, std::chrono::seconds(1));
+    }
+    if (now >= untagged_from_) return false;
+    message& response = send(from, shipping_kind::state_answer, out);
+    response.epoch = m.epoch;
+    response.tag = response.sequence = 0;
+    return true;
+}
+
+// --- details: disks that have lost entries ---------------------------------------------------------
+
+// Suppose that b and c have joined epoch 2 while a, the leader of epoch 1, was cut off. Then b loses its disk, and with
+// it the epoch. It accepts the entries of a again. If a counted b, it would acknowledge entries that the leader of
+// epoch 2 does not have. So b counts only after other followers have shown that they are still in this epoch. A
+// synchronous leader waits for these followers anyway.
+template <class M>
+void basic_leader_follower<M>::take_reverted(follower& f, output& out) {
+    tell({.what = kind::log_reverted, .node = f.name}, out);
+    f.matched = 0;
+    f.ignored_until = sequence_;
+    f.is_admitted = f.is_admitted || f.counts;
+    if (!f.counts || options_.mode != shipping_mode::semi_synchronous) return;
+    f.counts = f.is_admitted = false;
+    f.is_doubted = true;
+    doubted_at_ = sequence_;
+}
+
+template <class M>
+void basic_leader_follower<M>::resolve_doubts() {
+    if (doubted_at_ == 0) return;
+    std::size_t counting = 0;
+    std::size_t confirming = 0;
+    for (const follower& f : followers_) {
+        if (f.counts) ++counting;
+        if (f.counts && f.answered > doubted_at_) ++confirming;
+    }
+    if (confirming < detail::smaller(counting, options_.acknowledging_followers)) return;
+    doubted_at_ = 0;
+    for (follower& f : followers_)
+        if (std::exchange(f.is_doubted, false)) f.is_admitted = true;
+}
+
+}  // namespace coterie::inline v0::replication
