@@ -52,6 +52,7 @@ set(slow_files
     replication/leader_follower_mistakes
     replication/leader_follower_swarm
     replication/lost_updates
+    replication/map_swarm
     replication/options
     replication/replicated_map_mistakes
     replication/replicated_map_world

@@ -102,6 +102,9 @@ TEST_CASE("options of a replica") {
     SET_ALONE(good, page_interval) = test::no_time_limit;
     SET_ALONE(good, page) = 1;
     SET_ALONE(good, page) = test::no_size_limit;
+    SET_ALONE(good, is_restored) = true;
+    SET_ALONE(good, rejoin_delay) = seconds(0);
+    SET_ALONE(good, rejoin_delay) = test::no_time_limit;
     test::check_good(good, [](const replica_options& o) { outage({.copies = o}); });
 
     SET_ALONE(bad, grace) = nanoseconds(-1);
@@ -111,6 +114,7 @@ TEST_CASE("options of a replica") {
     SET_ALONE(bad, max_comparisons) = 0;
     SET_ALONE(bad, compare_retry) = seconds(0);
     SET_ALONE(bad, page) = 0;
+    SET_ALONE(bad, rejoin_delay) = nanoseconds(-1);
     test::check_aborts(bad, [](const replica_options& o) { start_with({.copies = o}); });
 }
 

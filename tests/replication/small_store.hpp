@@ -27,6 +27,7 @@
 #include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/hash_key.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
@@ -100,22 +101,33 @@ public:
     // --- nodes -------------------------------------------------------------------------------------
 
     /// Starts a node with what is on its disk.
-    void start(const std::string& name) {
+    void start(const std::string& name) { start(name, ++boots_, view_, options_); }
+    /// Starts a node with its own settings. Its host has a new boot number each time.
+    void start(const std::string& name, std::uint64_t boot, const replication::ring_view& view,
+               const replication::replicated_map_options& options) {
         machine& m = machines_[name];
         m.seen = m.durable;
         m.syncing.reset();
         m.node.emplace(
             replication::store_identity<std::string>{
-                .name = name, .boot = ++boots_, .token_of = token_of, .secret = secret},
-            view_, options_, wall{this, &m});
+                .name = name, .boot = boot, .token_of = token_of, .secret = secret},
+            view, options, wall{this, &m});
+        if (has_hosts_) m.node->run_on({.boot = ++boots_, .max_message = max_message_});
         call(name, [](map& n, steady_time now, output& out) { n.start(now, out); });
     }
+    /// Nodes that start from now on learn nothing from a host.
+    void drop_hosts() { has_hosts_ = false; }
     /// The node ends. What was not synced is lost.
     void crash(const std::string& name) { machines_.at(name).node.reset(); }
     /// It ends, and its disk is empty.
     void wipe(const std::string& name) {
         crash(name);
         machines_.at(name).durable = store();
+    }
+    /// Returns what a node has synced. Assign to it to restore a backup.
+    [[nodiscard]] store& disk(const std::string& name) { return machines_.at(name).durable; }
+    [[nodiscard]] bool is_running(const std::string& name) const {
+        return machines_.contains(name) && machines_.at(name).node.has_value();
     }
     /// Syncs of this node end only when `finish_sync` is called.
     void hold_syncs(const std::string& name, bool held = true) { machines_.at(name).holds = held; }
@@ -194,6 +206,8 @@ public:
         letters_.insert(letters_.end(), held_.begin(), held_.end());
         held_.clear();
     }
+    /// Larger letters are lost. Nodes that start from now on know the limit.
+    void limit_messages(std::size_t bytes) { max_message_ = bytes; }
     /// Each letter comes so many times.
     void repeat(unsigned times) { times_ = times; }
     void deliver(const letter& l) {
@@ -201,6 +215,7 @@ public:
         if (!machines_.contains(l.to) || !machines_.at(l.to).node.has_value()) return;
         if (!is_connected(l.from, l.to) || (is_lost_ && is_lost_(l))) return;
         const auto bytes = encode(l.what);
+        if (bytes.size() > max_message_) return;
         const auto m = decode<message>(bytes);
         if (!m.has_value() || !(*m == l.what)) FAIL("the codec changes a message");
         call(l.to,
@@ -225,22 +240,28 @@ public:
             settle();
             std::optional<steady_time> next;
             for (auto& [name, m] : machines_)
-                if (m.node.has_value())
-                    if (const auto due = m.node->next_deadline();
-                        due.has_value() && (!next.has_value() || *due < *next))
-                        next = due;
+                if (const auto due = deadline(m);
+                    due.has_value() && (!next.has_value() || *due < *next))
+                    next = due;
             if (!next.has_value() || *next > end) break;
             now_ = std::max(now_, *next);
             for (auto& [name, m] : machines_)
-                if (m.node.has_value() && m.node->next_deadline() <= now_ &&
-                    m.node->next_deadline().has_value())
-                    call(name, [](map& n, steady_time now, output& out) { n.tick(now, out); });
+                if (deadline(m).value_or(steady_time::max()) <= now_)
+                    call(name, [](map& n, steady_time now, output& out) {
+                        n.tick(now, out);
+                        if (n.next_deadline().value_or(steady_time::max()) <= now)
+                            FAIL("a tick leaves a deadline in the past");
+                    });
         }
         now_ = end;
     }
     /// A node's wall clock is so much ahead.
     void shift_clock(const std::string& name, std::chrono::nanoseconds by) {
         machines_.at(name).ahead = by;
+    }
+    /// The steady clock of a node gains this time, which must not be negative.
+    void drift(const std::string& name, std::chrono::nanoseconds by) {
+        machines_.at(name).gained += by;
     }
 
     // --- requests ----------------------------------------------------------------------------------
@@ -252,10 +273,10 @@ public:
         if (!m.node.has_value()) FAIL(name << " does not run");
         output out;
         if constexpr (std::is_void_v<decltype(f(*m.node, now_, out))>) {
-            f(*m.node, now_, out);
+            f(*m.node, now_ + m.gained, out);
             carry_out(name, out);
         } else {
-            auto result = f(*m.node, now_, out);
+            auto result = f(*m.node, now_ + m.gained, out);
             carry_out(name, out);
             return result;
         }
@@ -315,7 +336,7 @@ private:
         store seen, durable;
         std::optional<store> syncing;
         bool holds = false;
-        std::chrono::nanoseconds ahead{0};
+        std::chrono::nanoseconds ahead{0}, gained{0};
     };
     struct wall {
         small_store* all;
@@ -325,6 +346,12 @@ private:
         }
     };
 
+    /// Returns when a node is due, by the common clock.
+    [[nodiscard]] std::optional<steady_time> deadline(const machine& m) const {
+        const auto due = m.node.has_value() ? m.node->next_deadline() : std::nullopt;
+        if (!due.has_value()) return std::nullopt;
+        return std::max(*due, now_ + m.gained) - m.gained;
+    }
     [[nodiscard]] bool is_connected(const std::string& a, const std::string& b) const {
         if (a == b) return true;
         if (isolated_.contains(a) || isolated_.contains(b)) return false;
@@ -340,7 +367,7 @@ private:
         machine& m = machines_.at(name);
         for (auto& e : events) {
             if (auto* a = std::get_if<answer>(&e.event)) {
-                answers_.emplace(a->request, *a);
+                if (!answers_.emplace(a->request, *a).second) FAIL("two answers have one number");
             } else if (auto* o = std::get_if<replication::store_operation<std::string, Value>>(
                            &e.event)) {
                 replication::store_result<std::string, Value> result;
@@ -366,7 +393,9 @@ private:
     std::vector<names> groups_;
     std::function<bool(const letter&)> is_lost_, is_held_;
     std::vector<letter> held_;
+    bool has_hosts_ = true;
     unsigned times_ = 1;
+    std::size_t max_message_ = host_traits().max_message;
     steady_time now_{std::chrono::hours(1)};
     std::uint64_t boots_ = 0;
 };

@@ -19,14 +19,18 @@
 #include <coterie/causality/clock_error.hpp>
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/bits.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/status_text.hpp>
+#include <coterie/core/wire.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/quorum/consistency_level.hpp>
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/tally.hpp>
 #include <coterie/replication/clock.hpp>
+#include <coterie/replication/detail/payload.hpp>
 #include <coterie/replication/latency_quantile.hpp>
 #include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/requirement.hpp>
@@ -118,6 +122,14 @@ enum class not_sent : std::uint8_t {
     invalid_option,
     /// The wall clock gives no time, or has stepped back too far. To do: correct the clock of the machine.
     clock_failed,
+    /// The key and the value do not fit into a message of the host. To do: write smaller ones, or raise the limit on
+    /// all nodes.
+    too_large,
+    /// The codec of the key or of the value does not read back what it has written. To do: correct the value or the
+    /// codec.
+    unreadable,
+    /// The update cannot be made. To do: do not repeat it.
+    refused,
 };
 
 [[nodiscard]] constexpr const char* describe(not_sent why) noexcept {
@@ -126,6 +138,9 @@ enum class not_sent : std::uint8_t {
         case not_sent::overloaded: return "too many requests are under way";
         case not_sent::invalid_option: return "an option that the ring cannot satisfy";
         case not_sent::clock_failed: return "the wall clock failed";
+        case not_sent::too_large: return "the key or the value is too large for a message";
+        case not_sent::unreadable: return "the key or the value cannot be decoded";
+        case not_sent::refused: return "the update cannot be made";
     }
     return "unknown reason";
 }
@@ -229,8 +244,13 @@ public:
     /// known one changes nothing.
     void set_ring(const ring_view& view);
 
+    /// Adds the host's boot number to its own, and takes the limits of its messages.
+    void run_on(const host_traits& host) noexcept {
+        identity_.boot += coterie::detail::mix64(host.boot);
+        limits_ = detail::payload_limits(host);
+    }
     /// As core/protocol.hpp asks.
-    static void start(steady_time /*now*/, output& /*out*/) {}
+    void start(steady_time now, output& /*out*/) { begin_life(now); }
     std::expected<void, error> receive(const address& from, const message& m, steady_time now,
                                        output& out);
     void tick(steady_time now, output& out);
@@ -307,6 +327,9 @@ private:
         steady_time began, deadline, due;
     };
 
+    void begin_life(steady_time now);
+    template <class T>
+    std::expected<void, not_sent> check_payload(const Key& key, const T& x);
     std::expected<std::uint64_t, not_sent> begin_read(const Key& key, const Value* seen,
                                                       const read_options& options, steady_time now,
                                                       output& out);
@@ -339,7 +362,8 @@ private:
     void send_value(request& q, unsigned slot, wanted_answers answers, std::string hinted_for,
                     output& out);
     void send_to_all(request& q, output& out);
-    bool make_write(request& q, const typename Value::update& update, output& out);
+    std::expected<void, not_sent> make_write(request& q, const typename Value::update& update,
+                                             output& out);
     bool ask_for_update(request& q, output& out);
     void hint(request& q, unsigned slot, output& out);
     void hint_missing(request& q, bool only_unreachable, output& out);
@@ -380,7 +404,10 @@ private:
 
     store_identity<Key> identity_;
     coordinator_options options_;
+    wall_time made_at_;
     hybrid_clock clock_;
+    decode_limits limits_ = detail::any_payload;
+    std::vector<std::byte> scratch_;
     causality::replica_id writer_;
     ring_view view_;
     std::vector<peer> peers_;                                    // all that were ever in a ring
@@ -389,7 +416,7 @@ private:
     std::vector<std::uint32_t> now_peers_, next_peers_;  // by their number in the ring
     std::deque<request> requests_;
     std::vector<std::uint32_t> free_;
-    std::uint64_t sequence_;
+    std::uint64_t sequence_ = 0;
     latency_quantile slow_;
     std::optional<steady_time> due_;
     coordinator_status counts_;

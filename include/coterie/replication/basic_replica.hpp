@@ -16,11 +16,15 @@
 #include <vector>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
+#include <coterie/core/bits.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/hash_key.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/status_text.hpp>
+#include <coterie/core/wire.hpp>
 #include <coterie/replication/clock.hpp>
+#include <coterie/replication/detail/payload.hpp>
 #include <coterie/replication/fifo.hpp>
 #include <coterie/replication/held_ranges.hpp>
 #include <coterie/replication/hint_queue.hpp>
@@ -75,6 +79,14 @@ struct replica_options {
     std::chrono::nanoseconds page_interval = std::chrono::milliseconds(200);
     std::size_t page = 256;  ///< keys that are gone through at a time; > 0
 
+    // Starting with another disk.
+    /// Whether the store comes from a backup. Then the replica refuses reads until it has copied what it lacks, as with
+    /// a new disk. It overrides `is_new_cluster`. Set it back afterwards.
+    bool is_restored = false;
+    /// The time that a replica with a new disk waits before it takes its copies for complete. A write that its old disk
+    /// has acknowledged must end in this time, so make it the longest timeout of any write. A new cluster does not wait.
+    std::chrono::nanoseconds rejoin_delay = std::chrono::seconds(1);
+
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (grace.count() < 0) return "grace: expected 0 or more";
@@ -84,6 +96,7 @@ struct replica_options {
         if (max_comparisons == 0) return "max_comparisons: expected more than 0";
         if (compare_retry.count() <= 0) return "compare_retry: expected more than 0";
         if (page == 0) return "page: expected more than 0";
+        if (rejoin_delay.count() < 0) return "rejoin_delay: expected 0 or more";
         return nullptr;
     }
 };
@@ -108,8 +121,12 @@ struct replica_status {
     std::uint64_t compared = 0;   ///< comparisons of a range with another replica
     std::uint64_t copied = 0;     ///< keys that it has copied from others
     std::uint64_t keys = 0;       ///< keys that it has, if it compares them
-    /// Comparisons that `compare_now` has asked for and that have not begun.
+    /// Comparisons that `compare_now` or a restart has asked for and that have not begun.
     std::uint64_t to_compare = 0;
+    std::uint64_t no_space = 0;        ///< operations and syncs that found the disk full
+    std::uint64_t too_large = 0;       ///< changes that were above a limit of the store or the host
+    std::uint64_t store_failures = 0;  ///< operations and syncs in which the disk failed
+    std::uint64_t other_cluster = 0;  ///< comparisons that a node with another secret has asked for
 
     /// Appends them as name=value.
     void append_to(std::string& out) const {
@@ -131,6 +148,10 @@ struct replica_status {
         append_field(out, "copied", copied);
         append_field(out, "keys", keys);
         append_field(out, "to_compare", to_compare);
+        append_field(out, "no_space", no_space);
+        append_field(out, "too_large", too_large);
+        append_field(out, "store_failures", store_failures);
+        append_field(out, "other_cluster", other_cluster);
     }
 };
 
@@ -168,6 +189,11 @@ public:
     /// Returns the secret that `carry_out` needs.
     [[nodiscard]] const hash_key& secret() const noexcept { return identity_.secret; }
 
+    /// Adds the host's boot number to its own, and takes the limits of its messages.
+    void run_on(const host_traits& host) noexcept {
+        identity_.boot += coterie::detail::mix64(host.boot);
+        limits_ = detail::payload_limits(host);
+    }
     /// As core/protocol.hpp asks.
     void start(steady_time now, output& out);
     std::expected<void, error> receive(const address& from, const message& m, steady_time now,
@@ -254,6 +280,8 @@ private:
     };
     using item_set = range_reconciler<8>;
 
+    void begin_life(steady_time now);
+    void count(store_errc failure) noexcept;
     template <class What>
     void answer(const std::string& to, std::uint64_t request, What&& what, output& out);
     void refuse(const std::string& to, std::uint64_t request, refusal why, output& out);
@@ -294,11 +322,16 @@ private:
     void drop_ended() {
         std::erase_if(comparisons_, [](const comparison& c) { return c.search == 0; });
     }
+    void adopt_view();
+    void on_mark(std::uint64_t mark, steady_time now, output& out);
+    void write_mark(std::uint64_t mark, output& out);
     void tell_ready(output& out);
 
     store_identity<Key> identity_;
     replica_options options_;
+    wall_time made_at_;
     hybrid_clock clock_;
+    decode_limits limits_ = detail::any_payload;
     ring_view view_;
     std::uint64_t newest_ring_ = 0;  // by which it was sent something
     detail::fifo<task> waiting_;
@@ -310,6 +343,7 @@ private:
         syncing_keys_;  // changed since the last sync, or before this one
     std::optional<std::pair<steady_time, std::uint64_t>> first_wall_;  // and its milliseconds
     static constexpr std::uint64_t tolerance = 1000;
+    std::uint64_t life_ = 0;  // of this start
     std::uint64_t lives_ = 0;
     // The last updates that it was asked for.
     static constexpr std::size_t most_updates = 4096;
@@ -318,7 +352,7 @@ private:
 
     hint_queue<Key> hints_;
     std::vector<handover> handovers_;  // one a node
-    std::uint64_t last_request_;
+    std::uint64_t last_request_ = 0;
 
     held_ranges ranges_;
     item_set items_;
@@ -331,7 +365,11 @@ private:
     std::size_t hurried_ = 0;  // comparisons without a pause
     bool is_indexed_ = false;  // items_ has all keys
     bool is_copying_paused_ = false;
+    // Each mark that is a hash has this bit. The bit alone is the mark of a store that fits no ring.
+    static constexpr std::uint64_t hashed_mark = std::uint64_t{1} << 62;
     std::uint64_t marked_ = 0;
+    std::uint64_t full_mark_ = 0;  // of a store that is complete by the settled ring
+    steady_time rejoin_at_;        // comparisons that begin earlier complete no range
     std::uint64_t told_ready_ = 0;
 
     std::optional<steady_time> next_page_;

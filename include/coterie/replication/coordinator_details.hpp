@@ -18,15 +18,17 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/core/wire.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/quorum/consistency_level.hpp>
 #include <coterie/quorum/tally.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/clock.hpp>
+#include <coterie/replication/detail/life_number.hpp>
+#include <coterie/replication/detail/payload.hpp>
 #include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/requirement.hpp>
 #include <coterie/replication/ring_view.hpp>
@@ -43,14 +45,21 @@ basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> i
                                                            any_wall_clock clock)
     : identity_(std::move(identity)),
       options_(coterie::detail::checked(options)),
+      made_at_(clock.now()),
       clock_({}, std::move(clock)),
-      writer_{.id = number_of(identity_.name), .incarnation = identity_.boot},
       view_(std::move(view)),
-      // Answers to an earlier life of this node have other numbers.
-      sequence_(coterie::detail::mix64(identity_.boot) >> 18),
       slow_(options.speculate_at == 0 ? 990 : options.speculate_at, std::chrono::milliseconds(10)) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
     set_ring(ring_view(view_));
+    begin_life({});  // A driver may leave out `start`.
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::begin_life(steady_time now) {
+    writer_ = {.id = number_of(identity_.name),
+               .incarnation = detail::life_number(identity_, made_at_, now)};
+    // Answers to an earlier life of this node have other numbers.
+    sequence_ = writer_.incarnation >> 18;
 }
 
 // --- details: nodes and rings ------------------------------------------------------------------------
@@ -249,6 +258,18 @@ bool basic_coordinator<Key, Value, Mistakes>::begin_votes(request& q, std::optio
 
 // --- details: beginning ------------------------------------------------------------------------------
 
+/// Refuses what no replica could receive: the request would only time out.
+template <class Key, replicated_value Value, class Mistakes>
+template <class T>
+std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::check_payload(const Key& key,
+                                                                                     const T& x) {
+    const auto checked = detail::read_back(key, x, limits_, scratch_);
+    if (checked.has_value()) return {};
+    const bool is_large = checked.error() == decode_errc::limit_exceeded ||
+                          checked.error() == decode_errc::memory_exceeded;
+    return std::unexpected(is_large ? not_sent::too_large : not_sent::unreadable);
+}
+
 /// Returns: a request, or null where there are too many.
 template <class Key, replicated_value Value, class Mistakes>
 auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::nanoseconds timeout,
@@ -301,6 +322,8 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     request* const opened = open(key, options.timeout, now);
     if (opened == nullptr) return std::unexpected(not_sent::overloaded);
     request& q = *opened;
+    if (const auto fits = check_payload(key, nothing()); !fits.has_value())
+        return refuse(q, fits.error());
     q.is_read = true;
     q.at = phase::reading;
     q.is_sloppy = options.is_sloppy;
@@ -315,8 +338,9 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
         !demand(q, q.needs, options.r, options.pr, options.level, false) ||
         (options.max_age.count() > 0 && q.size > 1 && q.needs.missing({}).first == 1))
         return refuse(q, not_sent::invalid_option);
+    // A new replica copies only what a majority has. A value on fewer replicas could vanish after it was read.
     if (options.is_atomic && !Mistakes::has(replication_mistake::no_write_back))
-        q.to_hold = q.needs.meeting_all();
+        q.to_hold = q.needs.meeting_all().with_majorities();
     else if (options.repair == read_repair::blocking && !options.is_sloppy)
         q.to_hold = q.needs;
     (void)begin_votes(q, q.votes, q.needs);
@@ -379,35 +403,39 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     };
     if (is_impossible(q.votes) || is_impossible(q.disks))
         return std::unexpected(not_sent::unavailable);
-    if (detail::needs_state<Value>(update)) {
+    const bool needs_state = detail::needs_state<Value>(update);
+    if (needs_state || options.is_atomic) {
+        if (const auto fits = check_payload(q.key, update); !fits.has_value())
+            return std::unexpected(fits.error());
         q.update = update;
+    }
+    if (needs_state) {
         if (!ask_for_update(q, out)) return std::unexpected(not_sent::unavailable);
     } else if (options.is_atomic) {
         // First it asks so many that one of them knows of each write that has ended.
         q.at = phase::timing;
-        q.update = update;
         q.to_hold = q.needs;
         q.needs = q.needs.meeting_all();
         if (!begin_votes(q, q.votes, q.needs)) return std::unexpected(not_sent::unavailable);
         ask_enough(q, out);
-    } else if (!make_write(q, update, out)) {
-        return std::unexpected(not_sent::clock_failed);
+    } else if (const auto made = make_write(q, update, out); !made.has_value()) {
+        return std::unexpected(made.error());
     }
     return q.id;
 }
 
-/// Stamps a write and sends it. Returns: false where the clock gives no time.
+/// Stamps a write and sends it. Errors: why it has sent nothing.
 template <class Key, replicated_value Value, class Mistakes>
-bool basic_coordinator<Key, Value, Mistakes>::make_write(request& q,
-                                                         const typename Value::update& update,
-                                                         output& out) {
+std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
+    request& q, const typename Value::update& update, output& out) {
     const auto time = clock_.now();
-    if (!time.has_value()) return false;
+    if (!time.has_value()) return std::unexpected(not_sent::clock_failed);
     auto made = Value().apply(update, {.time = *time, .writer = writer_});
-    if (!made.has_value()) return false;
+    if (!made.has_value()) return std::unexpected(not_sent::refused);
+    if (const auto fits = check_payload(q.key, *made); !fits.has_value()) return fits;
     q.value = *std::move(made);
     send_to_all(q, out);
-    return true;
+    return {};
 }
 
 // --- details: sending --------------------------------------------------------------------------------
@@ -821,7 +849,7 @@ void basic_coordinator<Key, Value, Mistakes>::on_due(request& q, steady_time now
             q.due = std::min(q.deadline, saturating_add(now, slow_.estimate()));
     }
     if (q.at == phase::updating && detail::is_repeatable<Value>(*q.update) &&
-        ask_for_update(q, out))
+        ask_for_update(q, out) && options_.hint_after.count() > 0)
         q.due = std::min(q.deadline, saturating_add(now, options_.hint_after));
 }
 

@@ -38,7 +38,9 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/start_number.hpp>
 #include <coterie/core/hash_key.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/difference_search.hpp>
@@ -75,14 +77,15 @@ public:
     };
     using output = protocol_output<address, message, event>;
 
-    /// Makes an empty set. `boot` must be another number each time the process starts: `host::boot()`. The secret must
-    /// be the same on all nodes, and unknown to clients.
+    /// Makes an empty set. `boot` tells the starts of a process apart; 0: the number of the host, or a random one. The
+    /// secret must be the same on all nodes, and unknown to clients.
     range_reconciler(std::uint64_t boot, const hash_key& secret,
                      const reconcile_options& options = {})
         : items_(secret),
           options_(options),
           cluster_(hash_of_cluster(secret)),
-          next_(coterie::detail::mix64(boot)) {
+          boot_(boot),
+          next_(coterie::detail::start_number({}, boot, {})) {
         COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
@@ -111,8 +114,17 @@ public:
         return now;
     }
 
-    /// Does nothing: whoever wants to compare says so.
-    void start(steady_time /*now*/, output& /*out*/) {}
+    /// Adds the host's boot number to its own, and keeps its messages below the host's limit.
+    void run_on(const host_traits& host) noexcept {
+        boot_ += coterie::detail::mix64(host.boot);
+        // A message may exceed `max_message` by one record and its answer.
+        const std::size_t limit = std::min(host.max_message, host.limits.max_bytes);
+        options_.max_message = std::clamp<std::size_t>(limit / 4, 1, options_.max_message);
+    }
+    /// Numbers its questions so that no answer to an earlier start fits them. It sends nothing.
+    void start(steady_time now, output& /*out*/) {
+        if (running_.empty()) next_ = coterie::detail::start_number({}, boot_, now);
+    }
     /// Answers a question, or takes in an answer. Errors: malformed, other_cluster.
     std::expected<void, error> receive(const Address& from, const message& m, steady_time now,
                                        output& out);
@@ -149,7 +161,8 @@ private:
     fingerprint_tree<IdSize> items_;
     reconcile_options options_;
     std::uint64_t cluster_;
-    std::uint64_t next_;  // the number of the next question
+    std::uint64_t boot_;
+    std::uint64_t next_;  // the number of the last question; never 0
     std::vector<session> running_;
     typename search::differences found_;  // during a call
     reconcile_status counts_;

@@ -16,7 +16,9 @@
 
 #include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/placement/node.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/held_ranges.hpp>
 #include <coterie/replication/reconcile_options.hpp>
@@ -30,6 +32,10 @@ namespace coterie::inline v0::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
+    begin_life(now);
+    items_ = item_set(life_, identity_.secret, {.timeout = options_.compare_retry});
+    items_.run_on({.limits = limits_});
+    rejoin_at_ = saturating_add(now, options_.rejoin_delay);
     if (compares())
         ask_for_page(out);
     else if (options_.page_interval.count() > 0)
@@ -43,11 +49,58 @@ void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     // What is under way begins anew. Little of it is lost: what has been copied does not differ any more.
     for (const comparison& c : comparisons_) items_.cancel(c.search);
     comparisons_.clear();
-    ranges_.set_view(view_);
+    adopt_view();
+    hurried_ = std::min(hurried_, pairs());
     if (is_indexed_ && compares()) next_comparison_ = steady_time::min();
     // Who has come for them gets these keys when their page is read.
     hints_.remove_if(
         [&](const std::string& node, const auto& key) { return !is_replica(node, key.first); });
+}
+
+// --- details: the mark of a complete store -----------------------------------------------------------
+
+/// The number of a ring has a default, so it does not say which keys a store has. The mark is therefore a hash of the
+/// node, the number and the ranges. A plain number is the mark of the release ec43dc4.
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::adopt_view() {
+    ranges_.set_view(view_);
+    if (!compares()) ranges_.trust_store();
+    std::uint64_t hash = hash_of(identity_.secret, identity_.name, view_.settled());
+    for (std::uint64_t first = 0;;) {
+        const std::uint64_t last = view_.now().same_until(first);
+        // A sum does not depend on the order in which the nodes were listed.
+        for (const placement::node_index n : view_.now().replicas(first))
+            hash += hash_of(identity_.secret, last, view_.now().nodes()[n].name);
+        first = last + 1;
+        if (first == 0) break;
+    }
+    full_mark_ = hash >> 2 | hashed_mark;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_mark(std::uint64_t mark, steady_time now,
+                                                  output& out) {
+    marked_ = mark;
+    next_comparison_ = now;
+    const bool is_full =
+        mark == 0 ? options_.is_new_cluster : mark == full_mark_ || mark == view_.settled();
+    if (is_full && !options_.is_restored) {
+        ranges_.trust_store();
+        rejoin_at_ = steady_time::min();
+        // The disk may have lost its latest writes, or have gone back in time.
+        if (mark != 0) compare_now(now);
+    } else if (mark != 0 && mark != hashed_mark) {
+        // A later start with other options must not believe this mark either.
+        write_mark(hashed_mark, out);
+    }
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::write_mark(std::uint64_t mark, output& out) {
+    marked_ = mark;
+    ask({.action = store_action::set_mark, .token = mark}, {.what = purpose::other}, out);
+    unsynced_.push_back({.to = {}, .what = {}});
+    begin_sync(out);
 }
 
 // --- details: the set of items -----------------------------------------------------------------------
@@ -103,9 +156,9 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
         pass_on(now, out);
     }
     const bool is_urgent = !ranges_.is_ready() || hurried_ > 0;
-    const auto pause = options_.compare_interval / static_cast<std::int64_t>(1 + pairs());
-    next_comparison_ =
-        saturating_add(now, is_urgent ? std::min(pause, options_.compare_retry / 8) : pause);
+    auto pause = options_.compare_interval / static_cast<std::int64_t>(1 + pairs());
+    if (is_urgent) pause = std::min(pause, options_.compare_retry / 8);
+    next_comparison_ = saturating_add(now, std::max(pause, std::chrono::nanoseconds(1)));
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -130,8 +183,10 @@ void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, 
         for (comparison& c : comparisons_)
             if (!m.message.is_answer && c.what.peer == m.to && c.what.first == m.message.first)
                 c.asked = m.message.number;
-        answer(m.to, message::replica_request, range_comparison{std::move(m.message), is_complete},
-               out);
+        const bool claim = m.message.is_answer ? is_complete
+                                               : ranges_.is_complete(m.message.first) ||
+                                                     ranges_.is_new(m.message.first);
+        answer(m.to, message::replica_request, range_comparison{std::move(m.message), claim}, out);
     }
     const auto events = std::exchange(found_.events, {});
     found_.clear();
@@ -165,6 +220,8 @@ void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const 
     // Before it knows what it has, a replica would seem to lack everything.
     if (!compares() || !is_indexed_) return;
     if (!c.part.is_answer) {
+        // Only one disk is replaced at a time. If the other node has a new one too, the cluster is new.
+        if (!c.is_complete) rejoin_at_ = steady_time::min();
         if (questions_.size() >= 64) return;  // it will be asked again
         questions_.push_back({from, view_.number(), c.part});
         if (waiting_.empty()) return on_question(now, out);
@@ -173,6 +230,9 @@ void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const 
     for (comparison& own : comparisons_)
         if (own.what.peer == from && own.asked == c.part.number) {
             own.was_complete = own.was_complete && c.is_complete;
+            // A coordinator may still count an acknowledgement of this node's earlier disk, for a write that has not
+            // reached the peer yet.
+            if (c.is_complete && own.what.is_urgent && own.began < rejoin_at_) own.is_void = true;
             // By an earlier ring it may still take writes that do not come here. By a later one others may have what is
             // missing here.
             if (m.ring > view_.number() ||
@@ -274,18 +334,17 @@ void basic_replica<Key, Value, Mistakes>::on_fetch(const message& m, const fetch
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_looked_up(
     const task& t, std::vector<stored_entry<Key, Value>>& entries, output& out) {
-    constexpr std::size_t enough = std::size_t{1} << 20;
+    const std::size_t enough = std::min(std::size_t{1} << 20, limits_.max_bytes);
     const auto d = std::ranges::find_if(
         deliveries_, [&](const delivery& x) { return x.request == t.request && x.to == t.from; });
     if (d == deliveries_.end()) return;
     --d->left;
     // What does not fit any more is asked for again.
-    if (d->bytes < enough) {
+    if (d->bytes <= enough)
+        for (const auto& e : entries) d->bytes += encode(e.key).size() + encode(e.value).size();
+    if (d->bytes <= enough || d->keys.done == 0) {
         ++d->keys.done;
-        for (auto& e : entries) {
-            d->bytes += encode(e.key).size() + encode(e.value).size();
-            d->keys.entries.emplace_back(std::move(e.key), std::move(e.value));
-        }
+        for (auto& e : entries) d->keys.entries.emplace_back(std::move(e.key), std::move(e.value));
     }
     if (d->left > 0) return;
     answer(d->to, d->request, std::move(d->keys), out);
@@ -310,16 +369,12 @@ void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, stead
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
     if (!ranges_.is_ready()) return;
-    const bool is_changing = view_.next() != nullptr;
-    if (is_changing ? told_ready_ == view_.number() : marked_ == view_.settled()) return;
-    if (is_changing) {
-        told_ready_ = view_.number();
-    } else {
-        marked_ = view_.settled();
-        ask({.action = store_action::set_mark, .token = marked_}, {.what = purpose::other}, out);
+    if (view_.next() == nullptr) {
+        if (marked_ != full_mark_) write_mark(full_mark_, out);
+    } else if (std::exchange(told_ready_, view_.number()) != view_.number()) {
+        unsynced_.push_back({.to = {}, .what = {}, .ready_for = view_.number()});
+        begin_sync(out);
     }
-    unsynced_.push_back({.to = {}, .what = {}, .ready_for = is_changing ? view_.number() : 0});
-    begin_sync(out);
 }
 
 }  // namespace coterie::inline v0::replication

@@ -17,7 +17,6 @@
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/core/assert.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
 #include <coterie/core/wire.hpp>
@@ -25,6 +24,7 @@
 #include <coterie/placement/node.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/clock.hpp>
+#include <coterie/replication/detail/life_number.hpp>
 #include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
@@ -40,17 +40,33 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
                                                    any_wall_clock clock)
     : identity_(std::move(identity)),
       options_(coterie::detail::checked(options)),
+      made_at_(clock.now()),
       clock_({}, std::move(clock)),
       view_(std::move(view)),
-      // Answers to an earlier life of this node have other numbers.
-      last_request_(coterie::detail::mix64(identity_.boot) >> 2),
       ranges_(identity_.name,
               Mistakes::has(replication_mistake::range_from_one) ? 16 : options.least_w),
       items_(identity_.boot, identity_.secret, {.timeout = options.compare_retry}) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
     // Each attempt doubles this time, which must not overflow.
     options_.compare_retry = std::min(options_.compare_retry, std::chrono::nanoseconds::max() / 64);
-    ranges_.set_view(view_);
+    adopt_view();
+    begin_life({});
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::begin_life(steady_time now) {
+    life_ = detail::life_number(identity_, made_at_, now);
+    // Answers to an earlier life of this node have other numbers.
+    last_request_ = life_ >> 2;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::count(store_errc failure) noexcept {
+    switch (failure) {
+        case store_errc::no_space: ++counts_.no_space; break;
+        case store_errc::too_large: ++counts_.too_large; break;
+        case store_errc::failed: ++counts_.store_failures; break;
+    }
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -65,6 +81,7 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
     s.complete = ranges_.complete();
     s.keys = items_.status().items;
     s.to_compare = hurried_;
+    s.other_cluster = items_.status().refused_other_cluster;
     return s;
 }
 
@@ -121,6 +138,7 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) {
     waiting_.push(std::move(t));
+    o.limits = limits_;
     out.events.emplace_back().event = std::move(o);
 }
 
@@ -203,10 +221,9 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
         }
         // A number that no life of this replica has had: this start of the node, and a count.
         constexpr std::uint64_t low = 0xFFFF'FFFF;
-        const std::uint64_t life =
-            Mistakes::has(replication_mistake::lives_reused)
-                ? 1
-                : (coterie::detail::mix64(identity_.boot) & ~low) | (++lives_ & low);
+        const std::uint64_t life = Mistakes::has(replication_mistake::lives_reused)
+                                       ? 1
+                                       : (life_ & ~low) | (++lives_ & low);
         ask({.action = store_action::update,
              .token = identity_.token_of(update->key),
              .key = update->key,
@@ -279,9 +296,13 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         if (t.what == purpose::page)
             next_page_ =
                 saturating_add(now, std::max(options_.page_interval, options_.compare_retry));
-        const bool is_unchanged = result.outcome.error() != store_errc::failed;
+        const store_errc failure = result.outcome.error();
+        count(failure);
         if (is_request)
-            refuse(t.from, t.request, is_unchanged ? refusal::overloaded : refusal::store_failed,
+            refuse(t.from, t.request,
+                   failure == store_errc::failed      ? refusal::store_failed
+                   : failure == store_errc::too_large ? refusal::not_possible
+                                                      : refusal::overloaded,
                    out);
         if (t.what == purpose::other) marked_ = 0;
         if (t.what == purpose::mark) next_comparison_ = now;  // then its store is not trusted
@@ -343,12 +364,7 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         case purpose::hint: on_hint_value(t, result.value, result.is_held, now, out); break;
         case purpose::page: on_page(result.entries, now, out); break;
         case purpose::forget: break;
-        case purpose::mark:
-            marked_ = result.mark;
-            if (marked_ == 0 ? options_.is_new_cluster : marked_ == view_.settled())
-                ranges_.trust_store();
-            if (compares()) next_comparison_ = now;
-            break;
+        case purpose::mark: on_mark(result.mark, now, out); break;
         case purpose::copy:
             for (comparison& c : comparisons_)
                 if (c.search == t.request) {
@@ -376,8 +392,9 @@ void basic_replica<Key, Value, Mistakes>::hold(const task& t, message m, output&
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::begin_sync(output& out) {
-    next_sync_.reset();
+    // The running sync may not cover the latest changes, so their deadline stays.
     if (is_syncing_) return;
+    next_sync_.reset();
     is_syncing_ = true;
     covered_ = unsynced_.size();
     syncing_keys_.insert(unsynced_keys_);
@@ -389,6 +406,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::synced(std::expected<void, store_errc> result,
                                                  steady_time now, output& out) {
     COTERIE_ASSERT(is_syncing_);
+    if (!result.has_value()) count(result.error());
     const auto end = unsynced_.begin() + static_cast<std::ptrdiff_t>(covered_);
     for (auto a = unsynced_.begin(); a != end; ++a) {
         if (a->to.empty()) {
@@ -582,7 +600,7 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
         if (t.has_value() && (!first.has_value() || *t < *first)) first = t;
     };
     add(next_page_);
-    add(next_sync_);
+    if (!is_syncing_) add(next_sync_);
     if (!is_copying_paused_) add(next_comparison_);
     add(items_.next_deadline());
     for (const comparison& c : comparisons_)

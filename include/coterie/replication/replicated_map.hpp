@@ -20,6 +20,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/hash_key.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/replication/coordinator.hpp>
 #include <coterie/replication/replica.hpp>
 #include <coterie/replication/replication_mistake.hpp>
@@ -135,6 +136,11 @@ public:
     /// Returns the secret that `carry_out` needs.
     [[nodiscard]] const hash_key& secret() const noexcept { return copies_.secret(); }
 
+    /// Adds the host's boot number to its own, and takes the limits of its messages.
+    void run_on(const host_traits& host) {
+        requests_.run_on(host);
+        copies_.run_on(host);
+    }
     /// As core/protocol.hpp asks.
     void start(steady_time now, output& out) {
         requests_.start(now, out);

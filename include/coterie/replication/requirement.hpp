@@ -63,6 +63,14 @@ public:
             dual.add(parts_[i].among, parts_[i].among.size() + 1 - parts_[i].needed);
         return dual;
     }
+    /// Returns this requirement, but with more than half of each set where it asks for less.
+    [[nodiscard]] constexpr requirement with_majorities() const {
+        requirement raised = *this;
+        for (std::size_t i = 0; i < size_; ++i)
+            if (const unsigned half = parts_[i].among.size() / 2; parts_[i].needed <= half)
+                raised.parts_[i].needed = half + 1;
+        return raised;
+    }
     [[nodiscard]] constexpr bool empty() const noexcept { return size_ == 0; }
 
     friend constexpr bool operator==(const requirement& a, const requirement& b) noexcept {

@@ -20,7 +20,7 @@ namespace coterie::inline v0::replication {
 template <class Key>
 struct store_identity {
     std::string name;  ///< the name of the node in the ring
-    /// A number that no other start of this node has: `host::boot()`.
+    /// A number that tells the starts of this node apart; 0: that of the host, or a random one.
     std::uint64_t boot = 0;
     /// Returns the hash of a key, which is its place on the ring. It must be the same on all nodes. The default works
     /// for texts, numbers and ids, and for types made of them (core/hash_key.hpp).
@@ -46,7 +46,8 @@ enum class outcome : std::uint8_t {
     /// Too few replicas have answered in time. A write may have happened, and may still happen. To do: read first, or
     /// write again if that is safe.
     timeout,
-    /// The update cannot be made, and nothing has changed. To do: do not repeat it.
+    /// The update cannot be made, or its result is too large. Nothing has changed. To do: do not repeat it. An atomic
+    /// write also ends so if too few replicas take its read, and may be repeated then.
     refused,
 };
 

@@ -99,7 +99,8 @@ struct fetch_request {
 /// A part of the comparison of a range (replication/range_reconciler.hpp).
 struct range_comparison {
     reconcile_message part{};
-    /// For an answer: whether the sender has all keys that it should have there.
+    /// For an answer: whether the sender has all keys that it should have there. For a question: whether it has them,
+    /// or gets the range by a change of the ring.
     bool is_complete = false;
 
     friend bool operator==(const range_comparison&, const range_comparison&) = default;

@@ -17,6 +17,8 @@
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/core/hash_key.hpp>
+#include <coterie/core/wire.hpp>
+#include <coterie/replication/detail/payload.hpp>
 #include <coterie/replication/value.hpp>
 
 namespace coterie::inline v0::replication {
@@ -48,7 +50,7 @@ struct stored_entry {
 enum class store_errc : std::uint8_t {
     /// There is no room on the disk, and nothing has changed. To do: make room, and try again.
     no_space,
-    /// A key or a value is above a limit of the store. To do: write smaller ones, or raise the limit.
+    /// A key or a value is above a limit of the store, or of the host's messages. To do: write smaller ones, or raise the limit.
     too_large,
     /// The disk failed. What was written since the last sync may be lost. To do: end the process, and replace the disk
     /// if it fails again.
@@ -120,6 +122,8 @@ struct store_operation {
     std::uint64_t last = 0;
     bool is_after_key = false;  ///< a scan goes on after `key`
     std::size_t limit = 0;
+    /// A merge or an update fails with `too_large` if the key and its new value do not decode within these limits.
+    decode_limits limits = detail::any_payload;
 };
 
 /// The result of a store operation.
@@ -189,6 +193,10 @@ std::expected<void, store_errc> change(Store& store, const store_operation<Key, 
     if (!*found && is_deleted_before(now.value, o.forgotten)) return {};
     result.after = fingerprint_of(secret, o.key, now.value);
     if (result.after == result.before && now.is_held == was_held) return {};
+    // A value that cannot travel could never be read or copied again. One that has just arrived needs no check.
+    if (std::vector<std::byte> scratch;
+        (is_update || !(now.value <= o.value)) && !read_back(o.key, now.value, o.limits, scratch))
+        return std::unexpected(store_errc::too_large);
     if (const auto done = store.put(o.token, o.key, now); !done.has_value()) return done;
     return store.commit();
 }

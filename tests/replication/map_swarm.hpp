@@ -1,0 +1,427 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// One run of the swarm test of `replicated_map`. Its seed draws the size of the cluster, the options of each start of
+// each node, and the kinds of fault that occur. Clients check each response; after healing, all replicas must agree.
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <initializer_list>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/channel.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/placement/hash_ring.hpp>
+#include <coterie/placement/node.hpp>
+#include <coterie/replication/basic_coordinator.hpp>
+#include <coterie/replication/replicated_map.hpp>
+#include <coterie/replication/ring_view.hpp>
+#include <coterie/replication/store_event.hpp>
+#include <coterie/replication/store_operation.hpp>
+
+#include "replication/small_store.hpp"
+#include "support/catch.hpp"
+
+namespace coterie::test {
+
+inline constexpr std::array<const char*, 13> map_faults{
+    "loss",      "duplication", "delay", "partition", "crash",     "lost disk",  "restore",
+    "slow sync", "full disk",   "skew",  "drift",     "suspicion", "ring change"};
+
+/// How often each thing has happened, in all runs.
+using map_tally = std::map<std::string, std::uint64_t>;
+
+template <class Value>
+class map_swarm {
+    using cluster = small_store<Value>;
+    using milliseconds = std::chrono::milliseconds;
+    static constexpr bool has_siblings = std::same_as<Value, texts>;
+
+public:
+    map_swarm(std::uint64_t seed, map_tally& counts)
+        : counts_(&counts), random_(seed, "map swarm") {
+        for (const char* fault : map_faults)
+            if (chance(0.45)) faults_.emplace_back(fault);
+        // A single replica cannot survive the loss of its disk.
+        least_ = has("lost disk") || has("restore") ? 2 : 1;
+        copies_ = chance(0.5) ? 3 : between(least_, 5);
+        for (unsigned n = between(least_, 6); n > 0; --n)
+            nodes_.push_back({.name = "n" + std::to_string(n)});
+        views_.emplace_back(any_ring());
+        setup_ = "seed " + std::to_string(seed) + ": " + std::to_string(nodes_.size()) +
+                 " nodes, " + std::to_string(copies_) + " replicas, boot " + std::to_string(boot_) +
+                 (has_siblings ? ", siblings" : ", last writer wins");
+        for (const std::string& fault : faults_) setup_ += ", " + fault;
+    }
+
+    void run() {
+        INFO(setup_);
+        const bool is_new_cluster = chance(0.3);
+        for (node& n : nodes_) start(n, is_new_cluster, false);
+        s_.pass(milliseconds(10));
+        if (has("loss")) s_.lose_if([this](const auto&) { return counted("loss", chance(0.05)); });
+        for (unsigned step = 0; step < 100; ++step) {
+            for (unsigned i = between(0, 2); i > 0; --i) begin_request(any_node(), between(0, 2));
+            // A fault may strike between any two messages.
+            for (unsigned i = between(0, 12); i > 0 && !s_.letters().empty(); --i)
+                s_.deliver_next();
+            if (check_responses() && strikes_at_events_) strike();
+            if (chance(0.2)) strike();
+            if (chance(0.2)) mend(any_node());
+            if (step_ring(0.3) && strikes_at_events_) strike();
+            if (chance(0.6)) pass(one_of({1, 10, 50, 400}));
+        }
+        heal();
+        check_convergence();
+    }
+
+private:
+    struct node {
+        std::string name;
+        std::size_t view = 0;  // It learns views in order, and remembers them.
+        std::uint64_t starts = 0;
+        unsigned drift = 0;  // in percent
+        std::optional<typename cluster::store> backup = std::nullopt;
+    };
+    /// What a quorum read must return: all of `state`, and each of `values` that no client has replaced.
+    struct expectation {
+        Value state{};
+        std::vector<std::string> values;
+    };
+    struct request {
+        std::uint64_t id = 0;
+        const node* at = nullptr;
+        std::uint64_t starts = 0;
+        unsigned key = 0;
+        bool is_read = false;
+        bool binds = false;  // If it succeeds, later reads must see its value.
+        std::string written;
+        expectation expected;
+    };
+
+    bool chance(double p) { return bernoulli(random_, p); }
+    unsigned between(unsigned low, unsigned high) { return uniform_between(random_, low, high); }
+    unsigned one_of(std::initializer_list<unsigned> all) {
+        return all.begin()[uniform_below(random_, all.size())];
+    }
+    node& any_node() { return nodes_[uniform_below(random_, nodes_.size())]; }
+    [[nodiscard]] bool has(const char* fault) const {
+        return std::ranges::count(faults_, fault) > 0;
+    }
+    bool counted(const std::string& what, bool happens = true) {
+        if (happens) ++(*counts_)[what];
+        return happens;
+    }
+    [[nodiscard]] bool is_up(const node& n) const { return s_.is_running(n.name); }
+    [[nodiscard]] bool is_complete(const node& n) const {
+        if (!is_up(n)) return false;
+        const auto status = s_[n.name].status().copies;
+        return status.complete == status.ranges;
+    }
+
+    placement::hash_ring any_ring() {
+        std::vector<placement::node> members;
+        while (members.size() < least_) {
+            members.clear();
+            for (const node& n : nodes_)
+                if (chance(0.8)) members.push_back({.name = n.name});
+        }
+        return placement::hash_ring::make(members, {.copies = copies_, .points = between(1, 2)})
+            .value();
+    }
+
+    /// Each option keeps its default with the same probability. `least_w` does always, since writes take a majority.
+    replication::replicated_map_options any_options() {
+        replication::replicated_map_options o;
+        const auto vary = [this]<class T>(T& option, std::initializer_list<unsigned> values) {
+            if (!chance(variety_)) return;
+            if constexpr (std::same_as<T, std::chrono::nanoseconds>)
+                option = milliseconds(one_of(values));
+            else
+                option = static_cast<T>(one_of(values));
+        };
+        vary(o.requests.timeout, {20, 300});
+        vary(o.requests.speculate_at, {0, 500});
+        vary(o.requests.hint_after, {0, 5});
+        vary(o.requests.max_requests, {2, 16});
+        vary(o.copies.grace, {3'600'000});
+        vary(o.copies.max_waiting, {2, 16});
+        vary(o.copies.max_hint_bytes, {0, 300});
+        vary(o.copies.hint_retry, {100, 1000});
+        vary(o.copies.hint_rate, {1000});
+        vary(o.copies.compare_interval, {2000, 10'000});
+        vary(o.copies.max_comparisons, {1, 2});
+        vary(o.copies.compare_retry, {100, 2000});
+        vary(o.copies.sync_interval, {0, 20});
+        vary(o.copies.page_interval, {0, 1000});
+        vary(o.copies.page, {1, 2});
+        vary(o.copies.rejoin_delay, {2000});
+        if (chance(variety_)) o.requests.via = o.copies.via = channel::stream;
+        // The delay must cover the longest timeout also if this node's clock is the fastest.
+        if (has("drift")) o.copies.rejoin_delay *= 2;
+        return o;
+    }
+
+    void start(node& n, bool is_new_cluster, bool is_restored) {
+        auto options = any_options();
+        options.copies.is_new_cluster = is_new_cluster;
+        options.copies.is_restored = is_restored;
+        ++n.starts;
+        // The boot number is left out, the same for all starts of all nodes, or a count on each node.
+        s_.start(n.name, boot_ == 2 ? n.starts : boot_, views_[n.view], options);
+    }
+
+    void pass(unsigned ms) {
+        for (const node& n : nodes_) s_.drift(n.name, std::chrono::microseconds(10 * ms * n.drift));
+        s_.pass(milliseconds(ms));
+        check_responses();
+    }
+
+    // --- clients
+
+    void begin_request(node& n, unsigned key) {
+        if (!is_up(n)) return;
+        request q;
+        q.at = &n;
+        q.starts = n.starts;
+        q.key = key;
+        q.is_read = chance(0.5);
+        const auto id = q.is_read ? begin_read(q) : begin_write(q);
+        if (!id.has_value()) return;
+        q.id = *id;
+        requests_.push_back(std::move(q));
+    }
+    auto begin_read(request& q) {
+        q.expected = expected_[q.key];
+        q.binds = chance(0.3);
+        return s_.begin_read(q.at->name, std::to_string(q.key),
+                             {.repair = static_cast<replication::read_repair>(between(0, 2)),
+                              .is_atomic = q.binds,
+                              .by_fingerprint = chance(0.3)});
+    }
+    auto begin_write(request& q) {
+        const replication::ring_view& view = views_[q.at->view];
+        const std::size_t most =
+            std::max(view.now().replicas(0).size(),
+                     view.next() != nullptr ? view.next()->replicas(0).size() : 0);
+        const bool is_sloppy = chance(0.1);
+        const replication::write_options how{
+            .dw = chance(0.7) ? static_cast<unsigned>(most / 2 + 1) : 0,
+            .is_atomic = !has_siblings && !is_sloppy && chance(0.3),
+            .is_sloppy = is_sloppy};
+        q.binds = !is_sloppy && (how.dw > 0 || !(has("crash") || least_ > 1));
+        std::optional<std::string> value;
+        if (chance(0.9)) value = q.written = std::to_string(++writes_);
+        if constexpr (has_siblings) {
+            const texts seen = chance(0.7) ? last_read_[q.key] : texts();
+            for (const std::string& x : seen.values()) replaced_.insert(x);
+            return s_.begin_write(q.at->name, std::to_string(q.key), {seen.context(), value}, how);
+        } else {
+            return s_.begin_write(q.at->name, std::to_string(q.key), value, how);
+        }
+    }
+
+    void check_value(const Value& value, const expectation& expected) {
+        if (!(expected.state <= value)) FAIL("an acknowledged write is missing");
+        if constexpr (has_siblings) {
+            // Two writes with one dot would pass the comparison of states.
+            const std::vector<std::string> found = value.values();
+            for (const std::string& x : expected.values)
+                if (!replaced_.contains(x) && std::ranges::count(found, x) == 0)
+                    FAIL("the value " << x << " is lost");
+        }
+    }
+    /// Returns whether a write was just acknowledged.
+    bool check_responses() {
+        bool has_written = false;
+        std::erase_if(requests_, [&](const request& q) {
+            const auto a = s_.answer_to(q.id);
+            if (!a.has_value()) return q.starts != q.at->starts;
+            if (has_siblings && a->result == replication::outcome::refused)
+                FAIL("a valid update is refused");
+            if (a->result != replication::outcome::ok) return true;
+            counted(q.is_read ? "reads" : "writes");
+            if (q.is_read) {
+                check_value(a->value, q.expected);
+                last_read_[q.key] = a->value;
+            }
+            if (q.binds) expected_[q.key].state.merge(a->value);
+            if (q.binds && !q.written.empty()) expected_[q.key].values.push_back(q.written);
+            has_written = has_written || !q.is_read;
+            return true;
+        });
+        return has_written;
+    }
+
+    // --- faults
+
+    void strike() {
+        if (faults_.empty()) return;
+        const std::string& fault = faults_[uniform_below(random_, faults_.size())];
+        if (fault != "loss") counted(fault, inject(fault, any_node()));
+    }
+    /// Returns whether the fault could occur.
+    bool inject(const std::string& fault, node& n) {
+        if (fault == "duplication") {
+            if (s_.letters().empty()) return false;
+            late_.push_back(s_.letters().front());
+        } else if (fault == "delay") {
+            s_.hold_back([this, to = n.name](const auto& l) { return l.to == to && chance(0.5); });
+        } else if (fault == "partition") {
+            std::vector<std::vector<std::string>> sides(2);
+            for (const node& m : nodes_) sides[between(0, 1)].push_back(m.name);
+            s_.part(sides);
+        } else if (fault == "crash") {
+            s_.crash(n.name);
+        } else if (fault == "lost disk" || fault == "restore") {
+            return replace_disk(n, fault == "restore");
+        } else if (fault == "slow sync") {
+            s_.hold_syncs(n.name);
+        } else if (fault == "full disk") {
+            s_.hold_syncs(n.name);
+            s_.finish_sync(n.name, std::unexpected(replication::store_errc::no_space));
+        } else if (fault == "skew") {
+            s_.shift_clock(n.name, milliseconds(one_of({0, 30, 400, 2000})));
+        } else if (fault == "drift") {
+            n.drift = one_of({0, 1, 50});
+        } else if (fault == "suspicion") {
+            if (!is_up(n)) return false;
+            s_.call(n.name, [this](auto& map, steady_time now, auto&) {
+                for (const node& other : nodes_) map.set_reachable(other.name, chance(0.8), now);
+            });
+        } else {
+            return begin_ring_change();
+        }
+        return true;
+    }
+    /// Disks are replaced one after the other.
+    bool replace_disk(node& n, bool from_backup) {
+        if (from_backup && !n.backup.has_value()) {
+            n.backup = s_.disk(n.name);
+            return false;
+        }
+        if (!std::ranges::all_of(nodes_, [this](const node& m) { return is_complete(m); }))
+            return false;
+        s_.wipe(n.name);
+        if (from_backup) s_.disk(n.name) = n.backup.value_or(typename cluster::store());
+        s_.hold_syncs(n.name, false);
+        start(n, false, from_backup);
+        return true;
+    }
+    void mend(node& n) {
+        if (!is_up(n)) start(n, false, false);
+        s_.hold_syncs(n.name, false);
+        s_.finish_sync(n.name);
+        if (chance(0.5)) s_.heal();
+        if (chance(0.5)) s_.release();
+        for (const auto& l : std::exchange(late_, {})) s_.deliver(l);
+    }
+
+    // --- the ring
+
+    [[nodiscard]] bool all_know() const {
+        return std::ranges::all_of(nodes_,
+                                   [this](const node& n) { return n.view + 1 == views_.size(); });
+    }
+    [[nodiscard]] bool is_settled() const { return all_know() && views_.back().next() == nullptr; }
+    bool begin_ring_change() {
+        if (!is_settled()) return false;
+        views_.push_back(views_.back());
+        views_.back().begin_change(any_ring());
+        return true;
+    }
+    /// Tells each node the latest view with some probability. Returns whether it has ended a change.
+    bool step_ring(double p) {
+        s_.view() = views_.back();
+        for (node& n : nodes_) {
+            if (n.view + 1 == views_.size() || !chance(p)) continue;
+            ++n.view;
+            s_.tell_view({n.name});
+        }
+        const placement::hash_ring* const next = views_.back().next();
+        if (next == nullptr || !all_know() ||
+            !std::ranges::all_of(next->nodes(),
+                                 [this](const auto& n) { return s_.is_ready(n.name); }))
+            return false;
+        views_.push_back(views_.back());
+        views_.back().end_change();
+        return counted("ended ring changes");
+    }
+
+    // --- liveness
+
+    void heal() {
+        s_.lose_if({});
+        s_.heal();
+        s_.release();
+        for (node& n : nodes_) {
+            mend(n);
+            s_.shift_clock(n.name, {});
+        }
+        s_.notice();
+        pass(2000);
+        if (!requests_.empty()) FAIL("a request has no response");
+    }
+    [[nodiscard]] bool do_replicas_agree() const {
+        for (unsigned key = 0; key < expected_.size(); ++key) {
+            const std::string k = std::to_string(key);
+            const std::vector<std::string> replicas = s_.replicas(k);
+            for (const std::string& name : replicas)
+                if (s_.at(name, k) != s_.at(replicas.front(), k)) return false;
+        }
+        return true;
+    }
+    void check_convergence() {
+        const auto is_quiet = [this] {
+            return is_settled() && do_replicas_agree() &&
+                   std::ranges::all_of(nodes_, [this](const node& n) { return is_complete(n); });
+        };
+        for (unsigned seconds = 0; !is_quiet(); ++seconds) {
+            if (seconds == 200)
+                FAIL("no convergence: ring " << is_settled() << ", replicas "
+                                             << do_replicas_agree());
+            step_ring(1);
+            pass(1000);
+        }
+        for (const node& n : nodes_) {
+            const unsigned key = between(0, 2);
+            const auto read = s_.read(n.name, std::to_string(key));
+            if (read.result != replication::outcome::ok) FAIL("a read fails after healing");
+            check_value(read.value, expected_[key]);
+            if (s_.write(n.name, std::string("last"), {}).result != replication::outcome::ok)
+                FAIL("a write fails after healing");
+            if (s_[n.name].status().requests.under_way != 0) FAIL("a request never ends");
+        }
+    }
+
+    map_tally* counts_;
+    rng random_;
+    double variety_ = 0.25 * between(0, 3);
+    unsigned boot_ = between(0, 2);
+    bool strikes_at_events_ = chance(0.5);
+    unsigned least_ = 1, copies_ = 1;
+    std::vector<std::string> faults_;
+    std::string setup_;
+    std::vector<node> nodes_;
+    std::vector<replication::ring_view> views_;
+    cluster s_{{"outside"}, 1};
+    std::vector<typename cluster::letter> late_;
+    std::vector<request> requests_;
+    std::array<expectation, 3> expected_{};
+    std::array<Value, 3> last_read_{};
+    std::set<std::string> replaced_;
+    std::uint64_t writes_ = 0;
+};
+
+}  // namespace coterie::test
