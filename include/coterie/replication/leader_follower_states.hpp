@@ -14,6 +14,7 @@
 
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/protocol.hpp>
 #include <coterie/replication/basic_leader_follower.hpp>
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
