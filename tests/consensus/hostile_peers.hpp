@@ -109,7 +109,9 @@ public:
                   "a refused message has led to an output");
             check(std::ranges::all_of(out_.events,
                                       [is_foreign](const auto& e) {
-                                          return e.event.what == (is_foreign ? e.event.other_cluster
+                                          return (!is_foreign &&
+                                                  e.event.what == e.event.log_reverted) ||
+                                                 e.event.what == (is_foreign ? e.event.other_cluster
                                                                              : e.event.disk_lost);
                                       }),
                   "a refused message has led to an event");

@@ -221,6 +221,26 @@ TEST_CASE("a follower that knows of its loss elects nobody who lacks the lost en
     CHECK(c.state("c") == commands{1, 2});
 }
 
+TEST_CASE("a node that has outlived a restored majority says so, and follows it no further") {
+    for (const bool has_compacted : {false, true}) {
+        cluster c({"a", "b", "c"}, {.kept_entries = 0});
+        REQUIRE(c.elect("a"));
+        commit(c, "a", {1});
+        const auto restores = {c.back_up("a"), c.back_up("b")};
+        commit(c, "a", {2, 3});
+        if (has_compacted) c.save_snapshot("c");
+        c.isolate("c");
+        for (const auto& restore : restores) restore();
+        c.run(seconds(5));
+        commit(c, c.leader(), {4, 5, 6});
+        c.heal();
+        c.run(seconds(10));
+        CHECK(c.count("c", raft_event::log_reverted) == 1);
+        CHECK(c["c"].leader().empty());
+        CHECK(c.state("c") == commands{1, 2, 3});
+    }
+}
+
 TEST_CASE("a heartbeat commits no entry that the follower has not compared with its leader") {
     cluster c({"a", "b", "c"});
     REQUIRE(c.elect("a"));

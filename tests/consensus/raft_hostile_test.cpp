@@ -288,11 +288,13 @@ TEST_CASE("a follower that needs a second snapshot gets it from its beginning") 
         a.node.apply(a.now, a.out, [](auto, auto) {});
         a.node.save_snapshot({}, a.now, a.out);
     };
-    const auto beat = [&](const char* from) {
+    const auto beat = [&](const char* from, std::uint64_t has = 0) {
         a.beat();
         const std::uint64_t number = a.out.messages.back().message.number;
-        a.receive(from,
-                  {.kind = raft_kind::heartbeat_answer, .term = a.node.term(), .number = number});
+        a.receive(from, {.kind = raft_kind::heartbeat_answer,
+                         .term = a.node.term(),
+                         .index = has,
+                         .number = number});
     };
     commit_more();
     beat("c");
@@ -311,10 +313,11 @@ TEST_CASE("a follower that needs a second snapshot gets it from its beginning") 
     const std::uint64_t first = a.node.applied();
     commit_more();
     a.answer("c", first);  // it has the first one, and needs another
-    beat("c");
+    beat("c", first);
     REQUIRE(a.node.is_state_wanted());
     a.out.clear();
     REQUIRE(a.node.send_snapshot({}, a.now, a.out).has_value());
+    REQUIRE(!a.out.messages.empty());
     CHECK(a.out.messages.back().message.offset == 0);
 }
 

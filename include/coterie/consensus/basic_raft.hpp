@@ -307,8 +307,9 @@ private:
     void draw_cluster_id(steady_time now, output& out);
     [[nodiscard]] bool may_draw_cluster_id(std::uint64_t shared_index) const noexcept;
     [[nodiscard]] bool is_own_cluster(const std::string& from, const message& m) const noexcept;
-    void adopt_cluster_id(const message& m, steady_time now, output& out);
+    void learn_identity(std::size_t peer, const message& m, steady_time now, output& out);
     void refuse_cluster(const std::string& from, const message& m, steady_time now, output& out);
+    bool has_reverted(const std::string& leader, const message& m, output& out);
     void introduce(const std::string& to, steady_time now, output& out);
 
     // The disk.
@@ -472,6 +473,8 @@ private:
     std::uint64_t verified_ = 0;  // The log is that of this term's leader up to here.
     std::uint64_t lost_until_ =
         0;  // This node has acknowledged and then lost this committed entry.
+    std::uint64_t reverted_term_ =
+        ~std::uint64_t{0};  // Its leader lacks entries that this node has committed.
     steady_time report_stranger_at_ = steady_time::min();
     quorum::node_set granted_;
     quorum::node_set refused_;

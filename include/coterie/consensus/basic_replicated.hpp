@@ -80,7 +80,7 @@ enum class replicated_event_kind : std::uint8_t {
     majority_forced,  ///< somebody has called `force_members`; answered commands may be lost
     applied,        ///< the state is the one after entry `number`; comes only with `tells_applied`
     other_cluster,  ///< `node` belongs to another cluster, and is refused; repeats while it sends
-    log_reverted,   ///< `node` has lost entries that it had acknowledged; it gets them again
+    log_reverted,  ///< `node` has lost entries; a follower gets them again, and a leader is refused
 };
 
 /// An event of a replicated state: `if (e.what == e.answered)`.

@@ -200,28 +200,22 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
                                   output& out) -> result<void> {
     const result<std::size_t> peer = check_sender(from, m, now, out);
     if (!peer.has_value()) return refuse(peer.error());
-    if (m.term >= term_)
+    const bool is_current = m.term >= term_;
+    if (is_current) {
         if (const auto good = check_message(from, *peer, m); !good.has_value())
             return refuse(good.error());
-    const bool is_introduction = m.kind == raft_kind::heartbeat_answer && m.term == 0;
-    if (is_introduction || m.term >= term_) adopt_cluster_id(m, now, out);
-    if (*peer != nobody) {
-        // What is not in the log may change: nobody counts on it.
-        if (m.term >= term_ && m.disk != 0 && m.disk != peers_[*peer].disk &&
-            detail::disk_number(counted_members(), from) == 0) {
-            if (std::exchange(peers_[*peer].disk, m.disk) != 0) begin_progress(*peer, now);
-        }
-        if (m.kind == raft_kind::heartbeat_answer && (is_introduction || m.term >= term_))
-            peers_[*peer].reads_version_2 = m.clock >= detail::version_2_bit;
-        if (is_vote_request(m)) {
-            // A node that starts again finds the others asleep. First their leader has the chance to say that it is there.
-            const bool was_hibernating = is_hibernating_;
-            wake(now, out);
-            if (was_hibernating && m.kind == raft_kind::pre_vote) return {};
-        }
+        if (is_from_leader(m) && has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
     }
+    const bool is_introduction = m.kind == raft_kind::heartbeat_answer && m.term == 0;
+    if (is_current || is_introduction) learn_identity(*peer, m, now, out);
     if (is_introduction) return {};
-    if (m.term < term_) return take_outdated(from, *peer, m, now, out);
+    if (*peer != nobody && is_vote_request(m)) {
+        // A node that starts again finds the others asleep. First their leader has the chance to say that it is there.
+        const bool was_hibernating = is_hibernating_;
+        wake(now, out);
+        if (was_hibernating && m.kind == raft_kind::pre_vote) return {};
+    }
+    if (!is_current) return take_outdated(from, *peer, m, now, out);
     if (m.term > term_) {
         switch (m.kind) {
             case raft_kind::pre_vote: break;  // nothing has begun yet

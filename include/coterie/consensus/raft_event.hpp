@@ -110,7 +110,7 @@ struct raft_event {
         /// Somebody has called `raft::force_members`; answered commands may be lost.
         majority_forced,
         other_cluster,  ///< `node` belongs to another cluster, and is refused; repeats while it sends
-        log_reverted,  ///< `node` has lost entries that it had acknowledged; it gets them again
+        log_reverted,  ///< `node` has lost entries; a follower gets them again, and a leader is refused
     };
     using enum kind;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// How `basic_raft` (consensus/basic_raft.hpp) tells its own cluster from others. consensus/raft.hpp includes this
+// How `basic_raft` (consensus/basic_raft.hpp) tells its own cluster and its history from others. consensus/raft.hpp includes this
 // header.
 //
 // Equal terms and indexes imply equal entries only within one cluster. So a leader draws an id, each node stores it,
@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/configuration.hpp>
@@ -69,7 +70,18 @@ bool basic_raft<C, E, M>::is_own_cluster(const std::string& from, const message&
 
 // Requires: is_own_cluster.
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::adopt_cluster_id(const message& m, steady_time now, output& out) {
+void basic_raft<C, E, M>::learn_identity(std::size_t peer, const message& m, steady_time now,
+                                         output& out) {
+    if (peer != nobody) {
+        peer_progress& p = peers_[peer];
+        if (m.kind == raft_kind::heartbeat_answer)
+            p.reads_version_2 = m.clock >= detail::version_2_bit;
+        // A disk that is not in the log may change: nobody counts on it.
+        if (m.term >= term_ && m.disk != 0 && m.disk != p.disk &&
+            detail::disk_number(counted_members(), p.name) == 0 &&
+            std::exchange(p.disk, m.disk) != 0)
+            begin_progress(peer, now);
+    }
     if (m.cluster_id == cluster_id_ || m.cluster_id == 0) return;
     if (last_index() == 0 && !is_from_leader(m)) return;
     cluster_id_ = m.cluster_id;
@@ -80,13 +92,26 @@ void basic_raft<C, E, M>::adopt_cluster_id(const message& m, steady_time now, ou
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::refuse_cluster(const std::string& from, const message& m, steady_time now,
                                          output& out) {
-    if (is_for_followers(m.kind)) introduce(from, now, out);
+    if (is_for_followers(m.kind) && from != identity_.name) introduce(from, now, out);
     if (m.cluster == identity_.cluster && m.cluster_id == 0) return;
     const std::size_t peer = find(from);
     steady_time& next = peer == nobody ? report_stranger_at_ : peers_[peer].report_at;
     if (now < next) return;
     next = saturating_add(now, options_.election_timeout);
     tell({.what = raft_event::kind::other_cluster, .node = from}, out);
+}
+
+// Every leader has all committed entries, unless a majority was restored from backups. Its log is then another history.
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::has_reverted(const std::string& leader, const message& m, output& out) {
+    if (m.term == reverted_term_) return true;
+    if (m.kind != raft_kind::append || m.index > commit_) return false;
+    const std::uint64_t index = std::min(m.index + m.entries.size(), commit_);
+    const std::uint64_t term = index == m.index ? m.log_term : m.entries.term_at(index);
+    if (index + 1 < log_.first() ? term <= base_term_ : term == term_of(index)) return false;
+    reverted_term_ = m.term;
+    tell({.what = raft_event::kind::log_reverted, .index = commit_, .node = leader}, out);
+    return true;
 }
 
 // Tells a node this one's cluster and version. The term 0 makes it ignore the rest.
