@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
-#include <sstream>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,14 +16,17 @@
 
 #include "kv/clock_watch.hpp"
 #include "kv/cluster_view.hpp"
+#include "kv/name_list.hpp"
 #include "kv/operation.hpp"
+#include "kv/raft_view.hpp"
 
 namespace kv {
 
 namespace {
 
 constexpr std::size_t bar_width = 20;
-constexpr const char* never_met = "no contact yet; expected it to run, with the same --key";
+constexpr const char* never_met =
+    "no contact yet; expected it to run, with the same --key and --cluster";
 
 /// Lines of cells below each other. A heading that begins with > has its column to the right.
 class table {
@@ -57,13 +59,6 @@ public:
 private:
     std::vector<std::vector<std::string>> rows_;
 };
-
-std::vector<std::string> words_of(const std::string& text) {
-    std::istringstream in(text);
-    std::vector<std::string> all;
-    for (std::string word; in >> word;) all.push_back(word);
-    return all;
-}
 
 /// How much of something there is, as ######....
 std::string bar(std::uint64_t part, std::uint64_t whole) {
@@ -109,6 +104,16 @@ std::string describe_clocks(const std::vector<node_view>& nodes) {
     return text;
 }
 
+/// Which disks need room.
+std::string describe_disks(const std::vector<node_view>& nodes) {
+    std::string text;
+    for (const node_view& node : nodes)
+        if (has_name(split_names(node.text("full_disks")), node.name))
+            text += fmt::format("the disk of {} is full, so it stores no writes; make room\n",
+                                node.name);
+    return text;
+}
+
 // --- raft ---
 
 /// Why nobody leads, where more voters than a majority are needed: the log of an empty disk has no entry, and its node has no vote yet.
@@ -143,10 +148,12 @@ void add_missing(std::vector<node_view>& nodes, const std::vector<std::string>& 
 }
 
 /// Where the programs of coordination/ are served, and whether they can be.
-std::string describe_coordination(const std::vector<node_view>& nodes, const node_view& known) {
+std::string describe_coordination(const std::vector<node_view>& nodes, const raft_view& view) {
+    const node_view& known = view.known();
     std::string at;
     for (const node_view& node : nodes)
-        if (const std::string address = node.text("coordination"); !address.empty())
+        if (const std::string address = node.text("coordination");
+            !address.empty() && !view.is_foreign(node.name))
             at += (at.empty() ? "" : ",") + address;
     if (at.empty()) return {};
     const std::string leader = known.text("coordination_leader");
@@ -155,39 +162,47 @@ std::string describe_coordination(const std::vector<node_view>& nodes, const nod
                        known.number("coordination_keys"), known.number("coordination_leases"), at);
 }
 
+/// Which nodes need the operator.
+std::string describe_obstacles(const std::vector<node_view>& nodes, const raft_view& view) {
+    std::string text, reverted;
+    for (const node_view& node : nodes) reverted += node.text("reverted_logs") + ' ';
+    for (const node_view& node : nodes) {
+        if (const std::string obstacle = view.find_obstacle(node.name); !obstacle.empty())
+            text += obstacle + '\n';
+        else if (has_name(split_names(reverted), node.name))
+            text += node.name +
+                    " came back with a shorter log, and was sent the rest; check its disk\n";
+    }
+    return text;
+}
+
 std::string draw_raft(std::vector<node_view> nodes) {
-    // Who has heard of the highest term knows best.
-    const node_view* best = nullptr;
-    for (const node_view& node : nodes)
-        if (node.silence.empty() && node.text("role") != "no member" &&
-            (best == nullptr || node.number("term") > best->number("term") ||
-             (node.number("term") == best->number("term") && node.text("role") == "leader")))
-            best = &node;
-    if (best == nullptr) return "engine raft: no member of the cluster answers\n";
-    const node_view known = *best;
-    const auto voters = words_of(known.text("voters"));
-    const auto learners = words_of(known.text("learners"));
+    const raft_view view(nodes);
+    const node_view& known = view.known();
+    if (known.fields.empty())
+        return "engine raft: no member of the cluster answers\n" + describe_obstacles(nodes, view);
+    const auto voters = split_names(known.text("voters"));
+    const auto learners = split_names(known.text("learners"));
     add_missing(nodes, voters);
     add_missing(nodes, learners);
-    const auto is_member = [&](const std::string& name) {
-        return std::ranges::find(voters, name) != voters.end() ||
-               std::ranges::find(learners, name) != learners.end();
-    };
+    add_missing(nodes, split_names(known.text("other_clusters")));
     // Who was removed and has ended concerns nobody.
-    std::erase_if(nodes,
-                  [&](const node_view& n) { return !n.silence.empty() && !is_member(n.name); });
-    const node_view* leader = find(nodes, known.text("leader"));
-    if (leader != nullptr && leader->text("role") != "leader") leader = nullptr;
+    std::erase_if(nodes, [&](const node_view& n) {
+        return !n.silence.empty() && !view.is_member(n.name) && !view.is_foreign(n.name);
+    });
+    const node_view* const leader = view.leader();
 
-    const auto answering = std::ranges::count_if(
-        voters, [&](const std::string& name) { return find(nodes, name)->silence.empty(); });
     std::string text =
         fmt::format("engine raft, term {}: {}\n", known.number("term"),
                     leader == nullptr ? "no leader, so commands fail" : leader->name + " leads");
-    text += fmt::format("{} of {} voters answer, {} are needed\n", answering, voters.size(),
-                        voters.size() / 2 + 1);
+    if (!voters.empty())
+        text += fmt::format("{} of {} voters answer, {} are needed\n",
+                            view.count_answering(view.counted()), view.counted().size(),
+                            view.counted().size() / 2 + 1);
     if (leader == nullptr) text += describe_empty_disks(nodes, voters);
-    text += describe_coordination(nodes, known);
+    if (leader == nullptr && known.number("last") > 0 && !view.has_majority(view.counted()))
+        text += "if the other voters are lost for ever, see kv members force --help\n";
+    text += describe_coordination(nodes, view);
     text += '\n';
 
     const auto lag_of = [&](const std::string& name) {
@@ -199,23 +214,21 @@ std::string draw_raft(std::vector<node_view> nodes) {
     table lines({"node", "state", "clients", "role", fmt::format("last {} of the log", shown),
                  ">behind", ">keys"});
     for (const node_view& node : nodes) {
-        const bool is_learner = std::ranges::find(learners, node.name) != learners.end();
         const bool is_silent = !node.silence.empty();
         std::string role = is_silent ? "voter" : node.text("role");
         if (role.ends_with("candidate")) role = "candidate";
-        if (is_learner) role = "learner";
-        if (!is_member(node.name)) role = "no member";
-        const bool has_lag = is_member(node.name) && leader != nullptr;
+        if (!view.has_vote(node.name)) role = "no vote";
+        if (has_name(learners, node.name)) role = "learner";
+        if (!view.is_member(node.name)) role = "no member";
+        if (view.is_foreign(node.name)) role = "foreign";
+        const bool has_lag =
+            view.is_member(node.name) && !view.is_foreign(node.name) && leader != nullptr;
         const std::uint64_t lag = lag_of(node.name);
         lines.add({node.name, state_of(node), node.clients, role,
                    has_lag ? bar(shown - std::min(lag, shown), shown) : "",
                    has_lag ? std::to_string(lag) : "", is_silent ? "" : node.text("keys")});
     }
-    text += lines.text();
-    for (const std::string& name : words_of(known.text("lost_disks")))
-        text += fmt::format(
-            "{0} has come back with an empty disk: kv members remove {0}, then add {0}\n", name);
-    return text + describe_silence(nodes);
+    return text + lines.text() + describe_obstacles(nodes, view) + describe_silence(nodes);
 }
 
 // --- dynamo ---
@@ -240,7 +253,7 @@ std::string draw_dynamo(std::vector<node_view> nodes) {
     const auto known =
         std::ranges::find_if(nodes, [](const node_view& n) { return n.silence.empty(); });
     const node_view one = *known;
-    auto names = words_of(one.text("nodes"));
+    auto names = split_names(one.text("nodes"));
     if (names.empty())
         for (const node_view& node : nodes) names.push_back(node.name);
     add_missing(nodes, names);
@@ -289,7 +302,7 @@ std::string draw(const std::vector<node_view>& nodes) {
     if (known == nodes.end()) return "no node answers\n" + describe_silence(nodes);
     const std::string engine = known->text("engine");
     std::string text = engine == "raft" ? draw_raft(nodes) : draw_dynamo(nodes);
-    text += describe_clocks(nodes);
+    text += describe_clocks(nodes) + describe_disks(nodes);
     for (const node_view& node : nodes)
         if (node.silence.empty() && node.text("engine") != engine)
             text += fmt::format("{} runs with the engine {}; expected {} on all nodes\n", node.name,

@@ -159,6 +159,11 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         "decides each write; default dynamo, with --join raft")
         ->check(examples::one_of({"dynamo", "raft"}).description(""));
     add(node, "--store", into.store, "FOLDER", "its data; default NAME.data");
+    add(node, "--cluster", into.cluster, "NAME",
+        "the name of its cluster, which its folder keeps; nodes\n"
+        "of other clusters are not heard; default kv");
+    add(node, "--rename-from", into.former_cluster, "NAME",
+        "take a folder of this cluster for --cluster, as for a\nrestored backup");
 
     constexpr const char* network = "Its network";
     add(network, "--clients", into.clients, "IP:PORT",
@@ -195,15 +200,20 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
 std::expected<node_options, std::string> read_node_arguments(const node_arguments& a) {
     if (a.name.empty())
         return refusal("expected --name NAME to start a node, or a command; see kv --help");
-    if (!is_name(a.name))
-        return refusal(
-            "--name {}: expected up to {} letters, digits, -, _ and ., with no - or . first",
-            a.name, longest_name);
+    for (const auto& [option, name] : {std::pair{"--name", a.name},
+                                       {"--cluster", a.cluster},
+                                       {"--rename-from", a.former_cluster}})
+        if (!name.empty() && !is_name(name))
+            return refusal(
+                "{} {}: expected up to {} letters, digits, -, _ and ., with no - or . first",
+                option, name, longest_name);
     if (!a.nodes.empty() && !a.join.empty())
         return refusal("--join {}: expected no --nodes beside it: a cluster is new or runs already",
                        a.join.front());
     node_options o;
     o.name = a.name;
+    if (!a.cluster.empty()) o.cluster = a.cluster;
+    o.former_cluster = a.former_cluster;
     o.listen = a.listen;
     o.advertise = a.advertise;
     o.seeds = a.join;

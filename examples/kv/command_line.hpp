@@ -30,6 +30,8 @@ struct node_arguments {
     std::string coordination;
     std::string key_file;
     std::string password_file;
+    std::string cluster;
+    std::string former_cluster;
 };
 
 /// Adds the options of a node to a command line.

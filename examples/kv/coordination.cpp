@@ -8,7 +8,6 @@
 #include <expected>
 #include <memory>
 #include <span>
-#include <sstream>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -27,7 +26,9 @@
 #include "common/sockets/read_keys.hpp"
 #include "common/sockets/socket_node.hpp"
 #include "kv/engine.hpp"
+#include "kv/name_list.hpp"
 #include "kv/operation.hpp"
+#include "kv/raft_log.hpp"
 
 namespace kv {
 
@@ -38,18 +39,15 @@ using coterie::steady_time;
 using coterie::adapt::store_server;
 using coterie::consensus::change_kind;
 using coterie::coordination::replicated_keys;
-using name_list = std::vector<std::string>;
 
 /// Who belongs to a replicated state, as its leader knows.
 struct membership {
     std::string leader;
     name_list voters, learners;
+    bool is_stopped = false;  // it has founded a second cluster
 
     [[nodiscard]] bool contains(const std::string& node) const {
-        return has(voters, node) || has(learners, node);
-    }
-    static bool has(const name_list& all, const std::string& node) {
-        return std::ranges::find(all, node) != all.end();
+        return has_name(voters, node) || has_name(learners, node);
     }
 };
 
@@ -59,6 +57,7 @@ public:
                        coterie::coordination::replicated_server store,
                        std::unique_ptr<store_server> front)
         : node_(&node), store_(store), commands_(std::move(commands)), front_(std::move(front)) {
+        if (followed().is_stopped) stop();
         follow();
     }
     ~coordinated_engine() override { *life_ = nullptr; }
@@ -71,18 +70,23 @@ public:
 
     /// Members and leader are what an order says once the store has followed, or does not in time.
     void administer(const words& command, reply_handler done) override {
-        commands_->administer(command, [this, done = std::move(done)](std::string reply) mutable {
-            if (!reply.starts_with('+')) return done(std::move(reply));
-            orders_.push_back({std::move(reply), std::move(done), node_->now() + patience});
-            follow_now();
-        });
+        follow_now();  // A store that was never founded cannot take a member.
+        const bool forces = command.size() > 1 && is_word(command[1], "FORCE");
+        commands_->administer(
+            command, [this, forces, done = std::move(done)](std::string reply) mutable {
+                if (!reply.starts_with('+')) return done(std::move(reply));
+                if (forces && !lead_alone())
+                    return done("-TRYAGAIN the coordination store has not followed\r\n");
+                orders_.push_back({std::move(reply), std::move(done), node_->now() + patience});
+                follow_now();
+            });
     }
 
     void set_reachable(const std::string& node, bool is_reachable) override {
         commands_->set_reachable(node, is_reachable);
     }
     void stop() override {
-        if (front_ != nullptr) front_->close();
+        if (front_ != nullptr && !std::exchange(is_closed_, true)) front_->close();
     }
 
     [[nodiscard]] status_fields status() const override {
@@ -91,10 +95,8 @@ public:
         const coterie::coordination::server_status s = store_.clients->protocol().status();
         all.emplace_back("coordination", front_ == nullptr ? "" : front_->listens_at());
         all.emplace_back("coordination_leader", own.leader());
-        std::string voters;
-        for (const std::string& name : own.members().voters)
-            voters += (voters.empty() ? "" : " ") + name;
-        all.emplace_back("coordination_voters", voters);
+        all.emplace_back("coordination_voters", join_names(own.members().voters));
+        all.emplace_back("coordination_counted", join_names(counted_voters(own.members())));
         all.emplace_back("coordination_keys", std::to_string(s.keys));
         all.emplace_back("coordination_leases", std::to_string(s.leases));
         all.emplace_back("coordination_clients",
@@ -120,12 +122,10 @@ private:
     [[nodiscard]] membership followed() const {
         membership m;
         for (const auto& [name, value] : commands_->status()) {
-            std::istringstream all(value);
-            name_list* const into = name == "voters"     ? &m.voters
-                                    : name == "learners" ? &m.learners
-                                                         : nullptr;
             if (name == "leader") m.leader = value;
-            for (std::string node; into != nullptr && all >> node;) into->push_back(node);
+            if (name == "voters") m.voters = split_names(value);
+            if (name == "learners") m.learners = split_names(value);
+            if (name == "role") m.is_stopped = value == "stopped";
         }
         return m;
     }
@@ -138,10 +138,19 @@ private:
         });
     }
 
+    /// Makes this node the only member of the store. Returns: whether it is that.
+    bool lead_alone() {
+        return is_only_member(log().members(), node_->name()) ||
+               go_on_alone(*store_.keys, node_->name()).has_value();
+    }
+
     void follow_now() {
-        const bool leads = log().leader() == node_->name();
-        if (!leads && orders_.empty()) return;
         const membership m = followed();
+        if (m.is_stopped) return stop();
+        // A lone founder founds this store after the keys: see founding_guard.hpp.
+        if (m.voters == name_list{m.leader} && m.leader == node_->name() && !has_entries(log()))
+            lead_alone();
+        const bool leads = log().leader() == node_->name();
         if (leads && m.leader == node_->name())
             follow_members(m);
         else if (leads)
@@ -181,7 +190,7 @@ private:
                 if (name != node_->name() && !m.contains(name) && change(change_kind::remove, name))
                     return;
         for (const std::string& name : m.voters)
-            if (!membership::has(own.voters, name) && change(change_kind::add_voter, name)) return;
+            if (!has_name(own.voters, name) && change(change_kind::add_voter, name)) return;
     }
 
     [[nodiscard]] bool has_followed(const membership& m) const {
@@ -204,6 +213,7 @@ private:
     coterie::coordination::replicated_server store_;
     std::unique_ptr<engine> commands_;
     std::unique_ptr<store_server> front_;  // null: it serves nobody
+    bool is_closed_ = false;
     std::vector<order> orders_;
     std::size_t attempts_ = 0;  // to hand over
     steady_time next_attempt_ = steady_time::min();

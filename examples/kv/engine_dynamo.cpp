@@ -53,6 +53,7 @@ constexpr std::size_t most_together = 256;  // keys of commands that are under w
 constexpr unsigned most_attempts =
     5;                              // of a change that a replica refuses, since the key has changed
 constexpr auto most_patience = 5s;  // a command that could not begin by then is refused
+constexpr auto start_of_replica = 2s;  // a replica compares its keys a second after it is reached
 
 /// A command that is under way: its keys are read or written one beside another.
 struct task {
@@ -214,6 +215,7 @@ public:
     }
 
     void set_reachable(const std::string& node, bool is_reachable) override {
+        if (is_reachable) joined_at_ = node_->now();
         map_->call([&](entry_map& m, steady_time now, auto&) {
             m.set_reachable(node, is_reachable, now);
         });
@@ -492,11 +494,23 @@ private:
         admin.done(std::move(reply));
     }
 
+    /// Whether replicas are likely to refuse because they have not compared their keys since their start.
+    [[nodiscard]] bool is_starting() const {
+        const auto copies = map_->protocol().status().copies;
+        return copies.complete < copies.ranges || node_->now() < joined_at_ + start_of_replica;
+    }
+
     void on_failure(step s, outcome result) {
-        if (result == outcome::refused && s.replaces)
+        const bool is_untimed = result == outcome::refused && s.replaces;
+        if ((is_untimed || (result == outcome::partial && !s.is_write)) && is_starting())
             return fail(s,
-                        "CLUSTERDOWN too few replicas answer, or the clocks of nodes differ by "
-                        "more than 500 ms",
+                        "CLUSTERDOWN nodes are starting, and have not compared their keys with "
+                        "the others yet; try again",
+                        true);
+        if (is_untimed)
+            return fail(s,
+                        "CLUSTERDOWN too few replicas answer or are complete, or the clocks of "
+                        "nodes differ by more than 500 ms",
                         true);
         if (result == outcome::refused) {
             // The key is not any more what it was when it was read.
@@ -721,7 +735,8 @@ private:
     std::unordered_map<std::uint64_t, admin_request> asked_;
     std::deque<step> queue_;
     std::map<crowd_name, crowd> crowds_;
-    std::size_t gathered_ = 0;  // that wait in crowds
+    std::size_t gathered_ = 0;                    // that wait in crowds
+    steady_time joined_at_ = steady_time::min();  // when a node last came into reach
     bool is_paused_ = false;
     std::size_t usual_size_ = 0;  // of texts that were read lately: rather that of the large ones
 };

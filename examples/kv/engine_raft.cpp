@@ -11,14 +11,12 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/core/clock.hpp>
@@ -26,8 +24,12 @@
 #include <coterie/core/hosted.hpp>
 
 #include "kv/engine.hpp"
+#include "kv/founding_guard.hpp"
+#include "kv/founding_state.hpp"
 #include "kv/keyspace.hpp"
 #include "kv/operation.hpp"
+#include "kv/raft_log.hpp"
+#include "kv/raft_orders.hpp"
 #include "kv/reply.hpp"
 
 namespace kv {
@@ -37,13 +39,13 @@ namespace {
 using namespace std::chrono_literals;
 using coterie::steady_time;
 using event_kind = coterie::consensus::replicated_event_kind;
-using shared_keys = coterie::consensus::replicated<keyspace>;
 
 constexpr std::size_t most_bytes = std::size_t{1} << 20;     // of the commands that go together
 constexpr std::size_t most_waiting = std::size_t{64} << 20;  // bytes of commands without a leader
-constexpr std::string_view no_leader = "CLUSTERDOWN no majority answers; nothing was done";
 constexpr std::string_view no_first_leader =
     "CLUSTERDOWN no leader yet: nodes with empty disks begin when all nodes run; see kv status";
+constexpr std::string_view no_data =
+    "CLUSTERDOWN this node has an empty disk and no data yet; see kv status";
 constexpr std::string_view unknown_outcome =
     "TIMEOUT no majority has answered; it may have been done, or may be yet";
 
@@ -89,12 +91,24 @@ constexpr bool is_short(action a) noexcept {
 class raft_engine final : public engine {
 public:
     raft_engine(coterie::host& node, coterie::hosted<shared_keys>& keys,
-                const raft_engine_options& options)
-        : node_(&node), keys_(&keys), options_(options), clock_(node) {
+                coterie::hosted<founding_guard::claims>& claims, raft_engine_options options)
+        : node_(&node),
+          keys_(&keys),
+          options_(std::move(options)),
+          clock_(node),
+          founding_(node, keys, claims, options_),
+          orders_(node, keys, founding_, options_) {
+        claims.on_event([me = life_](const founding_guard::claims::event& e) {
+            if (*me != nullptr) (*me)->founding_.hear(e.first, e.second);
+        });
+        node.on_peer([me = life_](const std::string& peer) {
+            if (*me != nullptr) (*me)->founding_.claim(peer);
+        });
         keys.on_event([me = life_](const shared_keys::event& e) {
             if (*me != nullptr) (*me)->hear(e);
         });
-        look_after();
+        // The log knows its members once the host has started it.
+        after(0ns, &raft_engine::look_after);
     }
     ~raft_engine() override { *life_ = nullptr; }
     raft_engine(const raft_engine&) = delete;
@@ -111,22 +125,29 @@ public:
         r.operations.assign(
             std::make_move_iterator(commands.begin()),
             std::make_move_iterator(commands.begin() + static_cast<std::ptrdiff_t>(count)));
-        if (!writes && options_.reads == read_mode::by_lease &&
-            keys_->protocol().read_by_lease(node_->now()).has_value())
+        if (const auto refusal = founding_.refusal())
+            fail(r, *refusal);
+        else if (!writes && options_.reads == read_mode::by_lease &&
+                 keys_->protocol().read_by_lease(node_->now()).has_value())
             finish_reads(std::move(r), time_now());
         else
             wait(writes ? writes_ : reads_, std::move(r));
         return count;
     }
 
-    void administer(const words& command, reply_handler done) override;
-    void set_reachable(const std::string& node, bool is_reachable) override {
-        if (is_reachable)
-            reachable_.insert(node);
-        else
-            reachable_.erase(node);
+    void administer(const words& command, reply_handler done) override {
+        orders_.administer(command, std::move(done));
     }
-    [[nodiscard]] status_fields status() const override;
+    void set_reachable(const std::string& node, bool is_reachable) override {
+        orders_.set_reachable(node, is_reachable);
+    }
+    [[nodiscard]] status_fields status() const override {
+        status_fields fields = orders_.status();
+        fields.emplace_back("waiting",
+                            std::to_string(writes_.size() + next_.from.size() + reads_.size()));
+        fields.emplace_back("under_way", std::to_string(submitted_.size()));
+        return fields;
+    }
 
 private:
     /// Commands of a client that wait for the cluster.
@@ -139,14 +160,6 @@ private:
         std::size_t count = 0;  // of the commands that have gone
         std::int64_t time = 0;  // of reads that find ended keys: by which they have ended
     };
-    /// What an operator has asked for.
-    struct order {
-        reply_handler done;
-        steady_time deadline;
-        std::uint64_t change = 0;  // the entry of a change of members
-        // NOLINTNEXTLINE(readability-redundant-member-init)
-        std::string successor{};  // or who is to lead
-    };
     using queue = std::deque<request>;
     /// Requests that are one command of the log.
     struct group {
@@ -157,12 +170,6 @@ private:
     [[nodiscard]] const keyspace& machine() const { return keys_->protocol().machine(); }
     [[nodiscard]] const shared_keys::raft_type& log() const { return keys_->protocol().log(); }
     std::int64_t time_now() { return clock_.now(machine().time()); }
-    /// A node that was added later does not know its members at first after a restart, but it has entries.
-    [[nodiscard]] bool is_member() const {
-        const coterie::consensus::configuration& members = log().members();
-        return members.contains(node_->name()) || (members.voters.empty() && has_entries());
-    }
-    [[nodiscard]] bool has_entries() const { return log().log().next() > 1; }
 
     void after(std::chrono::nanoseconds d, void (raft_engine::*f)()) {
         node_->after(d, [me = life_, f] {
@@ -173,9 +180,6 @@ private:
     // --- what clients ask for ---
 
     void wait(queue& in, request r) {
-        if (!is_member())
-            return fail(r,
-                        "CLUSTERDOWN this node is no member; call kv members add " + node_->name());
         if (waiting_bytes_ > 0 && waiting_bytes_ + r.bytes > most_waiting)
             return fail(r, "BUSY too many commands wait for the cluster");
         waiting_bytes_ += r.bytes;
@@ -187,7 +191,7 @@ private:
     void send() {
         will_send_ = false;
         const bool is_idle = writes_.empty() && reads_.empty() && next_.from.empty();
-        if (log().leader().empty() || is_idle) return;
+        if (log().leader().empty() || is_idle || founding_.refusal().has_value()) return;
         keys_->call([this](shared_keys& k, steady_time now, auto& out) {
             while (collect() && submit(k, now, out)) {
             }
@@ -291,17 +295,12 @@ private:
                         reads_.push_back(std::move(r));  // they are asked for again soon
                     }
                 break;
-            case event_kind::members_changed: lost_disks_.clear(); [[fallthrough]];
-            case event_kind::leader_changed: finish_orders(e); break;
-            case event_kind::disk_lost: lost_disks_.insert(e.node); break;
-            default: break;
+            default: orders_.hear(e); break;
         }
         const bool can_go = !writes_.empty() || !next_.from.empty() ||
                             (!reads_.empty() && e.what == e.leader_changed);
         if (can_go && !std::exchange(will_send_, true)) after(0ns, &raft_engine::send);
     }
-
-    void finish_orders(const shared_keys::event& e);
 
     // --- time ---
 
@@ -309,11 +308,14 @@ private:
     void look_after() {
         after(100ms, &raft_engine::look_after);
         (void)time_now();  // so that no step is taken for time that has passed
+        founding_.look_after();
+        orders_.look_after();
         send();
         const steady_time now = node_->now();
+        const std::optional<std::string> refusal = founding_.refusal();
         std::vector<request> unsent, sent;
-        take_late(writes_, now, unsent);
-        take_late(reads_, now, unsent);
+        take_late(writes_, refusal.has_value() ? steady_time::max() : now, unsent);
+        take_late(reads_, refusal.has_value() ? steady_time::max() : now, unsent);
         // What goes together has come together, but for some reads.
         const auto is_late = [&](const queue& all) {
             return !all.empty() &&
@@ -329,14 +331,11 @@ private:
             if (is_over) std::ranges::move(at->second, std::back_inserter(sent));
             at = is_over ? submitted_.erase(at) : std::next(at);
         }
-        std::vector<order> orders;
-        for (order& o : orders_)
-            if (o.deadline <= now) orders.push_back(std::move(o));
-        std::erase_if(orders_, [&](const order& o) { return o.deadline <= now; });
-        const std::string_view why = has_entries() ? no_leader : no_first_leader;
-        for (request& r : unsent) fail(r, why);
+        const std::string_view why = has_entries(log())       ? no_leader
+                                     : log().leader().empty() ? no_first_leader
+                                                              : no_data;
+        for (request& r : unsent) fail(r, refusal.has_value() ? *refusal : why);
         for (request& r : sent) fail(r, unknown_outcome);
-        for (order& o : orders) o.done("-TIMEOUT it may still be done: see KV STATUS\r\n");
     }
 
     static void take_late(queue& all, steady_time now, std::vector<request>& late) {
@@ -349,6 +348,8 @@ private:
     coterie::hosted<shared_keys>* keys_;
     raft_engine_options options_;
     paced_clock clock_;
+    founding_guard founding_;
+    raft_orders orders_;
     // Null once this is gone: timers and events may come later.
     std::shared_ptr<raft_engine*> life_ = std::make_shared<raft_engine*>(this);
 
@@ -360,103 +361,7 @@ private:
     bool will_send_ = false;
     std::map<std::uint64_t, queue> submitted_;
     std::map<std::uint64_t, queue> asked_;
-    std::vector<order> orders_;
-    std::set<std::string> lost_disks_;
-    std::set<std::string> reachable_;
 };
-
-// --- what operators ask for ------------------------------------------------------------------------
-
-void raft_engine::administer(const words& command, reply_handler done) {
-    using coterie::consensus::change_kind;
-    using coterie::consensus::raft_errc;
-    const auto refuse = [&](std::string_view why) {
-        std::string reply;
-        append_error(reply, why);
-        done(std::move(reply));
-    };
-    const bool adds = command.size() == 3 && is_word(command[1], "ADD");
-    const bool removes = command.size() == 3 && is_word(command[1], "REMOVE");
-    const bool transfers = command.size() == 3 && is_word(command[1], "TRANSFER");
-    if (!adds && !removes && !transfers)
-        return refuse("ERR expected KV STATUS, NODES, ADD node, REMOVE node, or TRANSFER node");
-    const std::string& node = command[2];
-    // A name that nobody has would count as a voter that never answers.
-    if (adds && log().leader() == node_->name() && !reachable_.contains(node))
-        return refuse("ERR " + node + ": expected a node that runs; see KV NODES");
-    order o;
-    o.deadline = node_->now() + options_.timeout;
-    const std::optional<raft_errc> refused =
-        keys_->call([&](shared_keys& k, steady_time now, auto& out) -> std::optional<raft_errc> {
-            if (transfers) {
-                const auto begun = k.with_log(
-                    now, out, [&](auto& log) { return log.transfer_to(node, now, out); });
-                if (!begun.has_value()) return begun.error();
-                o.successor = node;
-            } else {
-                const auto begun = k.change_member(
-                    adds ? change_kind::add_voter : change_kind::remove, node, now, out);
-                if (!begun.has_value()) return begun.error();
-                o.change = *begun;
-            }
-            if (node == log().leader() && transfers) return std::nullopt;
-            // Before the call ends: then the event may come.
-            o.done = std::move(done);
-            orders_.push_back(std::move(o));
-            return std::nullopt;
-        });
-    if (!refused.has_value()) {
-        if (done) done(std::string(ok));
-    } else if (*refused == raft_errc::not_leader) {
-        const std::string& leader = log().leader();
-        refuse(leader.empty() ? std::string(no_leader)
-                              : "NOTLEADER " + leader + " leads: ask that node");
-    } else if (*refused == raft_errc::change_pending || *refused == raft_errc::handing_over) {
-        refuse(std::string("TRYAGAIN ") + describe(*refused));
-    } else {
-        refuse(std::string("ERR ") + describe(*refused));
-    }
-}
-
-void raft_engine::finish_orders(const shared_keys::event& e) {
-    std::vector<std::pair<reply_handler, bool>> done;
-    std::erase_if(orders_, [&](order& o) {
-        const bool is_over = e.what == e.leader_changed ? !e.node.empty() && !o.successor.empty()
-                                                        : o.change != 0 && o.change <= e.number;
-        if (is_over)
-            done.emplace_back(std::move(o.done), o.successor.empty() || o.successor == e.node);
-        return is_over;
-    });
-    for (auto& [reply, is_right] : done)
-        reply(is_right ? std::string(ok) : "-ERR " + e.node + " leads now\r\n");
-}
-
-status_fields raft_engine::status() const {
-    const coterie::consensus::raft_status s = log().status();
-    const coterie::consensus::configuration& members = log().members();
-    const auto join = [](const auto& names) {
-        std::string all;
-        for (const std::string& name : names) all += (all.empty() ? "" : " ") + name;
-        return all;
-    };
-    status_fields fields{
-        {"engine", "raft"},
-        {"keys", std::to_string(machine().size())},
-        {"role", is_member() ? describe(s.role) : "no member"},
-        {"leader", s.leader},
-        {"term", std::to_string(s.term)},
-        {"committed", std::to_string(s.committed)},
-        {"applied", std::to_string(s.applied)},
-        {"last", std::to_string(s.last)},
-        {"voters", join(members.voters)},
-        {"learners", join(members.learners)},
-        {"elections", std::to_string(s.elections)},
-        {"waiting", std::to_string(writes_.size() + next_.from.size() + reads_.size())},
-        {"under_way", std::to_string(submitted_.size())}};
-    for (const auto& f : s.followers) fields.emplace_back("lag." + f.node, std::to_string(f.lag));
-    if (!lost_disks_.empty()) fields.emplace_back("lost_disks", join(lost_disks_));
-    return fields;
-}
 
 }  // namespace
 
@@ -465,12 +370,17 @@ std::expected<std::unique_ptr<engine>, coterie::host_error> start_raft_engine(
     coterie::consensus::replicated_options limits;
     limits.raft.election_timeout = options.election_timeout;
     limits.raft.heartbeat_interval = options.election_timeout / 10;
-    const auto keys = node.add("keys", shared_keys({.name = node.name(),
-                                                    .boot = node.boot(),
-                                                    .first_voters = options.first_voters},
-                                                   limits));
+    const bool founds = options.founding == founding_state::settled;
+    const auto keys = node.add(
+        "keys",
+        shared_keys({.name = node.name(),
+                     .boot = node.boot(),
+                     .first_voters = founds ? options.first_voters : std::vector<std::string>()},
+                    limits));
     if (!keys.has_value()) return std::unexpected(keys.error());
-    return std::make_unique<raft_engine>(node, **keys, options);
+    const auto claims = node.add("claims", founding_guard::claims());
+    if (!claims.has_value()) return std::unexpected(claims.error());
+    return std::make_unique<raft_engine>(node, **keys, **claims, options);
 }
 
 }  // namespace kv

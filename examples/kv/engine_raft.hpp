@@ -5,15 +5,20 @@
 
 #include <chrono>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <coterie/core/host.hpp>
 
 #include "kv/engine.hpp"
+#include "kv/founding_state.hpp"
 
 namespace kv {
+
+inline constexpr std::string_view no_leader = "CLUSTERDOWN no majority answers; nothing was done";
 
 /// How a read finds out that it sees the newest state.
 enum class read_mode {
@@ -26,10 +31,15 @@ struct raft_engine_options {
     std::vector<std::string> first_voters{};  ///< nobody: this node waits to be added
     read_mode reads = read_mode::by_index;
     std::chrono::milliseconds election_timeout{1000};
-    std::chrono::milliseconds timeout{5000};  ///< of a command
+    std::chrono::milliseconds timeout{5000};            ///< of a command
+    founding_state founding = founding_state::settled;  ///< as it was saved last
+    /// Saves a new state durably, and returns whether it could.
+    std::function<bool(founding_state)> save_founding = [](founding_state) { return true; };
+    /// Writes a line to the log of the node.
+    std::function<void(const std::string&)> tell = [](const std::string&) {};
 };
 
-/// Adds its protocol to the node. Errors: those of host::add.
+/// Adds its protocols to the node. Errors: those of host::add.
 [[nodiscard]] std::expected<std::unique_ptr<engine>, coterie::host_error> start_raft_engine(
     coterie::host& node, const raft_engine_options& options);
 

@@ -27,6 +27,7 @@
 #include <coterie/adapt/store_thread.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/host.hpp>
+#include <coterie/core/record_log_error.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/membership/swim.hpp>
 #include <coterie/replication/store_operation.hpp>
@@ -39,11 +40,14 @@
 #include "kv/client_server.hpp"
 #include "kv/clock_guard.hpp"
 #include "kv/coordination.hpp"
+#include "kv/disk_guard.hpp"
 #include "kv/engine.hpp"
 #include "kv/engine_dynamo.hpp"
 #include "kv/engine_raft.hpp"
 #include "kv/entry.hpp"
+#include "kv/founding_state.hpp"
 #include "kv/members.hpp"
+#include "kv/name_list.hpp"
 #include "kv/store_folder.hpp"
 
 namespace kv {
@@ -56,6 +60,8 @@ using namespace std::chrono_literals;
 constexpr rlim_t files_of_node = 640;
 // Some may be for an earlier start of this node.
 constexpr std::uint64_t packets_of_stranger = 2;
+// A founder with an empty disk must be reached before it founds again: see founding_guard.hpp.
+constexpr auto longest_reconnect = 500ms;
 
 /// Tells whoever runs the node. A log that is full, or that nobody reads any more, ends no node.
 void tell(const std::string& what) {
@@ -88,17 +94,28 @@ void share_files(node_options& options) {
 
 using started_engine = std::expected<std::unique_ptr<engine>, std::string>;
 
-started_engine start_engine(examples::socket_node& process, const node_options& options) {
+/// `is_store_full` follows the store of the engine dynamo, which the host does not know.
+started_engine start_engine(examples::socket_node& process, const node_options& options,
+                            const address_book& book, const std::shared_ptr<bool>& is_store_full) {
     coterie::host& node = process.host();
     std::vector<std::string> names;
     for (const auto& [name, address] : options.join) names.push_back(name);
     if (options.seeds.empty()) names.push_back(options.name);
     std::ranges::sort(names);
     if (options.engine == "raft") {
+        const auto founding = load_founding(options, book.knows_others());
+        if (!founding.has_value()) return std::unexpected(founding.error());
+        const auto save = [folder = options.store](founding_state state) {
+            return save_founding(folder, state).has_value();
+        };
         auto made = start_raft_engine(
             node, {.first_voters = names,
-                   .reads = options.reads_by_lease ? read_mode::by_lease : read_mode::by_index});
+                   .reads = options.reads_by_lease ? read_mode::by_lease : read_mode::by_index,
+                   .founding = *founding,
+                   .save_founding = save,
+                   .tell = tell});
         if (!made.has_value()) return std::unexpected(coterie::to_string(made.error()));
+        if (*founding != founding_state::settled) names.clear();
         return add_coordination(process, *std::move(made),
                                 {.listen = options.coordination,
                                  .max_clients = options.max_coordination_clients,
@@ -116,8 +133,12 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
         -> coterie::callback<void(const entry_map::event&)> {
         return coterie::adapt::store_thread(
             map, process.executor(), *std::move(opened), std::move(on_answer),
-            [](const std::expected<void, coterie::replication::store_errc>& disk) {
-                tell(disk.has_value() ? "the store works again" : describe(disk.error()));
+            [is_store_full](const std::expected<void, coterie::replication::store_errc>& disk) {
+                const bool is_full =
+                    !disk.has_value() && disk.error() == coterie::replication::store_errc::no_space;
+                const bool was_full = std::exchange(*is_store_full, is_full);
+                if (disk.has_value() ? !was_full : !is_full)
+                    tell(disk.has_value() ? "the store works again" : describe(disk.error()));
             });
     };
     auto made = start_dynamo_engine(
@@ -128,15 +149,22 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
     return *std::move(made);
 }
 
-/// The engine, which heeds how the clock of the node stands. Only `dynamo` orders writes by clocks.
-started_engine start_guarded_engine(examples::socket_node& process, const node_options& options) {
-    auto commands = start_engine(process, options);
+/// The engine, which heeds how the clock and the disk of the node stand. Only `dynamo` orders writes by clocks.
+started_engine start_guarded_engine(examples::socket_node& process, const node_options& options,
+                                    const address_book& book) {
+    const auto is_store_full = std::make_shared<bool>(false);
+    auto commands = start_engine(process, options, book, is_store_full);
     if (!commands.has_value()) return commands;
     std::vector<std::string> others;
     for (const auto& [name, address] : options.join)
         if (name != options.name) others.push_back(name);
     auto made = guard_clock(process.host(), *std::move(commands),
                             {.others = others, .refuses_writes = options.engine == "dynamo"}, tell);
+    const auto problem = [&process, is_store_full, folder = options.store] {
+        return *is_store_full ? folder + ": " + describe(coterie::record_log_errc::no_space)
+                              : process.host().storage_problem();
+    };
+    if (made.has_value()) made = guard_disk(process.host(), *std::move(made), problem, tell);
     if (!made.has_value()) return std::unexpected(coterie::to_string(made.error()));
     return *std::move(made);
 }
@@ -148,9 +176,12 @@ void hand_over(engine& commands, const member_view& members, const std::string& 
     const bool leads = std::ranges::find(fields, std::pair<std::string, std::string>(
                                                      "role", "leader")) != fields.end();
     const std::vector<member> all = members.all();
-    const auto next = std::ranges::find_if(
-        all, [&](const member& m) { return m.name != own && m.state == "alive"; });
-    if (!leads || next == all.end()) return done();
+    const auto counted = std::ranges::find(fields, "counted", &status_fields::value_type::first);
+    const auto next = std::ranges::find_if(all, [&](const member& m) {
+        return leads && m.name != own && m.state == "alive" &&
+               has_name(split_names(counted->second), m.name);
+    });
+    if (next == all.end()) return done();
     commands.administer({"KV", "TRANSFER", next->name},
                         [done = std::move(done)](const std::string&) mutable { done(); });
 }
@@ -161,7 +192,9 @@ void look_for_other_keys(examples::socket_node& process, const member_view& memb
         if (members.all().size() > 1) return;
         if (process.network().bad_packets < packets_of_stranger)
             return look_for_other_keys(process, members);
-        tell("others send packets, but have another key; expected the same --key on all nodes");
+        tell(
+            "others send packets, but have another key or cluster; expected the same --key and "
+            "--cluster on all nodes");
     });
 }
 
@@ -187,27 +220,33 @@ std::string find_clients(const std::string& listens, const std::string& advertis
 
 int run_node(node_options options) {
     std::signal(SIGPIPE, SIG_IGN);
+    std::signal(SIGXFSZ, SIG_IGN);  // A file that may not grow is a full disk.
     share_files(options);
     const auto password = examples::read_password(options.password_file);
     if (!password.has_value()) return fail_to_start(password.error());
     asio::io_context io(1);
-    const auto opened = examples::socket_node::open(io,
-                                                    {.name = options.name,
-                                                     .cluster = "kv",
-                                                     .listen = options.listen,
-                                                     .advertise = options.advertise,
-                                                     .peers = options.join,
-                                                     .seeds = options.seeds,
-                                                     .directory = options.store},
-                                                    options.key_file);
+    const auto opened =
+        examples::socket_node::open(io,
+                                    {.name = options.name,
+                                     .cluster = options.cluster,
+                                     .listen = options.listen,
+                                     .advertise = options.advertise,
+                                     .peers = options.join,
+                                     .seeds = options.seeds,
+                                     .directory = options.store,
+                                     .reconnect = {.base = 100ms, .cap = longest_reconnect}},
+                                    options.key_file);
     if (!opened.has_value()) return fail_to_start(opened.error());
     const auto folder = store_folder::take(options);
     if (!folder.has_value()) return fail_to_start(folder.error());
     examples::socket_node& process = **opened;
     coterie::host& node = process.host();
-    address_book book(options.store + "/nodes");
+    address_book book(options);
+    if (!book.ignored().empty())
+        tell("the command line has changed, so the remembered addresses of " +
+             join_names(book.ignored()) + " are not used; --nodes or --join must lead to them");
     book.teach(node);
-    auto commands = start_guarded_engine(process, options);
+    auto commands = start_guarded_engine(process, options, book);
     if (!commands.has_value()) return fail_to_start(commands.error());
     auto clients = client_server::open(
         io, node, **commands,
@@ -247,6 +286,7 @@ int run_node(node_options options) {
         (*clients)->stop(0s, {});
     });
     io.run();
+    book.update(members->all());
     // With the clients that wait for an answer, who need the server.
     commands->reset();
     return process.failure().empty() ? 0 : 1;

@@ -10,6 +10,9 @@
 
 namespace kv {
 
+/// The name of the cluster without --cluster, and in the release ec43dc4.
+inline constexpr const char* default_cluster = "kv";
+
 /// How a node is run. command_line.hpp makes it of what people write.
 struct node_options {
     std::string name;
@@ -29,6 +32,10 @@ struct node_options {
     std::string password_file;
     std::size_t max_clients = 1'000;
     std::size_t max_coordination_clients = 500;
+
+    std::string cluster =
+        default_cluster;         ///< nodes with another name of the cluster are not heard
+    std::string former_cluster;  ///< a folder of this cluster is renamed to `cluster`
 };
 
 /// Runs until Ctrl-C. Returns: the status of the process.

@@ -55,12 +55,13 @@ TEST_CASE("the drawing of a raft cluster shows who leads, and how far each log i
           "node  state    clients         role      last 500 of the log   behind  keys\n"
           "a     alive    127.0.0.1:6379  leader    ####################       0     7\n"
           "b     alive    127.0.0.1:6379  follower  ####################       0     7\n"
-          "c     silent   127.0.0.1:6381  voter     ####................     400\n"
+          "c     silent   127.0.0.1:6381  no vote   ####................     400\n"
           "d     missing                  learner   ################....     100\n"
           "c has come back with an empty disk: kv members remove c, then add c\n"
           "\n"
           "c does not answer: Connection refused\n"
-          "d does not answer: no contact yet; expected it to run, with the same --key\n");
+          "d does not answer: no contact yet; expected it to run, with the same --key and "
+          "--cluster\n");
 }
 
 TEST_CASE("the drawing of a raft cluster says that nobody leads") {
@@ -80,13 +81,45 @@ TEST_CASE("the drawing of a raft cluster says which nodes its first start needs"
         return answering(
             name, {{"engine", "raft"}, {"role", "follower"}, {"voters", "a b c"}, {"last", last}});
     };
-    const std::string start =
-        "engine raft, term 0: no leader, so commands fail\n2 of 3 voters answer, 2 are needed\n";
+    const std::string headline = "engine raft, term 0: no leader, so commands fail\n";
+    const std::string start = headline + "2 of 3 voters answer, 2 are needed\n";
     CHECK(kv::draw({voter("a", "0"), voter("b", "0")})
               .starts_with(start + "a new cluster begins when all its nodes run; start c too\n\n"));
     CHECK(kv::draw({voter("a", "0"), voter("b", "5")})
-              .starts_with(start + "an empty disk has no vote: a; start c too\n\n"));
+              .starts_with(headline +
+                           "1 of 3 voters answer, 2 are needed\n"
+                           "an empty disk has no vote: a; start c too\n"
+                           "if the other voters are lost for ever, see kv members force --help\n"));
     CHECK(kv::draw({voter("a", "5"), voter("b", "5")}).starts_with(start + "\n"));
+}
+
+TEST_CASE("the drawing of a raft cluster counts only votes that count, and names what is wrong") {
+    const auto node = [](const std::string& name, std::map<std::string, std::string> fields) {
+        fields.insert({{"engine", "raft"},
+                       {"role", "follower"},
+                       {"leader", "b"},
+                       {"term", "2"},
+                       {"cluster_id", "7"},
+                       {"voters", "a b c d"},
+                       {"counted", "a b c"}});
+        return answering(name, std::move(fields));
+    };
+    CHECK(kv::draw(
+              {node("a", {{"role", "leader"}, {"leader", "a"}, {"term", "9"}, {"cluster_id", "8"}}),
+               node("b", {{"role", "leader"}, {"reverted_logs", "c"}, {"lag.d", "10"}}),
+               node("c", {}), node("d", {{"full_disks", "d"}})}) ==
+          "engine raft, term 2: b leads\n"
+          "2 of 3 voters answer, 2 are needed\n"
+          "\n"
+          "node  state  clients         role      last 20 of the log    behind  keys\n"
+          "a     alive  127.0.0.1:6379  foreign\n"
+          "b     alive  127.0.0.1:6379  leader    ####################       0\n"
+          "c     alive  127.0.0.1:6379  follower  ####################       0\n"
+          "d     alive  127.0.0.1:6379  no vote   ##########..........      10\n"
+          "a belongs to another cluster: start it with an empty folder and --join; kv members "
+          "remove a, then add a\n"
+          "c came back with a shorter log, and was sent the rest; check its disk\n"
+          "the disk of d is full, so it stores no writes; make room\n");
 }
 
 TEST_CASE("the drawing of a dynamo cluster shows what each node has, lacks, and keeps for others") {

@@ -42,7 +42,9 @@ class Store(nodes.Node):
             self.port = int(found[2])
 
 
-class Operators(nodes.NodeTest):
+class OperatorTest(nodes.NodeTest):
+    """A test that starts nodes of kv and asks them."""
+
     async def run_node(self, name, *options, port=0):
         node = await Store.start(name, "--listen", f"127.0.0.1:{port}", "--store", self.folder / name, *options)
         self.nodes.append(node)
@@ -81,6 +83,8 @@ class Operators(nodes.NodeTest):
                 self.fail(f"expected {expected} in vain in:\n{answer}")
             await asyncio.sleep(0.1)
 
+
+class Operators(OperatorTest):
     async def count_on(self, node, key):
         """Adds to a number until the node goes away. Returns: how often it has answered."""
         host, _, port = node.clients.rpartition(":")
@@ -110,7 +114,8 @@ class Operators(nodes.NodeTest):
         with self.subTest("nodes are added"):
             others = {name: await self.run_node(name, *seed) for name in "bc"}
             await self.shows(at, r"\bb +alive .* no member", r"\bc +alive .* no member")
-            self.assertEqual(await run("members", "add", "b", *at), (0, "b is a member; the voters are a b\n"))
+            status, said = await run("members", "add", "b", *at)
+            self.assertEqual((status, said.splitlines()[-1]), (0, "b is a member; the voters are a b"))
             await self.shows(["--at", others["b"].clients], r"\bc +alive")
             status, said = await run("members", "add", "c", "--at", others["b"].clients)
             self.assertEqual(status, 0, said)
