@@ -367,6 +367,18 @@ TEST_CASE("a leader whose appends never arrive sends few of them, and steps down
     CHECK(c.state("a") == std::vector<std::int64_t>{2});
 }
 
+TEST_CASE("a follower with a lower limit takes all that a new leader has inherited") {
+    small_cluster c({"a", "b"});
+    REQUIRE(c.elect("a"));
+    c.set_options("b", {.max_uncommitted_bytes = 100});
+    c.crash("b");
+    for (int i = 0; i < 20'000; ++i) REQUIRE(c.propose("a", i).has_value());
+    c.run(5s);
+    c.start("b");
+    c.run(10s);
+    CHECK(c.state("b").size() == 20'000);
+}
+
 TEST_CASE("a leader whose followers have slow disks does not step down") {
     small_cluster c({"a", "b", "c"});
     REQUIRE(c.elect("a"));

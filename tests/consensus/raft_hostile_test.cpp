@@ -165,7 +165,13 @@ TEST_CASE("a member with another disk is refused without an output, and becomes 
     a.lead();
     a.answer("b", 1);
     a.node.apply(a.now, a.out, [](auto, auto) {});
+    // Only the response to a later heartbeat cannot come from an earlier disk.
     CHECK_FALSE(a.receive("b", {.kind = raft_kind::read, .disk = 99, .term = a.node.term()}));
+    CHECK(a.out.empty());
+    a.beat();
+    CHECK_FALSE(a.receive(
+        "b",
+        {.kind = raft_kind::heartbeat_answer, .disk = 99, .term = a.node.term(), .number = 1}));
     CHECK(a.out.records.empty());
     REQUIRE(a.out.events.size() == 1);
     CHECK(a.out.events[0].event.what == raft_event::kind::disk_lost);

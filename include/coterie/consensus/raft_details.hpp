@@ -157,6 +157,10 @@ auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m
     if (p.disk == m.disk || is_for_followers(m.kind) ||
         detail::disk_number(counted_members(), p.name) == 0)
         return peer;
+    // A late response from an earlier disk says nothing about the disk that has acknowledged entries since.
+    const bool is_fresh = m.kind == raft_kind::heartbeat_answer && m.number > p.match_round;
+    if (role_ == raft_role::leader && (m.term < term_ || (p.match > 0 && !is_fresh)))
+        return std::unexpected(raft_errc::lost_disk);
     if (std::exchange(p.new_disk, m.disk) == 0)
         tell({.what = raft_event::kind::disk_lost, .node = p.name}, out);
     return std::unexpected(raft_errc::lost_disk);
@@ -348,7 +352,8 @@ void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
         if (is_stalled(now)) {
             // Others go first, since this node has the longest log. If the link is only slow, the next wait is longer.
             follow(term_, {}, now, out);
-            election_at_ = saturating_add(election_at_, 2 * options_.election_timeout);
+            election_at_ =
+                saturating_add(election_at_, stall_timeouts_ * options_.election_timeout);
             stall_timeouts_ = std::min(2 * stall_timeouts_, 1'024U);
             return;
         }

@@ -241,8 +241,8 @@ auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::hand_over_to(std::size_t peer, output& out) {
     if (peers_[peer].name != successor_ || peers_[peer].match != last_index()) return false;
-    handed_over_at_ =
-        std::max(handed_over_at_, peers_[peer].reads_version_2 ? last_index() : max_index);
+    const bool checks_log = cluster_id_ != 0 || peers_[peer].reads_version_2;
+    handed_over_at_ = std::max(handed_over_at_, checks_log ? last_index() : max_index);
     message& m = send(successor_, raft_kind::campaign_now, out);
     m.index = last_index();
     m.log_term = term_of(last_index());

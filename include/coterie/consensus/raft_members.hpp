@@ -143,28 +143,33 @@ auto basic_raft<C, E, M>::check_responding(const configuration& next, steady_tim
     if (!options_.checks_changes ||
         std::all_of(members_.disks.begin(), members_.disks.end(), stays))
         return {};
-    for (const std::vector<std::string>* voters : {&next.voters, &next.outgoing}) {
-        quorum::node_set up, responding;
-        for (unsigned i = 0; i < voters->size(); ++i) {
-            const std::string& name = (*voters)[i];
-            // A new voter counts only after it has caught up.
+    // New voters of a joint state count together, once all have caught up. In any other set they are no help yet.
+    for (const std::vector<std::string>& voters :
+         {next.is_joint() ? next.voters : detail::heard_among(next, next.voters),
+          detail::heard_among(next, next.outgoing)}) {
+        quorum::node_set kept, up, responding;
+        for (unsigned i = 0; i < voters.size(); ++i) {
+            const std::string& name = voters[i];
             const bool is_new = next.disk_of(name) == nullptr;
-            if (!is_new && (detail::disk_number(next, name) == 0 || is_down(name, now))) continue;
+            const peer_progress* const p = is_new ? nullptr : &peers_[find(name)];
+            const bool is_replaced = !is_new && detail::disk_number(next, name) == 0;
+            if (!is_replaced || p->new_disk != 0) kept.insert(i);
+            if (is_replaced || (!is_new && is_down(name, now))) continue;
             up.insert(i);
-            const peer_progress* const p =
-                is_new || name == identity_.name ? nullptr : &peers_[find(name)];
-            if (p == nullptr ||
+            if (is_new || name == identity_.name ||
                 (p->was_heard && now - p->heard_at <= 3 * options_.heartbeat_interval))
                 responding.insert(i);
         }
-        if (voters->empty()) continue;
-        const auto quorums = quorum_config::of({.voters = *voters,
+        const auto quorums = quorum_config::of({.voters = voters,
                                                 .election_rule = next.election_rule,
                                                 .commit_rule = next.commit_rule},
-                                               *voters);
-        if (quorums.has_value() && !quorums->is_commit_quorum(responding))
-            return std::unexpected(quorums->is_commit_quorum(up) ? raft_errc::change_pending
-                                                                 : raft_errc::no_quorum);
+                                               voters);
+        if (!quorums.has_value()) continue;
+        // A rule may need more voters to elect than to commit. Only a disk that is lost anyway may leave too few.
+        if (quorums->votes(kept, {}) != vote_result::won || !quorums->is_commit_quorum(up))
+            return std::unexpected(raft_errc::no_quorum);
+        if (!quorums->is_commit_quorum(responding))
+            return std::unexpected(raft_errc::change_pending);
     }
     return {};
 }

@@ -344,7 +344,10 @@ auto basic_raft<C, E, M>::check_entries(const message& m) const -> result<void> 
     // No leader has so much that is not committed, with the entries by which each of many has begun its term.
     constexpr std::size_t beginnings = std::size_t{32} << 10;
     const std::size_t bytes = detail::bytes_between(e, e.first(), e.next());
-    const std::size_t most = 2 * options_.max_uncommitted_bytes + beginnings;
+    std::size_t most = 2 * options_.max_uncommitted_bytes;
+    // A new leader commits nothing before its first entry arrives. What it has inherited may be as large as a state.
+    if (term_of(last_index()) < m.term) most = std::max(most, options_.max_snapshot_bytes);
+    most += beginnings;
     if (m.commit < e.next() - 1 && waiting_bytes_ > most && waiting_bytes_ + bytes > most)
         return std::unexpected(raft_errc::busy);
     return {};
