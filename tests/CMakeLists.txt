@@ -113,6 +113,29 @@ target_compile_options(coordination_mistakes PRIVATE -O1 -g0)
 coterie_add_test(coordination.mistakes coordination coordination_mistakes)
 coterie_module_needs(coordination coordination_mistakes)
 
+# The systematic search over Raft. It needs -O2, and copies of the headers in which a test can revert a fix. A sanitizer
+# would make it too slow.
+if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+    set(reverted ${CMAKE_CURRENT_BINARY_DIR}/reverted)
+    set(revert ${CMAKE_CURRENT_SOURCE_DIR}/consensus/search/revert.py)
+    file(GLOB headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/coterie/consensus/*.hpp)
+    list(TRANSFORM headers REPLACE "^.*/include/" "${reverted}/" OUTPUT_VARIABLE copies)
+    add_custom_command(
+        OUTPUT ${copies}
+        COMMAND ${Python3_EXECUTABLE} ${revert} ${PROJECT_SOURCE_DIR}/include/coterie/consensus ${reverted}/coterie/consensus
+        DEPENDS ${revert} ${headers}
+        COMMENT "Making the fixes of consensus/ revertible"
+    )
+    add_executable(consensus_search consensus/search/search_test.cpp ${copies})
+    target_include_directories(consensus_search BEFORE PRIVATE ${reverted})
+    target_link_libraries(consensus_search PRIVATE coterie_test_support coterie_warnings)
+    target_compile_options(consensus_search PRIVATE -O2 -g0)
+    coterie_add_test(consensus.search consensus consensus_search)
+    coterie_add_test(consensus.search.soak "consensus;soak" consensus_search [.sweep])
+    set_tests_properties(consensus.search PROPERTIES COST 100)  # It runs for a minute, so it starts early.
+    coterie_module_needs(consensus consensus_search)
+endif()
+
 # No case may fall between the tiers.
 coterie_add_test(
     tiers.complete tiers ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/unreached_tests.py ${CMAKE_CTEST_COMMAND}

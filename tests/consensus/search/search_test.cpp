@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// The systematic search over Raft (search.hpp). The same searches must find nothing in Raft as it is, and must find the
+// fault in each mutant and behind each reverted fix (revert.py). Nothing but the bounds tells them where to look.
+
+#include "consensus/search/search.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <iostream>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <coterie/consensus/basic_replicated.hpp>
+#include <coterie/consensus/raft_mistake.hpp>
+
+#include "consensus/search/bounds.hpp"
+#include "consensus/small_cluster.hpp"
+#include "support/catch.hpp"
+
+namespace coterie::test {
+std::string_view reverted_fix;
+bool is_mutant = false;
+}  // namespace coterie::test
+
+namespace coterie::test::search {
+namespace {
+
+/// The bounds of a search, and the depth to which the long run goes instead.
+struct plan {
+    bounds within;
+    std::size_t long_depth;
+};
+
+std::map<std::string, plan> plans() {
+    using enum action;
+    using enum network;
+    const consensus::replicated_options plain{.raft = plain_elections()};
+    const consensus::replicated_options compacts{.raft = {.kept_entries = 0},
+                                                 .snapshot_after_bytes = 1};
+    const consensus::replicated_options hibernates{
+        .raft = {.hibernate_after = std::chrono::milliseconds(1)}};
+    return {
+        {"leases", {{.limits = {{timeout, 2}, {read, 1}}, .depth = 13}, 14}},
+        {"transfers",
+         {{.limits = {{transfer, 1}, {read, 1}, {heartbeat, 1}, {timeout, 1}}, .depth = 9}, 11}},
+        {"founding",
+         {{.is_founded = false, .limits = {{timeout, 2}, {restart, 1}, {wipe, 1}}, .depth = 10},
+          12}},
+        {"unsynced entries",
+         {{.slow_disks = true, .limits = {{timeout, 1}, {submit, 1}, {restart, 1}}, .depth = 12},
+          15}},
+        {"unsynced votes",
+         {{.slow_disks = true,
+           .options = plain,
+           .limits = {{timeout, 2}, {restart, 1}},
+           .depth = 13},
+          16}},
+        {"duplicates",
+         {{.voters = 4, .options = plain, .limits = {{timeout, 2}, {duplicate, 1}}, .depth = 10},
+          12}},
+        {"sessions",
+         {{.repeats_boot = true, .limits = {{submit, 2}, {restart, 1}}, .depth = 11}, 13}},
+        {"hibernation",
+         {{.options = hibernates, .limits = {{heartbeat, 2}, {read, 1}, {submit, 1}}, .depth = 9},
+          10}},
+        {"unequal timeouts",
+         {{.patience_of_a = 3,
+           .coarse = {quiet, elected},
+           .limits = {{timeout, 2}, {read, 1}, {restart, 1}, {heartbeat, 1}},
+           .depth = 4},
+          5}},
+        {"members",
+         {{.voters = 4,
+           .coarse = {quiet, datagrams},
+           .limits = {{election, 3}, {change, 2}},
+           .depth = 4},
+          5}},
+        {"members without streams",
+         {{.voters = 4, .coarse = {datagrams}, .limits = {{election, 4}, {change, 2}}, .depth = 5},
+          6}},
+        {"joint consensus",
+         {{.spares = 1,
+           .coarse = {quiet},
+           .limits = {{election, 2}, {change, 1}, {reshape, 1}, {heartbeat, 1}},
+           .depth = 3},
+          4}},
+        {"wiped disks",
+         {{.learners = 1,
+           .coarse = {quiet},
+           .limits = {{election, 1}, {submit, 1}, {read, 2}, {wipe, 1}},
+           .depth = 4},
+          5}},
+        {"snapshots",
+         {{.options = compacts,
+           .coarse = {quiet, one_way},
+           .limits = {{election, 2}, {submit, 2}, {restart, 1}, {wipe, 1}},
+           .depth = 4},
+          5}},
+        {"everything",
+         {{.coarse = {quiet, one_way},
+           .limits = {{timeout, 2},
+                      {heartbeat, 1},
+                      {submit, 1},
+                      {read, 1},
+                      {transfer, 1},
+                      {change, 1},
+                      {restart, 1},
+                      {wipe, 1}},
+           .depth = 3},
+          4}},
+    };
+}
+
+enum class length : std::uint8_t {
+    short_run,
+    long_run
+};
+
+outcome explore_and_print(const std::string& name, length how_long) {
+    const plan p = plans().at(name);
+    bounds b = p.within;
+    if (how_long == length::long_run) b.depth = p.long_depth;
+    outcome found = explore(b);
+    std::cout << name << " (" << b.text() << "): " << found.states << " states, "
+              << found.transitions << " transitions, depth " << found.depth << '\n';
+    if (!found.violation.empty()) std::cout << "  " << found.violation << '\n' << found.trace;
+    std::cout.flush();
+    return found;
+}
+
+void check_all(length how_long) {
+    for (const auto& [name, p] : plans()) {
+        const outcome found = explore_and_print(name, how_long);
+        INFO(name);
+        CHECK(found.violation.empty());
+        CHECK(found.states > 100);
+    }
+}
+
+/// Checks that a search finds a property violated. `fault` names a fix of revert.py, or describes the mutant.
+void check_found(std::string_view fault, const std::string& name, const std::string& property,
+                 std::optional<consensus::raft_mistake> mutant = {},
+                 length how_long = length::short_run) {
+    std::cout << "Reverted: " << fault << '\n';
+    reverted_fix = fault;
+    is_mutant = true;
+    const outcome found = with_mistake(mutant, [&] { return explore_and_print(name, how_long); });
+    reverted_fix = {};
+    is_mutant = false;
+    INFO(fault);
+    CHECK_THAT(found.violation, Catch::Matchers::StartsWith(property));
+}
+
+}  // namespace
+
+TEST_CASE("search: no state within the bounds violates a property") {
+    check_all(length::short_run);
+}
+
+TEST_CASE("search: finds the fault behind a reverted fix") {
+    using enum consensus::raft_mistake;
+    check_found("no change before the first commit of a term", "members without streams",
+                "election safety", change_before_commit);
+    check_found("a lease is as short as its shortest promise", "unequal timeouts",
+                "linearizable reads");
+    check_found("each start has its own session", "sessions", "exactly once");
+    check_found("a vote waits for the disk", "unsynced votes", "election safety", vote_not_durable);
+    check_found("a vote compares logs", "everything", "leader completeness", vote_ignores_log);
+    check_found("a read waits for a quorum", "everything", "linearizable reads",
+                read_without_quorum);
+    check_found("an append must match the entry before it", "everything", "log matching",
+                previous_not_checked);
+}
+
+TEST_CASE("search: no state within larger bounds violates a property", "[.sweep]") {
+    check_all(length::long_run);
+}
+
+TEST_CASE("search: finds the deeper faults behind reverted fixes", "[.sweep]") {
+    check_found("no vote while a promise holds", "leases", "linearizable reads");
+    check_found("a heartbeat commits only compared entries", "wiped disks", "state machine safety",
+                {}, length::long_run);
+}
+
+}  // namespace coterie::test::search
