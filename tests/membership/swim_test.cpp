@@ -367,6 +367,8 @@ TEST_CASE("a confirmation that makes a suspicion overdue is no pause") {
     for (const std::uint32_t accuser : {5U, 7U})
         a.take("node-0", message_of({believed("node-1", member_state::suspect, 1, accuser)}));
     a.protocol.tick(a.now, a.out);
+    CHECK(a.state_of("node-1") == member_state::suspect);
+    for (const steady_time end = a.now + 1s; a.now < end;) answer_round(a);
     CHECK(a.protocol.status().pauses == 0);
     CHECK(a.state_of("node-1") == member_state::dead);
 }

@@ -652,8 +652,10 @@ void basic_swim<M>::accuse(row_id id, std::uint32_t accuser, steady_time t, outp
             rows_[id].suspicion = suspicions_.begin(id, accuser, terms(), t);
         } else if (suspicions_.confirm(row.suspicion, accuser,
                                        M::has(swim_mistake::one_accuser_confirms))) {
-            // The shorter time may be over already. A deadline in the past would look like a pause of this process.
-            judge_from_ = std::max(judge_from_, t);
+            // The shorter time may be over already, above all at a node that gets its messages late. The member then
+            // has one more interval to object. A deadline in the past would also look like a pause of this process.
+            if (std::max(suspicions_.next_deadline().value_or(t), judge_from_) < t)
+                judge_from_ = saturating_add(t, options_.probe_interval);
             spread(id, t);
         }
     }
