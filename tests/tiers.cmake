@@ -21,6 +21,7 @@ set(slow_files
     consensus/large_commands
     consensus/options
     consensus/raft_hostile
+    consensus/swarm
     coordinate/.*
     coordination/holders
     coordination/session
