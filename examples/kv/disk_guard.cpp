@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>

@@ -6,6 +6,7 @@
 #include <string>
 
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/raft_event.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/hosted.hpp>

@@ -10,6 +10,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/hosted.hpp>
+#include <coterie/core/nothing.hpp>
 #include <coterie/core/protocol.hpp>
 
 namespace kv {

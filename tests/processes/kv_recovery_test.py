@@ -209,6 +209,8 @@ class LostDisks(kv_operate_test.OperatorTest):
         await site.shows("[bc] leads", "2 of 3 voters answer", f"a has {mistake}")
         await site.answers("b", "EXISTS lock other", "^:1")
         self.assertIn(mistake, await site.members("add", "a", status=1))
+        with self.assertRaises(ConnectionRefusedError):
+            await asyncio.open_connection(*(await site.status("a"))["coordination"].split(":"))
         self.assertIn(mistake, await site.stop("abc"))
 
         await site.start("a")
