@@ -6,7 +6,6 @@
 // All nodes read one exact clock, which stands still unless a step moves it. A node may be late for its deadline by any
 // time, as a paused process is.
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -222,8 +221,9 @@ private:
     void add(std::vector<step>& all, action what, std::size_t n, std::size_t argument) const {
         step e{what, static_cast<std::uint8_t>(n), static_cast<std::uint8_t>(argument)};
         if (bounds_.coarse.empty()) return all.push_back(e);
-        for (e.side = 1; e.side < 1U << bounds_.nodes(); ++e.side) {
-            if (!has(e.side, n)) continue;
+        for (unsigned side = 1; side < 1U << bounds_.nodes(); ++side) {
+            if (!has(side, n)) continue;
+            e.side = static_cast<std::uint8_t>(side);
             for (const network run : bounds_.coarse) {
                 e.run = run;
                 all.push_back(e);

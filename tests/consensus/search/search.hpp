@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/consensus/raft_event.hpp>
 #include <coterie/core/assert.hpp>
 
 #include "consensus/search/bounds.hpp"
