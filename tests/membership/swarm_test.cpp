@@ -20,7 +20,10 @@
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/status_text.hpp>
+#include <coterie/membership/member_state.hpp>
 #include <coterie/membership/swim.hpp>
+#include <coterie/membership/swim_event.hpp>
+#include <coterie/membership/swim_options.hpp>
 #include <coterie/sim/fault_script.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/nemesis.hpp>
