@@ -250,7 +250,7 @@ public:
         limits_ = detail::payload_limits(host);
     }
     /// As core/protocol.hpp asks.
-    void start(steady_time now, output& /*out*/) { begin_life(now); }
+    static void start(steady_time /*now*/, output& /*out*/) {}
     std::expected<void, error> receive(const address& from, const message& m, steady_time now,
                                        output& out);
     void tick(steady_time now, output& out);
@@ -327,7 +327,6 @@ private:
         steady_time began, deadline, due;
     };
 
-    void begin_life(steady_time now);
     template <class T>
     std::expected<void, not_sent> check_payload(const Key& key, const T& x);
     std::expected<std::uint64_t, not_sent> begin_read(const Key& key, const Value* seen,

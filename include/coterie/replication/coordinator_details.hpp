@@ -51,15 +51,6 @@ basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> i
       slow_(options.speculate_at == 0 ? 990 : options.speculate_at, std::chrono::milliseconds(10)) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
     set_ring(ring_view(view_));
-    begin_life({});  // A driver may leave out `start`.
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::begin_life(steady_time now) {
-    writer_ = {.id = number_of(identity_.name),
-               .incarnation = detail::life_number(identity_, made_at_, now)};
-    // Answers to an earlier life of this node have other numbers.
-    sequence_ = writer_.incarnation >> 18;
 }
 
 // --- details: nodes and rings ------------------------------------------------------------------------
@@ -274,6 +265,12 @@ std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::check_pay
 template <class Key, replicated_value Value, class Mistakes>
 auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::nanoseconds timeout,
                                                    steady_time now) -> request* {
+    if (requests_.empty()) {
+        writer_ = {.id = number_of(identity_.name),
+                   .incarnation = detail::life_number(identity_, made_at_, now)};
+        // Answers to an earlier life of this node have other numbers.
+        sequence_ = writer_.incarnation >> 18;
+    }
     if (free_.empty()) {
         if (requests_.size() == options_.max_requests) {
             ++counts_.unavailable;
