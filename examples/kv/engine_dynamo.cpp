@@ -440,6 +440,7 @@ private:
             return std::optional<not_sent>();
         });
         if (!why.has_value()) return;
+        if (*why == not_sent::too_large) return fail(s, std::string("ERR ") + describe(*why), true);
         if (*why != not_sent::overloaded)
             return fail(s, std::string("CLUSTERDOWN ") + describe(*why), true);
         // Requests to slow replicas have not been closed yet.
@@ -515,7 +516,10 @@ private:
         if (result == outcome::refused) {
             // The key is not any more what it was when it was read.
             if (++s.attempts >= most_attempts)
-                return fail(s, "BUSY the key changes all the time. Try again", true);
+                return fail(
+                    s,
+                    "BUSY the key changes all the time, or its value would not fit into a message",
+                    true);
             s.is_sure = false;
             s.seen.reset();
             return read(std::move(s));

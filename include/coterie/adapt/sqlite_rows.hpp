@@ -369,8 +369,9 @@ inline replication::store_errc sqlite_rows::code_of(int result) const noexcept {
     switch (result & 0xFF) {
         case SQLITE_FULL: return no_space;
         case SQLITE_TOOBIG: return too_large;
-        // NOLINTNEXTLINE(misc-include-cleaner): <cerrno> has it
-        case SQLITE_IOERR: return cause == ENOSPC || cause == EDQUOT ? no_space : failed;
+        case SQLITE_IOERR:
+            // NOLINTNEXTLINE(misc-include-cleaner): <cerrno> has it
+            return cause == ENOSPC || cause == EDQUOT || cause == EFBIG ? no_space : failed;
         default: return failed;
     }
 }
