@@ -159,7 +159,8 @@ auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m
         return peer;
     // A late response from an earlier disk says nothing about the disk that has acknowledged entries since.
     const bool is_fresh = m.kind == raft_kind::heartbeat_answer && m.number > p.match_round;
-    if (role_ == raft_role::leader && (m.term < term_ || (p.match > 0 && !is_fresh)))
+    if (role_ == raft_role::leader &&
+        (m.term < term_ || ((p.match > 0 || p.match_round > 0) && !is_fresh)))
         return std::unexpected(raft_errc::lost_disk);
     if (std::exchange(p.new_disk, m.disk) == 0)
         tell({.what = raft_event::kind::disk_lost, .node = p.name}, out);

@@ -78,6 +78,8 @@ void basic_raft<C, E, M>::use_members(steady_time now) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::lead_members(steady_time now, output& out) {
     use_members(now);
+    // A response to an earlier round may come from a disk that these members have replaced.
+    for (peer_progress& p : peers_) p.match_round = round_;
     if (!members_.is_voter(identity_.name) && options_.steps_down_when_removed) {
         // So that the others need not wait for the next leader to hear that it is committed.
         for (std::size_t i = 0; i < peers_.size(); ++i) (void)send_append(i, true, now, out);

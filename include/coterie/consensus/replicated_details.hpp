@@ -425,13 +425,14 @@ void basic_replicated<S, M>::finish_known(output& out) {
 template <state_machine S, class M>
 void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
     time_at_ = saturating_add(now, options_.session_timeout / 8);
-    if (raft_.role() != raft_role::leader || sessions_.size() == 0) return;
+    // Until the cluster has an id, a member may run ec43dc4, which cannot read an entry that names the timeout.
+    if (raft_.role() != raft_role::leader || sessions_.size() == 0 || raft_.cluster_id() == 0)
+        return;
     const nanoseconds time = led_from_time_ + (now - led_from_);
     if (M::has(raft_mistake::sessions_expire_locally))
         return sessions_.pass_time(time, options_.session_timeout);
-    // Until the cluster has an id, a member may run ec43dc4, which would begin a session for this entry.
     const auto timeout = static_cast<std::uint64_t>(options_.session_timeout.count());
-    const entry e{.sequence = raft_.cluster_id() == 0 ? 0 : 2 * timeout,
+    const entry e{.sequence = 2 * timeout,
                   .acknowledged = static_cast<std::uint64_t>(time.count())};
     (void)raft_.propose(e, now, out);
 }
