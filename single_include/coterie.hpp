@@ -5500,8 +5500,11 @@ concept versioned = requires(writer& w, reader& r, const T& x, std::uint8_t vers
 
 template <versioned T>
 void encode_newest(writer& w, const T& x) {
-    w.version(versioned_codec<T>::newest);
-    versioned_codec<T>::encode(w, x, versioned_codec<T>::newest);
+    std::uint8_t version = versioned_codec<T>::newest;
+    if constexpr (requires { versioned_codec<T>::version_of(x); })
+        version = versioned_codec<T>::version_of(x);
+    w.version(version);
+    versioned_codec<T>::encode(w, x, version);
 }
 
 template <versioned T>
@@ -29326,6 +29329,7 @@ inline constexpr std::size_t max_rule = 4096;
 
 struct member_disk {
     std::string node;
+
     std::uint64_t number = 0;
 
     friend bool operator==(const member_disk&, const member_disk&) = default;
@@ -29425,6 +29429,11 @@ inline void erase_name(name_list& names, const std::string& name) {
 
 inline bool is_heard(const configuration& c, std::string_view name) noexcept {
     return c.disks.empty() || c.disk_of(name) != nullptr;
+}
+
+inline std::uint64_t disk_number(const configuration& c, std::string_view name) noexcept {
+    const member_disk* const disk = c.disk_of(name);
+    return disk == nullptr ? 0 : disk->number;
 }
 
 inline name_list heard_among(const configuration& c, name_list names) {
@@ -29552,10 +29561,14 @@ inline std::expected<configuration, configuration_errc> finish_change(configurat
 
 inline std::expected<configuration, configuration_errc> apply_all(
     configuration c, std::span<const member_change> changes) {
+    name_list removed;
     for (const member_change& change : changes) {
         if (!is_name(change.node)) return std::unexpected(configuration_errc::invalid_name);
         apply(c, change);
+        if (change.what == change_kind::remove) insert_name(removed, change.node);
     }
+    for (member_disk& disk : c.disks)
+        if (has_name(removed, disk.node) && has_name(c.voters, disk.node)) disk.number = 0;
     if (c.voters.empty()) return std::unexpected(configuration_errc::no_voters);
     return c;
 }
@@ -29576,7 +29589,7 @@ inline const member_disk* configuration::disk_of(std::string_view node) const no
 inline bool configuration::counts(std::string_view node) const noexcept {
     const bool counts_if_heard =
         detail::counts_new(*this) ? is_voter(node) : detail::has_name(outgoing, node);
-    return counts_if_heard && detail::is_heard(*this, node);
+    return counts_if_heard && (disks.empty() || detail::disk_number(*this, node) != 0);
 }
 
 inline bool configuration::is_learner(std::string_view node) const noexcept {
@@ -29679,6 +29692,8 @@ inline configuration add_disks(const configuration& from, std::span<const member
     configuration to = from;
     bool has_added = false;
     for (const member_disk& disk : heard) {
+        for (member_disk& known : to.disks)
+            if (known.node == disk.node && known.number == 0) known = disk;
         if (!from.is_voter(disk.node) || from.disk_of(disk.node) != nullptr) continue;
         const bool is_new = from.is_joint() && !detail::has_name(from.outgoing, disk.node);
         if (!is_new && !is_first && std::exchange(has_added, true)) continue;
@@ -29742,6 +29757,461 @@ private:
         return r.ok() && r.count_memory(read.size() + 1, 1) ? std::string(read) : std::string();
     }
 };
+
+// <coterie/consensus/peer_progress.hpp>
+namespace coterie::inline v0::consensus {
+
+enum class progress_state : std::uint8_t {
+    probe,
+    replicate,
+    snapshot,
+};
+
+[[nodiscard]] constexpr const char* describe(progress_state state) noexcept {
+    switch (state) {
+        case progress_state::probe: return "probe";
+        case progress_state::replicate: return "replicate";
+        case progress_state::snapshot: return "snapshot";
+    }
+    return "unknown progress";
+}
+
+class append_window {
+public:
+
+    [[nodiscard]] std::size_t size() const noexcept { return sent_.size() - begin_; }
+
+    [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
+
+    void clear() noexcept {
+        sent_.clear();
+        begin_ = bytes_ = 0;
+    }
+
+    void add(std::uint64_t last, std::size_t bytes) {
+        if (begin_ > 0 && sent_.size() == sent_.capacity()) {
+            sent_.erase(sent_.begin(), sent_.begin() + static_cast<std::ptrdiff_t>(begin_));
+            begin_ = 0;
+        }
+        sent_.push_back({last, bytes});
+        bytes_ += bytes;
+    }
+
+    void extend(std::uint64_t last, std::size_t bytes) noexcept {
+        sent_.back().last = last;
+        sent_.back().bytes += bytes;
+        bytes_ += bytes;
+    }
+
+    void answered(std::uint64_t last) noexcept {
+        while (begin_ < sent_.size() && sent_[begin_].last <= last) bytes_ -= sent_[begin_++].bytes;
+        if (begin_ == sent_.size()) clear();
+    }
+
+private:
+    struct append {
+        std::uint64_t last;
+        std::size_t bytes;
+    };
+    std::vector<append> sent_;
+    std::size_t begin_ = 0;
+    std::size_t bytes_ = 0;
+};
+
+struct peer_progress {
+
+    std::string name{};
+    std::uint64_t disk = 0;
+    bool is_learner = false;
+    progress_state state = progress_state::probe;
+    bool is_paused = false;
+    std::uint64_t match = 0;
+    std::uint64_t next = 1;
+    std::uint64_t told = 0;
+    std::uint64_t part_at = 0;
+    std::uint64_t part_round = 0;
+    std::size_t message_at = 0;
+    bool was_heard = false;
+    std::uint64_t new_disk = 0;
+    append_window window{};
+    steady_time heard_at{};
+    std::uint64_t clock = 0;
+    std::uint64_t asked_clock = 0;
+    std::uint64_t proven_clock = 0;
+    std::uint64_t proven_commit = 0;
+    std::uint64_t match_round = 0;
+    std::uint64_t arrived = 0;
+    steady_time moved_at = heard_at;
+    steady_time retry_at = heard_at;
+    steady_time report_at = steady_time::min();
+    bool reads_version_2 = false;
+
+    void probe() noexcept { begin(progress_state::probe); }
+
+    void replicate() noexcept { begin(progress_state::replicate); }
+
+private:
+    void begin(progress_state s) noexcept {
+        state = s;
+        next = match + 1;
+        is_paused = false;
+        window.clear();
+    }
+};
+
+inline void update_members(std::vector<peer_progress>& peers, const configuration& members,
+                           std::uint64_t next, steady_time now) {
+    std::vector<peer_progress> updated;
+    for (const std::string& name : members.members()) {
+        const auto known = std::find_if(peers.begin(), peers.end(),
+                                        [&](const peer_progress& p) { return p.name == name; });
+        if (known != peers.end()) {
+            updated.push_back(std::move(*known));
+        } else {
+            updated.push_back({.name = name, .next = next, .heard_at = now});
+        }
+        const std::uint64_t disk = detail::disk_number(members, name);
+        if (disk == 0) {
+            updated.back().new_disk = 0;
+        } else if (disk != updated.back().disk) {
+
+            if (updated.back().disk != 0)
+                updated.back() = {.name = name, .next = next, .heard_at = now};
+            updated.back().disk = disk;
+        }
+        updated.back().is_learner = !members.counts(name);
+    }
+    peers = std::move(updated);
+}
+
+}
+
+// <coterie/consensus/raft_event.hpp>
+namespace coterie::inline v0::consensus {
+
+enum class raft_role : std::uint8_t {
+    follower,
+    pre_candidate,
+    candidate,
+    leader,
+};
+
+[[nodiscard]] constexpr const char* describe(raft_role role) noexcept {
+    switch (role) {
+        case raft_role::follower: return "follower";
+        case raft_role::pre_candidate: return "pre-candidate";
+        case raft_role::candidate: return "candidate";
+        case raft_role::leader: return "leader";
+    }
+    return "unknown role";
+}
+
+enum class raft_errc : std::uint8_t {
+
+    not_leader,
+
+    busy,
+
+    handing_over,
+
+    too_large,
+
+    change_pending,
+
+    bad_change,
+
+    unknown_member,
+
+    leader_is_there,
+
+    no_lease,
+
+    too_old,
+
+    other_cluster,
+
+    lost_disk,
+
+    stranger,
+
+    outdated,
+
+    contradiction,
+
+    no_quorum,
+
+    unreadable,
+};
+
+[[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
+    switch (code) {
+        case raft_errc::not_leader: return "not the leader";
+        case raft_errc::busy: return "too much waits for a majority";
+        case raft_errc::handing_over: return "the leader hands over to another one";
+        case raft_errc::too_large: return "too large";
+        case raft_errc::change_pending: return "another change of members is under way";
+        case raft_errc::bad_change: return "this change of members makes no sense";
+        case raft_errc::unknown_member: return "no member of this name";
+        case raft_errc::leader_is_there: return "there is a leader";
+        case raft_errc::no_lease: return "no lease at the moment";
+        case raft_errc::too_old: return "no state that is new enough";
+        case raft_errc::other_cluster: return "message of another cluster";
+        case raft_errc::lost_disk: return "message of a member that has lost its disk";
+        case raft_errc::stranger: return "answer from no member";
+        case raft_errc::outdated: return "message of an earlier term";
+        case raft_errc::contradiction: return "message that no correct node sends";
+        case raft_errc::no_quorum: return "too few of the remaining voters respond";
+        case raft_errc::unreadable: return "its codec does not decode it";
+    }
+    return "unknown raft error";
+}
+
+struct raft_event {
+    enum class kind : std::uint8_t {
+        committed,
+        leader_changed,
+        members_changed,
+        readable,
+        read_failed,
+        snapshot_wanted,
+        snapshot_ready,
+        disk_lost,
+
+        majority_forced,
+        other_cluster,
+        log_reverted,
+    };
+    using enum kind;
+
+    kind what{};
+    std::uint64_t index = 0;
+
+    std::string node{};
+
+    friend bool operator==(const raft_event&, const raft_event&) = default;
+};
+
+struct follower_status {
+    std::string node;
+    progress_state state{};
+    bool is_learner = false;
+    std::uint64_t matched = 0;
+    std::uint64_t lag = 0;
+    std::chrono::nanoseconds silent_for{};
+};
+
+struct raft_status {
+    raft_role role = raft_role::follower;
+    std::uint64_t term = 0;
+    std::string leader;
+    std::uint64_t committed = 0;
+    std::uint64_t applied = 0;
+    std::uint64_t first = 1;
+    std::uint64_t last = 0;
+    std::uint64_t durable = 0;
+    std::string members;
+    bool has_quorum = false;
+    bool has_lease = false;
+    std::size_t uncommitted_bytes = 0;
+    std::vector<follower_status> followers;
+
+    std::uint64_t elections = 0;
+    std::uint64_t refused_messages = 0;
+    std::uint64_t refused_proposals = 0;
+    std::uint64_t too_large_snapshots = 0;
+    std::uint64_t snapshots_installed = 0;
+    std::uint64_t cluster_id = 0;
+    bool is_hibernating = false;
+
+    void append_to(std::string& out) const {
+        append_field(out, "role", std::string_view(describe(role)));
+        append_field(out, "term", term);
+        append_field(out, "leader", leader);
+        append_field(out, "committed", committed);
+        append_field(out, "applied", applied);
+        append_field(out, "first", first);
+        append_field(out, "last", last);
+        append_field(out, "durable", durable);
+        append_field(out, "members", members);
+        if (role == raft_role::leader) {
+            append_field(out, "has_quorum", has_quorum);
+            append_field(out, "has_lease", has_lease);
+            append_field(out, "uncommitted_bytes", uncommitted_bytes);
+            std::string lags;
+            for (const follower_status& f : followers)
+                lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
+            append_field(out, "lag", lags);
+        }
+        append_field(out, "elections", elections);
+        append_field(out, "refused_messages", refused_messages);
+        append_field(out, "refused_proposals", refused_proposals);
+        append_field(out, "too_large_snapshots", too_large_snapshots);
+        append_field(out, "snapshots_installed", snapshots_installed);
+        append_field(out, "cluster_id", cluster_id);
+        append_field(out, "is_hibernating", is_hibernating);
+    }
+};
+
+}
+
+// <coterie/consensus/raft_options.hpp>
+namespace coterie::inline v0::consensus {
+
+struct raft_identity {
+    std::string name;
+
+    std::uint64_t cluster = 0;
+
+    std::uint64_t boot = 0;
+
+    std::vector<std::string> first_voters{};
+
+    std::string election_rule{};
+
+    std::string commit_rule{};
+
+};
+
+enum class lost_disk : std::uint8_t {
+    refused,
+    relearns,
+};
+
+struct raft_options {
+
+    std::chrono::nanoseconds election_timeout = std::chrono::seconds(1);
+
+    std::chrono::nanoseconds heartbeat_interval = std::chrono::milliseconds(100);
+
+    std::uint32_t max_drift_ppm = 10'000;
+
+    std::chrono::nanoseconds hibernate_after = std::chrono::nanoseconds(0);
+
+    bool pre_vote = true;
+    bool check_quorum = true;
+
+    bool leases = true;
+    bool steps_down_when_removed = true;
+
+    bool checks_changes = true;
+    lost_disk on_lost_disk = lost_disk::refused;
+
+    std::size_t max_command_bytes = std::size_t{8} << 20;
+
+    std::size_t max_message_bytes = std::size_t{64} << 10;
+
+    std::size_t max_in_flight = 256;
+
+    std::size_t max_in_flight_bytes = std::size_t{4} << 20;
+
+    std::size_t max_uncommitted_bytes = std::size_t{32} << 20;
+    std::size_t max_reads = 65'536;
+
+    std::size_t max_snapshot_bytes = std::size_t{1} << 30;
+
+    std::size_t snapshot_part_bytes = std::size_t{256} << 10;
+
+    std::uint64_t kept_entries = 4'096;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (heartbeat_interval.count() <= 0) return "heartbeat_interval: expected more than 0";
+        if (election_timeout / 2 < heartbeat_interval || election_timeout > std::chrono::hours(24))
+            return "election_timeout: expected twice heartbeat_interval to a day";
+        if (max_drift_ppm >= 500'000) return "max_drift_ppm: expected less than 500000";
+        if (max_command_bytes == 0) return "max_command_bytes: expected more than 0";
+        if (max_message_bytes == 0) return "max_message_bytes: expected more than 0";
+        if (max_in_flight == 0) return "max_in_flight: expected more than 0";
+        if (max_in_flight_bytes == 0) return "max_in_flight_bytes: expected more than 0";
+        if (max_uncommitted_bytes == 0) return "max_uncommitted_bytes: expected more than 0";
+        if (max_snapshot_bytes == 0) return "max_snapshot_bytes: expected more than 0";
+        if (snapshot_part_bytes == 0) return "snapshot_part_bytes: expected more than 0";
+        return nullptr;
+    }
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
+
+// <coterie/core/host_traits.hpp>
+namespace coterie::inline v0 {
+
+struct host_traits {
+
+    std::uint64_t boot = 0;
+
+    std::size_t max_message = ~std::size_t{0};
+
+    std::size_t max_record = ~std::size_t{0};
+
+    decode_limits limits{};
+};
+
+namespace detail {
+
+[[nodiscard]] constexpr decode_limits limits_for_messages(std::size_t max_message) noexcept {
+    constexpr std::size_t most = ~std::size_t{0};
+    decode_limits limits;
+    if (max_message <= limits.max_elements) return limits;
+    const std::size_t factor = limits.max_memory / limits.max_elements;
+    limits.max_memory = max_message > most / factor ? most : max_message * factor;
+    limits.max_elements = max_message;
+    if (limits.max_bytes < max_message) limits.max_bytes = max_message;
+    return limits;
+}
+
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
+
+// <coterie/consensus/detail/command_check.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+class command_check {
+public:
+
+    void run_on(const host_traits& host, raft_options& options) noexcept {
+        constexpr std::size_t around = 512;
+        const std::size_t room = std::min(host.max_message, host.max_record);
+        max_encoding_ = room - std::min(around, room / 2);
+        limits_ = host.limits;
+
+        options.max_message_bytes = std::min(options.max_message_bytes, room / 2);
+        options.snapshot_part_bytes = std::min(options.snapshot_part_bytes, max_encoding_);
+        options.max_uncommitted_bytes =
+            std::min(options.max_uncommitted_bytes, host.max_record / 4 * 3);
+    }
+
+    template <class Command>
+    std::expected<void, raft_errc> operator()(const Command& c) {
+        if constexpr (std::is_integral_v<Command>) return {};
+        bytes_.clear();
+        writer w(bytes_);
+        codec<Command>::encode(w, c);
+        const bool fits = bytes_.size() <= max_encoding_;
+        reader r(bytes_, limits_);
+        const bool is_read = fits && codec<Command>::decode(r).has_value() && r.finish();
+        if (bytes_.capacity() > most_kept) bytes_ = std::vector<std::byte>();
+        if (is_read) return {};
+        return std::unexpected(fits ? raft_errc::unreadable : raft_errc::too_large);
+    }
+
+private:
+    static constexpr std::size_t any = ~std::size_t{0};
+    static constexpr std::size_t most_kept = std::size_t{256} << 10;
+
+    std::size_t max_encoding_ = any;
+    decode_limits limits_{.max_bytes = any, .max_elements = any, .max_memory = any};
+    std::vector<std::byte> bytes_;
+};
+
+}
 
 // <coterie/consensus/entry_run.hpp>
 namespace coterie::inline v0::consensus {
@@ -30030,126 +30500,6 @@ private:
     }
 };
 
-// <coterie/consensus/peer_progress.hpp>
-namespace coterie::inline v0::consensus {
-
-enum class progress_state : std::uint8_t {
-    probe,
-    replicate,
-    snapshot,
-};
-
-[[nodiscard]] constexpr const char* describe(progress_state state) noexcept {
-    switch (state) {
-        case progress_state::probe: return "probe";
-        case progress_state::replicate: return "replicate";
-        case progress_state::snapshot: return "snapshot";
-    }
-    return "unknown progress";
-}
-
-class append_window {
-public:
-
-    [[nodiscard]] std::size_t size() const noexcept { return sent_.size() - begin_; }
-
-    [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
-
-    void clear() noexcept {
-        sent_.clear();
-        begin_ = bytes_ = 0;
-    }
-
-    void add(std::uint64_t last, std::size_t bytes) {
-        if (begin_ > 0 && sent_.size() == sent_.capacity()) {
-            sent_.erase(sent_.begin(), sent_.begin() + static_cast<std::ptrdiff_t>(begin_));
-            begin_ = 0;
-        }
-        sent_.push_back({last, bytes});
-        bytes_ += bytes;
-    }
-
-    void extend(std::uint64_t last, std::size_t bytes) noexcept {
-        sent_.back().last = last;
-        sent_.back().bytes += bytes;
-        bytes_ += bytes;
-    }
-
-    void answered(std::uint64_t last) noexcept {
-        while (begin_ < sent_.size() && sent_[begin_].last <= last) bytes_ -= sent_[begin_++].bytes;
-        if (begin_ == sent_.size()) clear();
-    }
-
-private:
-    struct append {
-        std::uint64_t last;
-        std::size_t bytes;
-    };
-    std::vector<append> sent_;
-    std::size_t begin_ = 0;
-    std::size_t bytes_ = 0;
-};
-
-struct peer_progress {
-
-    std::string name{};
-    std::uint64_t disk = 0;
-    bool is_learner = false;
-    progress_state state = progress_state::probe;
-    bool is_paused = false;
-    std::uint64_t match = 0;
-    std::uint64_t next = 1;
-    std::uint64_t told = 0;
-    std::uint64_t part_at = 0;
-    std::uint64_t part_round = 0;
-    std::size_t message_at = 0;
-    bool was_heard = false;
-    std::uint64_t new_disk = 0;
-    append_window window{};
-    steady_time heard_at{};
-    std::uint64_t clock = 0;
-    std::uint64_t asked_clock = 0;
-    std::uint64_t proven_clock = 0;
-    std::uint64_t proven_commit = 0;
-
-    void probe() noexcept { begin(progress_state::probe); }
-
-    void replicate() noexcept { begin(progress_state::replicate); }
-
-private:
-    void begin(progress_state s) noexcept {
-        state = s;
-        next = match + 1;
-        is_paused = false;
-        window.clear();
-    }
-};
-
-inline void update_members(std::vector<peer_progress>& peers, const configuration& members,
-                           std::uint64_t next, steady_time now) {
-    std::vector<peer_progress> updated;
-    for (const std::string& name : members.members()) {
-        const auto known = std::find_if(peers.begin(), peers.end(),
-                                        [&](const peer_progress& p) { return p.name == name; });
-        if (known != peers.end()) {
-            updated.push_back(std::move(*known));
-        } else {
-            updated.push_back({.name = name, .next = next, .heard_at = now});
-        }
-        const member_disk* const disk = members.disk_of(name);
-        if (disk != nullptr && disk->number != updated.back().disk) {
-
-            if (updated.back().disk != 0)
-                updated.back() = {.name = name, .next = next, .heard_at = now};
-            updated.back().disk = disk->number;
-        }
-        updated.back().is_learner = !members.counts(name);
-    }
-    peers = std::move(updated);
-}
-
-}
-
 // <coterie/consensus/quorum_config.hpp>
 namespace coterie::inline v0::consensus {
 
@@ -30194,6 +30544,7 @@ private:
 
     quorum::node_set incoming_;
     quorum::node_set outgoing_;
+    quorum::node_set absent_;
     std::vector<std::string> names_;
     std::optional<detail::flexible_quorums> rules_;
 };
@@ -30288,6 +30639,8 @@ inline std::expected<quorum_config, configuration_errc> quorum_config::of(
     if (detail::counts_new(c))
         made.incoming_ = detail::places(detail::heard_among(c, c.voters), names);
     made.outgoing_ = detail::places(detail::heard_among(c, c.outgoing), names);
+    for (const member_disk& disk : c.disks)
+        if (disk.number == 0) made.absent_ = made.absent_ | detail::places({disk.node}, names);
     if (!detail::has_rule(c)) return made;
     const auto rules = detail::read_rules(c);
     if (!rules.has_value()) return std::unexpected(rules.error());
@@ -30296,11 +30649,13 @@ inline std::expected<quorum_config, configuration_errc> quorum_config::of(
 }
 
 inline bool quorum_config::is_election_quorum(quorum::node_set nodes) const {
+    nodes = nodes - absent_;
     if (rules_.has_value()) return rules_->elections.is_quorum(nodes);
     return detail::has_majority(nodes, incoming_) && detail::has_majority(nodes, outgoing_);
 }
 
 inline bool quorum_config::is_commit_quorum(quorum::node_set acknowledged) const {
+    acknowledged = acknowledged - absent_;
     if (rules_.has_value()) return rules_->commits.is_quorum(acknowledged);
     return detail::has_majority(acknowledged, incoming_) &&
            detail::has_majority(acknowledged, outgoing_);
@@ -30313,6 +30668,12 @@ inline vote_result quorum_config::votes(quorum::node_set granted, quorum::node_s
 
 inline std::uint64_t quorum_config::committed(std::span<const std::uint64_t> acknowledged) const {
     COTERIE_ASSERT(acknowledged.size() >= names_.size());
+    std::array<std::uint64_t, max_members> present;
+    if (!absent_.empty()) {
+        for (const unsigned node : voters())
+            present[node] = absent_.contains(node) ? 0 : acknowledged[node];
+        acknowledged = present;
+    }
     if (rules_.has_value()) return detail::rule_index(rules_->commits, incoming_, acknowledged);
     const std::uint64_t index = detail::majority_index(incoming_, acknowledged);
     if (outgoing_.empty()) return index;
@@ -30337,162 +30698,6 @@ inline quorum::expression quorum_config::elections() const {
 inline quorum::expression quorum_config::commits() const {
     return rules_.has_value() ? rules_->commits : majorities();
 }
-
-}
-
-// <coterie/consensus/raft_event.hpp>
-namespace coterie::inline v0::consensus {
-
-enum class raft_role : std::uint8_t {
-    follower,
-    pre_candidate,
-    candidate,
-    leader,
-};
-
-[[nodiscard]] constexpr const char* describe(raft_role role) noexcept {
-    switch (role) {
-        case raft_role::follower: return "follower";
-        case raft_role::pre_candidate: return "pre-candidate";
-        case raft_role::candidate: return "candidate";
-        case raft_role::leader: return "leader";
-    }
-    return "unknown role";
-}
-
-enum class raft_errc : std::uint8_t {
-
-    not_leader,
-
-    busy,
-
-    handing_over,
-
-    too_large,
-
-    change_pending,
-
-    bad_change,
-
-    unknown_member,
-
-    leader_is_there,
-
-    no_lease,
-
-    too_old,
-
-    other_cluster,
-
-    lost_disk,
-
-    stranger,
-
-    outdated,
-
-    contradiction,
-};
-
-[[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
-    switch (code) {
-        case raft_errc::not_leader: return "not the leader";
-        case raft_errc::busy: return "too much waits for a majority";
-        case raft_errc::handing_over: return "the leader hands over to another one";
-        case raft_errc::too_large: return "too large";
-        case raft_errc::change_pending: return "another change of members is under way";
-        case raft_errc::bad_change: return "this change of members makes no sense";
-        case raft_errc::unknown_member: return "no member of this name";
-        case raft_errc::leader_is_there: return "there is a leader";
-        case raft_errc::no_lease: return "no lease at the moment";
-        case raft_errc::too_old: return "no state that is new enough";
-        case raft_errc::other_cluster: return "message of another cluster";
-        case raft_errc::lost_disk: return "message of a member that has lost its disk";
-        case raft_errc::stranger: return "answer from no member";
-        case raft_errc::outdated: return "message of an earlier term";
-        case raft_errc::contradiction: return "message that no correct node sends";
-    }
-    return "unknown raft error";
-}
-
-struct raft_event {
-    enum class kind : std::uint8_t {
-        committed,
-        leader_changed,
-        members_changed,
-        readable,
-        read_failed,
-        snapshot_wanted,
-        snapshot_ready,
-        disk_lost,
-
-        majority_forced,
-    };
-    using enum kind;
-
-    kind what{};
-    std::uint64_t index = 0;
-
-    std::string node{};
-
-    friend bool operator==(const raft_event&, const raft_event&) = default;
-};
-
-struct follower_status {
-    std::string node;
-    progress_state state{};
-    bool is_learner = false;
-    std::uint64_t matched = 0;
-    std::uint64_t lag = 0;
-    std::chrono::nanoseconds silent_for{};
-};
-
-struct raft_status {
-    raft_role role = raft_role::follower;
-    std::uint64_t term = 0;
-    std::string leader;
-    std::uint64_t committed = 0;
-    std::uint64_t applied = 0;
-    std::uint64_t first = 1;
-    std::uint64_t last = 0;
-    std::uint64_t durable = 0;
-    std::string members;
-    bool has_quorum = false;
-    bool has_lease = false;
-    std::size_t uncommitted_bytes = 0;
-    std::vector<follower_status> followers;
-
-    std::uint64_t elections = 0;
-    std::uint64_t refused_messages = 0;
-    std::uint64_t refused_proposals = 0;
-    std::uint64_t too_large_snapshots = 0;
-    std::uint64_t snapshots_installed = 0;
-
-    void append_to(std::string& out) const {
-        append_field(out, "role", std::string_view(describe(role)));
-        append_field(out, "term", term);
-        append_field(out, "leader", leader);
-        append_field(out, "committed", committed);
-        append_field(out, "applied", applied);
-        append_field(out, "first", first);
-        append_field(out, "last", last);
-        append_field(out, "durable", durable);
-        append_field(out, "members", members);
-        if (role == raft_role::leader) {
-            append_field(out, "has_quorum", has_quorum);
-            append_field(out, "has_lease", has_lease);
-            append_field(out, "uncommitted_bytes", uncommitted_bytes);
-            std::string lags;
-            for (const follower_status& f : followers)
-                lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
-            append_field(out, "lag", lags);
-        }
-        append_field(out, "elections", elections);
-        append_field(out, "refused_messages", refused_messages);
-        append_field(out, "refused_proposals", refused_proposals);
-        append_field(out, "too_large_snapshots", too_large_snapshots);
-        append_field(out, "snapshots_installed", snapshots_installed);
-    }
-};
 
 }
 
@@ -30557,6 +30762,7 @@ struct raft_message {
     std::uint64_t cluster = 0;
     std::uint64_t disk = 0;
     std::uint64_t term = 0;
+
     std::uint64_t index = 0;
     std::uint64_t log_term = 0;
     std::uint64_t commit = 0;
@@ -30572,11 +30778,16 @@ struct raft_message {
     entry_run<Command> entries{};
     std::vector<std::byte> part{};
 
+    std::uint64_t cluster_id = 0;
+
+    std::chrono::nanoseconds promise{};
+
     friend bool operator==(const raft_message&, const raft_message&) = default;
 
     void clear() noexcept {
         index = log_term = commit = number = 0;
         clock = offset = size = sum = 0;
+        promise = {};
         entries.begin_at(1);
         if (part.capacity() > 0) part = std::vector<std::byte>();
     }
@@ -30597,6 +30808,9 @@ struct raft_record {
 
     std::uint64_t commit = 0;
     entry_run<Command> entries;
+    std::uint64_t cluster_id = 0;
+
+    std::chrono::nanoseconds promise{};
 
     friend bool operator==(const raft_record&, const raft_record&) = default;
 };
@@ -30609,9 +30823,63 @@ struct raft_snapshot {
     std::uint64_t log_term = 0;
     configuration members;
     std::vector<std::byte> state;
+    std::uint64_t cluster_id = 0;
+    std::chrono::nanoseconds promise{};
 
     friend bool operator==(const raft_snapshot&, const raft_snapshot&) = default;
 };
+
+namespace detail {
+
+inline constexpr unsigned version_2_kind = 0x80;
+inline constexpr std::uint64_t version_2_bit = std::uint64_t{1} << 63;
+
+inline std::chrono::nanoseconds read_promise(reader& r) {
+    const std::uint64_t count = r.varint();
+    if (count > max_index) (void)r.fail(decode_errc::out_of_range);
+    return std::chrono::nanoseconds(static_cast<std::int64_t>(std::min(count, max_index)));
+}
+
+inline std::uint64_t read_cluster_id(reader& r) {
+    const auto id = r.fixed<std::uint64_t>();
+    if (id == 0) (void)r.fail(decode_errc::invalid_value);
+    return id;
+}
+
+template <class Stored>
+void encode_ballot(writer& w, const Stored& x) {
+    w.fixed(x.disk);
+    w.varint(x.cluster_id == 0 ? x.term : x.term | version_2_bit);
+    w.string(x.vote);
+    if (x.cluster_id == 0) return;
+    w.fixed(x.cluster_id);
+    w.varint(static_cast<std::uint64_t>(x.promise.count()));
+}
+
+template <class Stored>
+void decode_ballot(reader& r, Stored& x) {
+    x.disk = r.fixed<std::uint64_t>();
+    const std::uint64_t term = r.varint();
+    x.term = term & ~version_2_bit;
+    x.vote = r.value<std::string>();
+    if (term == x.term) return;
+    x.cluster_id = read_cluster_id(r);
+    x.promise = read_promise(r);
+}
+
+template <class T>
+struct raft_versions {
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+
+    static std::uint8_t version_of(const T& x) noexcept { return x.cluster_id == 0 ? 1 : 2; }
+    static void encode(writer& w, const T& x, std::uint8_t  ) { codec<T>::encode(w, x); }
+    static std::expected<T, decode_error> decode(reader& r, std::uint8_t  ) {
+        return codec<T>::decode(r);
+    }
+};
+
+}
 
 }
 
@@ -30622,13 +30890,17 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
     using entries_codec = codec<coterie::consensus::entry_run<Command>>;
 
     static void encode(writer& w, const message& m) {
-        detail::number_run<77> head;
-        head.fixed(
-            static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) << 1 | (m.yes ? 1U : 0U)));
+        detail::number_run<85> head;
+        const bool has_id = m.cluster_id != 0;
+        head.fixed(static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) << 1 |
+                                             (m.yes ? 1U : 0U) |
+                                             (has_id ? consensus::detail::version_2_kind : 0U)));
+        if (has_id) head.fixed(m.cluster_id);
         head.fixed(m.cluster);
         head.fixed(m.disk);
         head.varint(m.term);
         for_each_number(m, [&head](std::uint64_t number) { head.varint(number); });
+        if (has_promise(m)) head.varint(static_cast<std::uint64_t>(m.promise.count()));
         w.raw(head.bytes());
         if (has_entries(m)) entries_codec::encode(w, m.entries);
         if (m.kind == kind::snapshot) w.bytes(m.part);
@@ -30640,16 +30912,19 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
     }
 
     static void decode_into(reader& r, message& m) {
-        const auto head = r.fixed<std::uint8_t>();
+        const unsigned first = r.fixed<std::uint8_t>();
+        const unsigned head = first & ~consensus::detail::version_2_kind;
         if (head >> 1 > static_cast<unsigned>(kind::proposal))
             return void(r.fail(decode_errc::invalid_value));
         m.kind = static_cast<kind>(head >> 1);
         m.yes = (head & 1) != 0;
+        m.cluster_id = head == first ? 0 : consensus::detail::read_cluster_id(r);
         m.cluster = r.fixed<std::uint64_t>();
         m.disk = r.fixed<std::uint64_t>();
         m.term = r.varint();
         m.clear();
         for_each_number(m, [&r](std::uint64_t& number) { number = r.varint(); });
+        if (has_promise(m)) m.promise = consensus::detail::read_promise(r);
         if (has_entries(m)) entries_codec::decode_into(r, m.entries);
         if (m.kind == kind::snapshot) {
             const auto part = r.bytes();
@@ -30658,6 +30933,9 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
     }
 
 private:
+    static bool has_promise(const message& m) noexcept {
+        return m.kind == kind::heartbeat_answer && m.cluster_id != 0;
+    }
     static bool has_entries(const message& m) noexcept {
         return m.kind == kind::append || m.kind == kind::proposal;
     }
@@ -30722,17 +31000,13 @@ struct coterie::codec<coterie::consensus::raft_record<Command>> {
     using record = coterie::consensus::raft_record<Command>;
 
     static void encode(writer& w, const record& x) {
-        w.fixed(x.disk);
-        w.varint(x.term);
-        w.string(x.vote);
+        consensus::detail::encode_ballot(w, x);
         w.varint(x.commit);
         codec<coterie::consensus::entry_run<Command>>::encode(w, x.entries);
     }
     static std::expected<record, decode_error> decode(reader& r) {
         record x;
-        x.disk = r.fixed<std::uint64_t>();
-        x.term = r.varint();
-        x.vote = r.value<std::string>();
+        consensus::detail::decode_ballot(r, x);
         x.commit = r.varint();
         if (std::max(x.term, x.commit) > coterie::consensus::max_index)
             (void)r.fail(decode_errc::out_of_range);
@@ -30746,9 +31020,7 @@ struct coterie::codec<coterie::consensus::raft_snapshot> {
     using snapshot = coterie::consensus::raft_snapshot;
 
     static void encode(writer& w, const snapshot& x) {
-        w.fixed(x.disk);
-        w.varint(x.term);
-        w.string(x.vote);
+        consensus::detail::encode_ballot(w, x);
         w.varint(x.index);
         w.varint(x.log_term);
         codec<coterie::consensus::configuration>::encode(w, x.members);
@@ -30756,9 +31028,7 @@ struct coterie::codec<coterie::consensus::raft_snapshot> {
     }
     static std::expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
-        x.disk = r.fixed<std::uint64_t>();
-        x.term = r.varint();
-        x.vote = r.value<std::string>();
+        consensus::detail::decode_ballot(r, x);
         x.index = r.varint();
         x.log_term = r.varint();
         if (std::max({x.term, x.index, x.log_term}) > coterie::consensus::max_index)
@@ -30769,6 +31039,18 @@ struct coterie::codec<coterie::consensus::raft_snapshot> {
         return r.result(std::move(x));
     }
 };
+
+template <coterie::encodable Command>
+struct coterie::versioned_codec<coterie::consensus::raft_message<Command>>
+    : coterie::consensus::detail::raft_versions<coterie::consensus::raft_message<Command>> {};
+
+template <coterie::encodable Command>
+struct coterie::versioned_codec<coterie::consensus::raft_record<Command>>
+    : coterie::consensus::detail::raft_versions<coterie::consensus::raft_record<Command>> {};
+
+template <>
+struct coterie::versioned_codec<coterie::consensus::raft_snapshot>
+    : coterie::consensus::detail::raft_versions<coterie::consensus::raft_snapshot> {};
 
 // <coterie/consensus/raft_mistake.hpp>
 namespace coterie::inline v0::consensus {
@@ -30832,83 +31114,6 @@ enum class raft_mistake : std::uint8_t {
 
 struct no_mistakes {
     [[nodiscard]] static constexpr bool has(raft_mistake  ) noexcept { return false; }
-};
-
-}
-
-// <coterie/consensus/raft_options.hpp>
-namespace coterie::inline v0::consensus {
-
-struct raft_identity {
-    std::string name;
-
-    std::uint64_t cluster = 0;
-
-    std::uint64_t boot = 0;
-
-    std::vector<std::string> first_voters{};
-
-    std::string election_rule{};
-
-    std::string commit_rule{};
-
-};
-
-enum class lost_disk : std::uint8_t {
-    refused,
-    relearns,
-};
-
-struct raft_options {
-
-    std::chrono::nanoseconds election_timeout = std::chrono::seconds(1);
-
-    std::chrono::nanoseconds heartbeat_interval = std::chrono::milliseconds(100);
-
-    std::uint32_t max_drift_ppm = 10'000;
-
-    std::chrono::nanoseconds hibernate_after = std::chrono::nanoseconds(0);
-
-    bool pre_vote = true;
-    bool check_quorum = true;
-
-    bool leases = true;
-    bool steps_down_when_removed = true;
-
-    bool checks_changes = true;
-    lost_disk on_lost_disk = lost_disk::refused;
-
-    std::size_t max_command_bytes = std::size_t{8} << 20;
-
-    std::size_t max_message_bytes = std::size_t{64} << 10;
-
-    std::size_t max_in_flight = 256;
-
-    std::size_t max_in_flight_bytes = std::size_t{4} << 20;
-
-    std::size_t max_uncommitted_bytes = std::size_t{32} << 20;
-    std::size_t max_reads = 65'536;
-
-    std::size_t max_snapshot_bytes = std::size_t{1} << 30;
-
-    std::size_t snapshot_part_bytes = std::size_t{256} << 10;
-
-    std::uint64_t kept_entries = 4'096;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (heartbeat_interval.count() <= 0) return "heartbeat_interval: expected more than 0";
-        if (election_timeout / 2 < heartbeat_interval || election_timeout > std::chrono::hours(24))
-            return "election_timeout: expected twice heartbeat_interval to a day";
-        if (max_drift_ppm >= 500'000) return "max_drift_ppm: expected less than 500000";
-        if (max_command_bytes == 0) return "max_command_bytes: expected more than 0";
-        if (max_message_bytes == 0) return "max_message_bytes: expected more than 0";
-        if (max_in_flight == 0) return "max_in_flight: expected more than 0";
-        if (max_in_flight_bytes == 0) return "max_in_flight_bytes: expected more than 0";
-        if (max_uncommitted_bytes == 0) return "max_uncommitted_bytes: expected more than 0";
-        if (max_snapshot_bytes == 0) return "max_snapshot_bytes: expected more than 0";
-        if (snapshot_part_bytes == 0) return "snapshot_part_bytes: expected more than 0";
-        return nullptr;
-    }
 };
 
 }
@@ -31085,6 +31290,8 @@ public:
 
     [[nodiscard]] bool is_hibernating() const noexcept { return is_hibernating_; }
 
+    [[nodiscard]] std::uint64_t cluster_id() const noexcept { return cluster_id_; }
+
     [[nodiscard]] raft_status status() const;
 
     result<std::uint64_t> propose(std::span<const Command> commands, steady_time now, output& out);
@@ -31144,6 +31351,7 @@ public:
 
     void refuse_snapshot() noexcept { arriving_ = {}; }
 
+    void run_on(const host_traits& host);
     void start(steady_time now, output& out);
     result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
     void tick(steady_time now, output& out);
@@ -31152,6 +31360,9 @@ public:
     void replay(persist_token token, const record& r);
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
+    void met(const std::string& peer, steady_time now, output& out) {
+        if (find(peer) != nobody) wake(now, out);
+    }
 
 private:
     using nanoseconds = std::chrono::nanoseconds;
@@ -31160,6 +31371,10 @@ private:
 
     static constexpr std::size_t max_members_bytes = std::size_t{64} << 10;
     static constexpr std::size_t most_writes = 1'024;
+
+    static constexpr bool is_mutant = !std::same_as<Mistakes, no_mistakes>;
+
+    static constexpr bool checks_commands = !requires { Event::looks_by_itself; };
 
     struct write {
         persist_token token;
@@ -31171,6 +31386,7 @@ private:
         steady_time began;
         quorum::node_set answered;
         std::uint64_t commit = 0;
+        nanoseconds promise{};
     };
 
     struct waiting_read {
@@ -31204,7 +31420,16 @@ private:
 
     [[nodiscard]] std::uint64_t last_index() const noexcept { return log_.next() - 1; }
     [[nodiscard]] std::size_t find(std::string_view name) const noexcept;
-    result<std::size_t> check_sender(const std::string& from, const message& m, output& out);
+    [[nodiscard]] static bool is_vote_request(const message& m) noexcept {
+        return m.kind == raft_kind::pre_vote || m.kind == raft_kind::vote;
+    }
+    [[nodiscard]] static bool is_from_leader(const message& m) noexcept {
+        return m.kind == raft_kind::append || m.kind == raft_kind::heartbeat ||
+               m.kind == raft_kind::snapshot || m.kind == raft_kind::campaign_now;
+    }
+    void check_invariants() const noexcept;
+    result<std::size_t> check_sender(const std::string& from, const message& m, steady_time now,
+                                     output& out);
     [[nodiscard]] result<void> check_message(const std::string& from, std::size_t peer,
                                              const message& m) const;
     result<void> take(const std::string& from, std::size_t peer, const message& m, steady_time now,
@@ -31229,6 +31454,17 @@ private:
             out.events.emplace_back(Event(std::move(e)), after);
     }
 
+    void tick_leader(steady_time now, output& out);
+
+    void save_identity(steady_time now, output& out);
+    void draw_cluster_id(steady_time now, output& out);
+    [[nodiscard]] bool may_draw_cluster_id(std::uint64_t shared_index) const noexcept;
+    [[nodiscard]] bool is_own_cluster(const std::string& from, const message& m) const noexcept;
+    void learn_identity(std::size_t peer, const message& m, steady_time now, output& out);
+    void refuse_cluster(const std::string& from, const message& m, steady_time now, output& out);
+    bool has_reverted(const std::string& leader, const message& m, output& out);
+    void introduce(const std::string& to, steady_time now, output& out);
+
     void add_write();
     record& begin_record(output& out);
     void save_ballot(output& out);
@@ -31244,6 +31480,9 @@ private:
     void set_leader(const std::string& leader, output& out);
     void wait_for_leader(steady_time now);
     [[nodiscard]] bool has_promised(const std::string& candidate, steady_time now) const noexcept;
+    [[nodiscard]] nanoseconds own_promise() const noexcept {
+        return options_.leases ? options_.election_timeout : nanoseconds(0);
+    }
 
     [[nodiscard]] bool may_campaign() const noexcept;
     [[nodiscard]] bool is_alone() const noexcept;
@@ -31258,12 +31497,15 @@ private:
     void begin_progress(std::size_t peer, steady_time now);
     bool hand_over_to(std::size_t peer, output& out);
 
+    result<std::size_t> check_commands(std::span<const Command> commands);
+    result<std::uint64_t> append_commands(std::span<const Command> commands, std::size_t bytes,
+                                          steady_time now, output& out);
+    [[nodiscard]] bool is_stalled(steady_time now) const;
     template <class Push>
     std::uint64_t append_own(Push&& push, steady_time now, output& out);
     [[nodiscard]] result<void> check_entries(const message& m) const;
     result<void> take_append(const std::string& from, const message& m, steady_time now,
                              output& out);
-    void append_new(const message& m, output& out);
     result<void> take_append_answer(std::size_t peer, const message& m, steady_time now,
                                     output& out);
     void take_refusal(std::size_t peer, const message& m, steady_time now, output& out);
@@ -31291,7 +31533,12 @@ private:
     void fail_reads(output& out);
     void expire_reads(steady_time now, output& out);
     result<void> take_read(const std::string& from, const message& m, steady_time now, output& out);
-    result<void> take_read_answer(const message& m, output& out);
+    void ask_leader(steady_time now, output& out);
+    result<void> take_read_answer(const message& m, steady_time now, output& out);
+
+    [[nodiscard]] bool is_certain(const waiting_read& r) const noexcept {
+        return r.is_confirmed && r.index <= commit_;
+    }
     [[nodiscard]] nanoseconds shortened(nanoseconds by_my_clock) const noexcept;
     [[nodiscard]] bool has_lease(steady_time now) const noexcept;
     [[nodiscard]] std::uint64_t clock_value(steady_time now) const noexcept {
@@ -31300,7 +31547,8 @@ private:
 
     [[nodiscard]] bool has_applied_all() const noexcept { return applied_ == last_index(); }
     [[nodiscard]] bool may_hibernate(steady_time now) const noexcept;
-    void take_agreement(std::size_t peer, const message& m) noexcept;
+    void take_agreement(std::size_t peer, const message& m, steady_time now, output& out);
+    void wake_voters(output& out);
     void wake(steady_time now, output& out);
 
     [[nodiscard]] const configuration& counted_members() const noexcept;
@@ -31311,6 +31559,8 @@ private:
     [[nodiscard]] bool has_lost_disk() const noexcept;
     [[nodiscard]] configuration members_with_disks() const;
     result<void> check_change() const;
+    [[nodiscard]] bool is_down(const std::string& name, steady_time now) const noexcept;
+    [[nodiscard]] result<void> check_responding(const configuration& next, steady_time now) const;
     std::uint64_t append_members(configuration members, steady_time now, output& out);
     void change_by_itself(steady_time now, output& out);
     bool relearn(const peer_progress& p, steady_time now, output& out);
@@ -31320,13 +31570,18 @@ private:
     [[nodiscard]] result<void> check_part(const message& m) const;
     result<void> take_snapshot(const std::string& from, const message& m, steady_time now,
                                output& out);
-    result<void> take_snapshot_answer(std::size_t peer, const message& m, output& out);
+    result<void> take_snapshot_answer(std::size_t peer, const message& m, steady_time now,
+                                      output& out);
 
     raft_identity identity_;
     raft_options options_;
     rng random_;
+    std::uint64_t start_number_ = 0;
+    detail::command_check check_;
 
     std::uint64_t disk_ = 0;
+    std::uint64_t cluster_id_ = 0;
+    nanoseconds stored_promise_{};
     std::uint64_t term_ = 0;
     std::string vote_;
     entry_run<Command> log_;
@@ -31335,6 +31590,7 @@ private:
     persist_token last_token_ = 0;
     persist_token durable_token_ = 0;
     persist_token ballot_token_ = 0;
+    persist_token identity_token_ = 0;
     std::uint64_t durable_ = 0;
     std::vector<write> writes_;
     detail::record_positions positions_;
@@ -31355,6 +31611,14 @@ private:
     steady_time silent_since_;
     steady_time election_at_;
     steady_time promised_until_ = steady_time::min();
+    steady_time led_until_ = steady_time::min();
+    std::uint64_t verified_ = 0;
+    std::uint64_t lost_until_ =
+        0;
+    std::uint64_t reverted_term_ =
+        ~std::uint64_t{0};
+    std::uint64_t skipped_terms_ = 0;
+    steady_time report_stranger_at_ = steady_time::min();
     quorum::node_set granted_;
     quorum::node_set refused_;
     std::uint64_t extra_votes_ = 0;
@@ -31372,7 +31636,11 @@ private:
     round proving_;
     steady_time led_from_ =
         steady_time::min();
-    bool has_handed_over_ = false;
+    nanoseconds lease_{};
+
+    std::uint64_t handed_over_at_ = 0;
+    unsigned stall_timeouts_ =
+        4;
     std::string successor_;
     steady_time transfer_ends_at_;
     std::size_t waiting_bytes_ = 0;
@@ -31382,6 +31650,9 @@ private:
 
     std::vector<waiting_read> reads_;
     std::uint64_t last_read_ = 0;
+    std::uint64_t asked_read_ =
+        0;
+    steady_time asked_at_;
     std::uint64_t clock_base_ = 0;
     std::uint64_t fresh_clock_ = 0;
     std::uint64_t fresh_commit_ = 0;
@@ -31498,6 +31769,7 @@ struct session_command {
     std::uint64_t client = 0;
 
     std::uint64_t sequence = 0;
+
     std::uint64_t acknowledged = 0;
 
     Command command{};
@@ -31739,6 +32011,8 @@ enum class replicated_event_kind : std::uint8_t {
     disk_lost,
     majority_forced,
     applied,
+    other_cluster,
+    log_reverted,
 };
 
 template <class Answer>
@@ -31767,6 +32041,8 @@ private:
             case raft_event::kind::members_changed: return kind::members_changed;
             case raft_event::kind::disk_lost: return kind::disk_lost;
             case raft_event::kind::majority_forced: return kind::majority_forced;
+            case raft_event::kind::other_cluster: return kind::other_cluster;
+            case raft_event::kind::log_reverted: return kind::log_reverted;
             default: return kind::leader_changed;
         }
     }
@@ -31776,11 +32052,13 @@ struct replicated_status {
     raft_status raft;
     std::size_t under_way = 0;
     std::size_t sessions = 0;
+    std::uint64_t unreadable_snapshots = 0;
 
     void append_to(std::string& out) const {
         raft.append_to(out);
         append_field(out, "under_way", under_way);
         append_field(out, "sessions", sessions);
+        append_field(out, "unreadable_snapshots", unreadable_snapshots);
     }
 };
 
@@ -31844,6 +32122,7 @@ public:
     [[nodiscard]] std::expected<void, decode_error> try_restore(persist_token token,
                                                                 const snapshot& s);
 
+    void run_on(const host_traits& host);
     void start(steady_time now, output& out);
     result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
     void tick(steady_time now, output& out);
@@ -31852,6 +32131,7 @@ public:
     void replay(persist_token token, const record& r) { raft_.replay(token, r); }
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
+    void met(const std::string& peer, steady_time now, output& out) { raft_.met(peer, now, out); }
 
 private:
     using entry = session_command<typename Machine::command>;
@@ -31886,19 +32166,29 @@ private:
     std::optional<raft_errc> pass_on(std::span<const entry> entries, steady_time now, output& out);
 
     [[nodiscard]] std::vector<std::byte> encode_state() const;
+    [[nodiscard]] static std::expected<std::pair<session_table<answer>, Machine>, decode_error>
+    decode_state(std::span<const std::byte> state);
     [[nodiscard]] std::expected<void, decode_error> load_state(std::span<const std::byte> state);
+    bool is_readable(std::span<const std::byte> own_state);
     void save_if_long(steady_time now, output& out);
 
     void pass_time(steady_time now, output& out);
 
     replicated_options options_;
     raft_type raft_;
-    rng random_;
+    std::string name_;
+    std::uint64_t boot_;
+    rng random_{0};
+    detail::command_check check_;
     Machine machine_;
     session_table<answer> sessions_;
 
     std::size_t applied_bytes_ = 0;
     std::size_t snapshot_bytes_ = 0;
+    bool has_used_options_ = false;
+    bool is_unreadable_ = false;
+    std::uint64_t unreadable_snapshots_ = 0;
+    std::uint64_t unreadable_at_ = 0;
 
     std::vector<request> requests_;
     std::size_t begin_ = 0;
@@ -31924,6 +32214,122 @@ private:
 
 }
 
+// <coterie/consensus/detail/raft_cluster.hpp>
+namespace coterie::inline v0::consensus {
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::save_identity(steady_time now, output& out) {
+
+    const bool is_over = now >= saturating_add(started_at_, stored_promise_);
+    stored_promise_ = is_over ? own_promise() : std::max(stored_promise_, own_promise());
+    save_ballot(out);
+    record& r = out.records.back().record;
+    r.disk = disk_;
+    r.cluster_id = cluster_id_;
+    if (cluster_id_ != 0) r.promise = stored_promise_;
+    identity_token_ = last_token_;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::draw_cluster_id(steady_time now, output& out) {
+    cluster_id_ = rng(start_number_, "cluster", term_)() | 1;
+    save_identity(now, out);
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::may_draw_cluster_id(std::uint64_t shared_index) const noexcept {
+    return cluster_id_ == 0 && disk_ != 0 &&
+           std::all_of(peers_.begin(), peers_.end(), [&](const peer_progress& p) {
+               return p.name == identity_.name || (p.reads_version_2 && p.match >= shared_index);
+           });
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::is_own_cluster(const std::string& from, const message& m) const noexcept {
+    if (m.cluster != identity_.cluster) return false;
+
+    if (m.cluster_id == cluster_id_ || last_index() == 0) return true;
+
+    if (cluster_id_ == 0)
+        return m.disk != 0 && detail::disk_number(latest_members(), from) == m.disk;
+
+    const bool is_empty = is_vote_request(m) && m.index == 0;
+    return m.cluster_id == 0 && (is_empty || !is_for_followers(m.kind));
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::learn_identity(std::size_t peer, const message& m, steady_time now,
+                                         output& out) {
+    if (peer != nobody) {
+        peer_progress& p = peers_[peer];
+        if (m.kind == raft_kind::heartbeat_answer)
+            p.reads_version_2 = m.clock >= detail::version_2_bit;
+
+        if (m.term >= term_ && m.disk != 0 && m.disk != p.disk &&
+            detail::disk_number(counted_members(), p.name) == 0 &&
+            std::exchange(p.disk, m.disk) != 0)
+            begin_progress(peer, now);
+    }
+    if (m.cluster_id == cluster_id_ || m.cluster_id == 0) return;
+    if (last_index() == 0 && !is_from_leader(m)) return;
+    cluster_id_ = m.cluster_id;
+    save_identity(now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::refuse_cluster(const std::string& from, const message& m, steady_time now,
+                                         output& out) {
+    if (is_for_followers(m.kind) && from != identity_.name) introduce(from, now, out);
+    if (m.cluster == identity_.cluster && m.cluster_id == 0) return;
+    const std::size_t peer = find(from);
+    steady_time& next = peer == nobody ? report_stranger_at_ : peers_[peer].report_at;
+    if (now < next) return;
+    next = saturating_add(now, options_.election_timeout);
+    tell({.what = raft_event::kind::other_cluster, .node = from}, out);
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::has_reverted(const std::string& leader, const message& m, output& out) {
+    if (m.term == reverted_term_) return true;
+    if (m.kind != raft_kind::append || m.index > commit_) return false;
+    const std::uint64_t index = std::min(m.index + m.entries.size(), commit_);
+    const std::uint64_t term = index == m.index ? m.log_term : m.entries.term_at(index);
+    if (index + 1 < log_.first() ? term <= base_term_ : term == term_of(index)) return false;
+    reverted_term_ = m.term;
+    tell({.what = raft_event::kind::log_reverted, .index = commit_, .node = leader}, out);
+    return true;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::introduce(const std::string& to, steady_time now, output& out) {
+    message& m = send(to, raft_kind::heartbeat_answer, out);
+    m.term = 0;
+    m.clock = clock_value(now);
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
+
+// <coterie/core/detail/start_number.hpp>
+namespace coterie::inline v0::detail {
+
+[[nodiscard]] inline std::uint64_t start_number(std::string_view name, std::uint64_t boot,
+                                                steady_time now) noexcept {
+    std::byte drawn[sizeof boot] = {};
+    if (boot == 0 && system_entropy::fill(drawn).has_value())
+        boot = load<std::uint64_t, std::endian::little>(drawn);
+    return rng(boot, name, static_cast<std::uint64_t>(now.time_since_epoch().count()))() | 1;
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
+
 // <coterie/consensus/raft_details.hpp>
 namespace coterie::inline v0::consensus {
 
@@ -31938,6 +32344,26 @@ basic_raft<C, E, M>::basic_raft(raft_identity identity, raft_options options)
     constexpr std::size_t most = ~std::size_t{0} / 2;
     options_.max_snapshot_bytes = std::min(options_.max_snapshot_bytes, most);
     options_.max_uncommitted_bytes = std::min(options_.max_uncommitted_bytes, most / 2);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::run_on(const host_traits& host) {
+    if (identity_.boot == 0) identity_.boot = host.boot;
+    random_ = rng(identity_.boot, "raft " + identity_.name);
+    check_.run_on(host, options_);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::check_invariants() const noexcept {
+    if (is_mutant) return;
+    COTERIE_ASSERT(log_.first() <= applied_ + 1 && applied_ <= commit_ && commit_ <= last_index());
+    COTERIE_ASSERT(durable_ <= last_index());
+    COTERIE_ASSERT(acknowledged_.size() == peers_.size());
+    COTERIE_ASSERT(role_ == raft_role::leader || successor_.empty());
+    COTERIE_ASSERT(role_ != raft_role::leader ||
+                   (first_of_term_ <= last_index() && !vote_.empty()));
+    COTERIE_ASSERT(role_ != raft_role::candidate || (leader_.empty() && vote_ == identity_.name));
+    COTERIE_ASSERT(!is_hibernating_ || (reads_.empty() && successor_.empty()));
 }
 
 template <replicable C, class E, class M>
@@ -31957,8 +32383,12 @@ std::size_t basic_raft<C, E, M>::find(std::string_view name) const noexcept {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::start(steady_time now, output& out) {
     started_at_ = now;
-    clock_base_ = random_() >> 2;
-    last_read_ = random_() >> 2;
+    start_number_ = rng(coterie::detail::start_number(identity_.name, identity_.boot, now), "raft",
+                        last_token_)() |
+                    1;
+
+    clock_base_ = (random_() ^ start_number_) >> 2 | detail::version_2_bit;
+    last_read_ = (random_() ^ start_number_) >> 2;
 
     if (applied_ == 0 && !identity_.first_voters.empty()) {
         std::vector<std::string> voters = identity_.first_voters;
@@ -31968,13 +32398,15 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
                     .election_rule = identity_.election_rule,
                     .commit_rule = identity_.commit_rule};
     }
-    if (last_token_ == 0) {
-        disk_ = identity_.boot;
-        if (disk_ != 0) save_ballot(out);
-    } else if (options_.leases && !M::has(raft_mistake::lease_forgotten)) {
 
-        promised_until_ = saturating_add(now, options_.election_timeout);
-    }
+    if (last_token_ != 0 && !M::has(raft_mistake::lease_forgotten))
+        promised_until_ = saturating_add(now, std::max(stored_promise_, own_promise()));
+
+    if (disk_ != 0 && last_index() > 0) skipped_terms_ = start_number_ >> 48;
+    const bool is_new_disk = disk_ == 0 && !M::has(raft_mistake::empty_disk_votes);
+    if (is_new_disk) disk_ = start_number_;
+    if (is_new_disk || (cluster_id_ != 0 && stored_promise_ < own_promise()))
+        save_identity(now, out);
     durable_ = last_index();
     waiting_bytes_ = detail::bytes_between(log_, commit_ + 1, log_.next());
     use_members(now);
@@ -31982,6 +32414,7 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
     if (is_alone()) election_at_ = now;
     if (arriving_.is_installed) tell({.what = raft_event::kind::snapshot_ready}, out);
     if (commit_ > applied_) tell({.what = raft_event::kind::committed, .index = commit_}, out);
+    check_invariants();
 }
 
 template <replicable C, class E, class M>
@@ -31989,8 +32422,7 @@ auto basic_raft<C, E, M>::send(const std::string& to, raft_kind kind, output& ou
                                persist_token after) -> message& {
     auto& sent = out.messages.add();
     sent.to = to;
-
-    sent.after = durable_token_ == 0 && last_token_ > 0 ? std::max<persist_token>(after, 1) : after;
+    sent.after = identity_token_ > durable_token_ ? std::max(after, identity_token_) : after;
     sent.via = kind == raft_kind::append || kind == raft_kind::snapshot ? channel::stream
                                                                         : channel::datagram;
     message& m = sent.message;
@@ -31998,15 +32430,19 @@ auto basic_raft<C, E, M>::send(const std::string& to, raft_kind kind, output& ou
     m.kind = kind;
     m.yes = false;
     m.cluster = identity_.cluster;
+    m.cluster_id = cluster_id_;
     m.disk = disk_;
     m.term = term_;
     return m;
 }
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m, output& out)
-    -> result<std::size_t> {
-    if (m.cluster != identity_.cluster) return std::unexpected(raft_errc::other_cluster);
+auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m, steady_time now,
+                                       output& out) -> result<std::size_t> {
+    if (!is_own_cluster(from, m)) {
+        refuse_cluster(from, m, now, out);
+        return std::unexpected(raft_errc::other_cluster);
+    }
     const std::size_t peer = find(from);
     const bool is_self = peer == nobody ? from == identity_.name : peer == self_;
     if (m.term > max_index || m.index > max_index || is_self)
@@ -32014,9 +32450,14 @@ auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m
     if (peer == nobody || m.disk == 0) return peer;
     peer_progress& p = peers_[peer];
 
-    if (p.disk == m.disk || is_for_followers(m.kind) || M::has(raft_mistake::empty_disk_votes) ||
-        counted_members().disk_of(p.name) == nullptr)
+    if (p.disk == m.disk || is_for_followers(m.kind) ||
+        detail::disk_number(counted_members(), p.name) == 0)
         return peer;
+
+    const bool is_fresh = m.kind == raft_kind::heartbeat_answer && m.number > p.match_round;
+    if (role_ == raft_role::leader &&
+        (m.term < term_ || ((p.match > 0 || p.match_round > 0) && !is_fresh)))
+        return std::unexpected(raft_errc::lost_disk);
     if (std::exchange(p.new_disk, m.disk) == 0)
         tell({.what = raft_event::kind::disk_lost, .node = p.name}, out);
     return std::unexpected(raft_errc::lost_disk);
@@ -32057,16 +32498,24 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, steady_time now,
                                   output& out) -> result<void> {
-    const result<std::size_t> peer = check_sender(from, m, out);
+    const result<std::size_t> peer = check_sender(from, m, now, out);
     if (!peer.has_value()) return refuse(peer.error());
-    if (m.term < term_) return take_outdated(from, *peer, m, now, out);
-    if (const auto good = check_message(from, *peer, m); !good.has_value())
-        return refuse(good.error());
-
-    if (*peer != nobody && m.disk != 0 && m.disk != peers_[*peer].disk &&
-        counted_members().disk_of(from) == nullptr) {
-        if (std::exchange(peers_[*peer].disk, m.disk) != 0) begin_progress(*peer, now);
+    const bool is_current = m.term >= term_;
+    if (is_current) {
+        if (const auto good = check_message(from, *peer, m); !good.has_value())
+            return refuse(good.error());
+        if (is_from_leader(m) && has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
     }
+    const bool is_introduction = m.kind == raft_kind::heartbeat_answer && m.term == 0;
+    if (is_current || is_introduction) learn_identity(*peer, m, now, out);
+    if (is_introduction) return {};
+    if (*peer != nobody && is_vote_request(m)) {
+
+        const bool was_hibernating = is_hibernating_;
+        wake(now, out);
+        if (was_hibernating && m.kind == raft_kind::pre_vote) return {};
+    }
+    if (!is_current) return take_outdated(from, *peer, m, now, out);
     if (m.term > term_) {
         switch (m.kind) {
             case raft_kind::pre_vote: break;
@@ -32075,6 +32524,7 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
                 break;
             case raft_kind::vote:
                 if (!m.yes && has_promised(from, now)) return {};
+                if (from == leader_) promised_until_ = steady_time::min();
                 follow(m.term, {}, now, out);
                 break;
             case raft_kind::append:
@@ -32083,15 +32533,15 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
             default: follow(m.term, {}, now, out);
         }
     }
-    return take(from, *peer, m, now, out);
+    const result<void> taken = take(from, *peer, m, now, out);
+    check_invariants();
+    return taken;
 }
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const message& m,
                                steady_time now, output& out) -> result<void> {
-    const bool is_from_leader = m.kind == raft_kind::append || m.kind == raft_kind::heartbeat ||
-                                m.kind == raft_kind::snapshot || m.kind == raft_kind::campaign_now;
-    if (is_from_leader) hear_leader(from, now, out);
+    if (is_from_leader(m)) hear_leader(from, now, out);
     const bool is_for_leader = m.kind == raft_kind::append_answer ||
                                m.kind == raft_kind::heartbeat_answer ||
                                m.kind == raft_kind::snapshot_answer;
@@ -32111,7 +32561,7 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
             const std::uint64_t asked_term =
                 m.kind == raft_kind::pre_vote_answer && m.yes ? term_ + 1 : term_;
 
-            const bool is_for_me = !m.yes || last_index() > 0 || m.number == disk_;
+            const bool is_for_me = !m.yes || m.number == disk_;
             if (is_asked && is_for_me && m.term == asked_term) count_vote(peer, m.yes, now, out);
             return {};
         }
@@ -32120,13 +32570,22 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
         case raft_kind::heartbeat: take_heartbeat(from, m, now, out); return {};
         case raft_kind::heartbeat_answer: take_heartbeat_answer(peer, m, now, out); return {};
         case raft_kind::snapshot: return take_snapshot(from, m, now, out);
-        case raft_kind::snapshot_answer: return take_snapshot_answer(peer, m, out);
+        case raft_kind::snapshot_answer: return take_snapshot_answer(peer, m, now, out);
         case raft_kind::campaign_now:
-            if (may_campaign()) begin_election(raft_role::candidate, true, now, out);
+
+            if (may_campaign() && m.index == last_index())
+                begin_election(raft_role::candidate, true, now, out);
             return {};
         case raft_kind::read: return take_read(from, m, now, out);
-        case raft_kind::read_answer: return take_read_answer(m, out);
-        case raft_kind::proposal: (void)propose(m.entries.commands(), now, out); return {};
+        case raft_kind::read_answer: return take_read_answer(m, now, out);
+        case raft_kind::proposal: {
+
+            const std::size_t bytes =
+                detail::bytes_between(m.entries, m.entries.first(), m.entries.next());
+            if (!append_commands(m.entries.commands(), bytes, now, out).has_value())
+                ++refused_proposals_;
+            return {};
+        }
     }
     return refuse(raft_errc::contradiction);
 }
@@ -32159,39 +32618,56 @@ auto basic_raft<C, E, M>::take_outdated(const std::string& from, std::size_t pee
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::tick(steady_time now, output& out) {
-    if (role_ == raft_role::leader) {
-        if (is_hibernating_) return;
-        const bool is_alone = now >= saturating_add(quorum_at_, options_.election_timeout);
-        if (is_alone && (options_.check_quorum || options_.leases))
-            return follow(term_, {}, now, out);
-        if (!successor_.empty() && now >= transfer_ends_at_) successor_.clear();
-        if (now >= heartbeat_at_) {
-            send_heartbeats(now, out);
-            change_by_itself(now, out);
-        }
-        return;
-    }
     expire_reads(now, out);
-    if (now < election_at_) return;
-
-    if (options_.leases && now < promised_until_ && !is_alone()) {
-        election_at_ = promised_until_;
+    if (role_ == raft_role::leader) {
+        tick_leader(now, out);
+    } else if (now < election_at_) {
         return;
-    }
-    if (may_campaign()) {
+    } else if (now < promised_until_ && !is_alone()) {
+        election_at_ = promised_until_;
+    } else if (may_campaign()) {
         begin_election(options_.pre_vote ? raft_role::pre_candidate : raft_role::candidate, false,
                        now, out);
     } else {
+        follow(term_, {}, now, out);
         wait_for_leader(now);
+        wake_voters(out);
     }
+    check_invariants();
+    COTERIE_ASSERT(is_mutant || next_deadline().value_or(steady_time::max()) >= now);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
+    if (is_hibernating_) return;
+    if (options_.check_quorum || options_.leases) {
+        if (now >= saturating_add(quorum_at_, options_.election_timeout))
+            return follow(term_, {}, now, out);
+        if (is_stalled(now)) {
+
+            follow(term_, {}, now, out);
+            election_at_ =
+                saturating_add(election_at_, stall_timeouts_ * options_.election_timeout);
+            stall_timeouts_ = std::min(2 * stall_timeouts_, 1'024U);
+            return;
+        }
+    }
+    if (now >= transfer_ends_at_) successor_.clear();
+
+    if (options_.leases && successor_.empty() && handed_over_at_ == last_index())
+        (void)append_own([this](entry_run<C>& log) { log.push_nothing(term_); }, now, out);
+    if (now < heartbeat_at_) return;
+    send_heartbeats(now, out);
+    change_by_itself(now, out);
 }
 
 template <replicable C, class E, class M>
 std::optional<steady_time> basic_raft<C, E, M>::next_deadline() const noexcept {
     steady_time next = role_ == raft_role::leader ? heartbeat_at_ : election_at_;
-    if (role_ != raft_role::leader)
-        for (const waiting_read& r : reads_)
-            if (!r.is_confirmed) next = std::min(next, r.ends_at);
+
+    const auto open = std::find_if(reads_.begin(), reads_.end(),
+                                   [this](const waiting_read& r) { return !is_certain(r); });
+    if (open != reads_.end()) next = std::min(next, open->ends_at);
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
@@ -32212,14 +32688,18 @@ raft_status basic_raft<C, E, M>::status() const {
                   .refused_messages = refused_messages_,
                   .refused_proposals = refused_proposals_,
                   .too_large_snapshots = too_large_snapshots_,
-                  .snapshots_installed = snapshots_installed_};
+                  .snapshots_installed = snapshots_installed_,
+                  .cluster_id = cluster_id_,
+                  .is_hibernating = is_hibernating_};
     members_.append_to(s.members);
     if (role_ != raft_role::leader) return s;
 
-    steady_time latest = std::max(quorum_at_, heartbeat_at_ - options_.heartbeat_interval);
+    steady_time latest = quorum_at_;
+    if (!is_hibernating_) latest = std::max(latest, heartbeat_at_ - options_.heartbeat_interval);
     for (const peer_progress& p : peers_) latest = std::max(latest, p.heard_at);
-    s.has_quorum = latest < saturating_add(quorum_at_, 3 * options_.heartbeat_interval);
-    s.has_lease = has_lease(latest);
+    s.has_quorum =
+        is_hibernating_ || latest < saturating_add(quorum_at_, 3 * options_.heartbeat_interval);
+    s.has_lease = !is_hibernating_ && has_lease(latest);
     for (std::size_t i = 0; i < peers_.size(); ++i) {
         const peer_progress& p = peers_[i];
         if (i == self_) continue;
@@ -32242,10 +32722,11 @@ void basic_raft<C, E, M>::add_write() {
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::begin_record(output& out) -> record& {
-    if (out.records.empty() || out.records.back().token != last_token_) {
+    if (writes_.empty() || out.records.empty() || out.records.back().token != last_token_) {
         auto& request = out.records.add();
         request.token = ++last_token_;
-        request.record.disk = last_token_ == 1 ? disk_ : 0;
+        request.record.disk = request.record.cluster_id = 0;
+        request.record.promise = {};
         request.record.entries.begin_at(1);
         add_write();
     }
@@ -32278,6 +32759,7 @@ void basic_raft<C, E, M>::save_entries(std::uint64_t begin, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::cut(std::uint64_t next) noexcept {
     if (next >= log_.next()) return;
+    COTERIE_ASSERT(is_mutant || (role_ == raft_role::follower && next > commit_));
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, next, log_.next()));
     log_.truncate(next);
     if (M::has(raft_mistake::overwritten_append_counts)) return;
@@ -32307,6 +32789,8 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::restore(persist_token token, const snapshot& s) {
     last_token_ = durable_token_ = token;
     disk_ = s.disk;
+    cluster_id_ = s.cluster_id;
+    stored_promise_ = s.promise;
     term_ = s.term;
     vote_ = s.vote;
     log_.begin_at(s.index + 1);
@@ -32324,6 +32808,10 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::replay(persist_token token, const record& r) {
     last_token_ = durable_token_ = token;
     if (r.disk != 0) disk_ = r.disk;
+    if (r.cluster_id != 0) {
+        cluster_id_ = r.cluster_id;
+        stored_promise_ = r.promise;
+    }
 
     if (r.term > term_ || (r.term == term_ && !r.vote.empty())) {
         term_ = r.term;
@@ -32346,7 +32834,9 @@ void basic_raft<C, E, M>::replay(persist_token token, const record& r) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::follow(std::uint64_t term, const std::string& leader, steady_time now,
                                  output& out) {
+    COTERIE_ASSERT(term >= term_);
     const bool is_new_term = term != term_;
+    if (is_new_term) verified_ = 0;
     if (is_new_term || role_ == raft_role::leader) fail_reads(out);
     if (is_new_term || M::has(raft_mistake::vote_cleared_in_term)) vote_.clear();
     term_ = term;
@@ -32363,11 +32853,15 @@ void basic_raft<C, E, M>::hear_leader(const std::string& from, steady_time now, 
     if (role_ != raft_role::follower || M::has(raft_mistake::vote_cleared_in_term))
         follow(term_, from, now, out);
     if (leader_.empty()) set_leader(from, out);
+    skipped_terms_ = 0;
     if (is_hibernating_) wait_for_leader(now);
     const nanoseconds patience = election_at_ - silent_since_;
     silent_since_ = now;
     election_at_ = saturating_add(now, patience);
-    promised_until_ = saturating_add(now, options_.election_timeout);
+    led_until_ = saturating_add(now, options_.election_timeout);
+    if (options_.leases) promised_until_ = std::max(promised_until_, led_until_);
+    if (stored_promise_ > own_promise() && now >= saturating_add(started_at_, stored_promise_))
+        save_identity(now, out);
 }
 
 template <replicable C, class E, class M>
@@ -32390,15 +32884,14 @@ void basic_raft<C, E, M>::wait_for_leader(steady_time now) {
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::has_promised(const std::string& candidate,
                                        steady_time now) const noexcept {
-    if (!options_.check_quorum && !options_.leases) return false;
     if (M::has(raft_mistake::lease_not_promised)) return false;
 
-    if (leader_.empty() && !options_.leases) return false;
-
     if (!leader_.empty() && leader_ == candidate) return false;
-    if (role_ == raft_role::leader)
-        return now < saturating_add(quorum_at_, options_.election_timeout);
-    return now < promised_until_;
+    if (now < promised_until_) return true;
+
+    if (leader_.empty() || (!options_.check_quorum && !options_.leases)) return false;
+    return now < (role_ == raft_role::leader ? saturating_add(quorum_at_, options_.election_timeout)
+                                             : led_until_);
 }
 
 }
@@ -32410,7 +32903,8 @@ template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::may_campaign() const noexcept {
     const bool is_voter =
         members_.counts(identity_.name) || counted_members().counts(identity_.name);
-    return is_voter && !has_lost_disk() && !arriving_.is_ready && term_ < max_index;
+    return is_voter && !has_lost_disk() && last_index() >= lost_until_ && !arriving_.is_ready &&
+           term_ < max_index;
 }
 
 template <replicable C, class E, class M>
@@ -32421,9 +32915,10 @@ bool basic_raft<C, E, M>::is_alone() const noexcept {
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::campaign(steady_time now, output& out) -> result<void> {
+    wake(now, out);
     if (role_ == raft_role::leader) return {};
     if (!may_campaign()) return std::unexpected(raft_errc::unknown_member);
-    if (options_.leases && has_promised(identity_.name, now))
+    if (now < promised_until_ && has_promised(identity_.name, now))
         return std::unexpected(raft_errc::leader_is_there);
     begin_election(options_.pre_vote ? raft_role::pre_candidate : raft_role::candidate, false, now,
                    out);
@@ -32434,6 +32929,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::begin_election(raft_role as, bool is_handed_over, steady_time now,
                                          output& out) {
     const bool is_real = as == raft_role::candidate;
+    COTERIE_ASSERT(role_ != raft_role::leader && term_ < max_index);
     ++elections_;
     role_ = as;
     granted_ = refused_ = {};
@@ -32442,7 +32938,8 @@ void basic_raft<C, E, M>::begin_election(raft_role as, bool is_handed_over, stea
     wait_for_leader(now);
     if (is_real) {
         fail_reads(out);
-        ++term_;
+        term_ = std::min(term_ + 1 + std::exchange(skipped_terms_, 0), max_index);
+        verified_ = 0;
         vote_ = identity_.name;
         save_ballot(out);
     }
@@ -32464,19 +32961,24 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_vote_request(const std::string& from, const message& m,
                                             steady_time now, output& out) -> result<void> {
     const bool is_real = m.kind == raft_kind::vote;
-    if (!is_real && m.term > term_ && has_promised(from, now)) return {};
 
-    const bool was_hibernating = is_hibernating_;
-    wake(now, out);
-    if (was_hibernating && !is_real) return {};
-    const bool is_free = vote_ == from || (vote_.empty() && leader_.empty()) ||
-                         (!is_real && m.term > term_) || M::has(raft_mistake::vote_not_checked);
+    const bool is_bound = !(is_real && m.yes) && has_promised(from, now);
+    if (is_bound && m.term > term_) return {};
+
+    const bool is_free =
+        (is_real ? leader_.empty() && (vote_.empty() || vote_ == from) : m.term > term_) ||
+        M::has(raft_mistake::vote_not_checked);
     const std::uint64_t log_term = term_of(last_index());
     bool is_complete = m.log_term > log_term || (m.log_term == log_term && m.index >= last_index());
     if (M::has(raft_mistake::vote_ignores_log)) is_complete = true;
     if (M::has(raft_mistake::vote_compares_length)) is_complete = m.index >= last_index();
-    const bool yes = is_free && is_complete && !has_lost_disk();
+    const bool yes =
+        is_free && !is_bound && is_complete && m.index >= lost_until_ && !has_lost_disk();
+
+    if (yes && m.index == 0 && disk_ != 0) introduce(from, now, out);
     if (yes && is_real) {
+        COTERIE_ASSERT(is_mutant || (m.term == term_ && role_ != raft_role::leader &&
+                                     role_ != raft_role::candidate));
         if (vote_ != from) {
             vote_ = from;
             save_ballot(out);
@@ -32536,6 +33038,7 @@ void basic_raft<C, E, M>::judge_election(steady_time now, output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::lead(steady_time now, output& out) {
+    COTERIE_ASSERT(is_mutant || (role_ == raft_role::candidate && vote_ == identity_.name));
     role_ = raft_role::leader;
     set_leader(identity_.name, out);
     first_of_term_ = log_.next();
@@ -32545,7 +33048,7 @@ void basic_raft<C, E, M>::lead(steady_time now, output& out) {
     quorum_at_ = now;
     led_from_ = steady_time::min();
     proving_ = {};
-    has_handed_over_ = false;
+    handed_over_at_ = 0;
     offered_in_ = 0;
     is_state_wanted_ = false;
     waiting_bytes_ = detail::bytes_between(log_, std::max(commit_ + 1, log_.first()), log_.next());
@@ -32555,6 +33058,8 @@ void basic_raft<C, E, M>::lead(steady_time now, output& out) {
         peers_[self_].disk = disk_;
     }
     if (last_index() == 0 && disk_ != 0) {
+        cluster_id_ = 0;
+        if (may_draw_cluster_id(0)) draw_cluster_id(now, out);
         (void)append_members(members_with_disks(), now, out);
     } else {
         (void)append_own([this](entry_run<C>& log) { log.push_nothing(term_); }, now, out);
@@ -32569,7 +33074,8 @@ void basic_raft<C, E, M>::begin_progress(std::size_t peer, steady_time now) {
          .is_learner = p.is_learner,
          .next = log_.next(),
          .window = std::move(p.window),
-         .heard_at = now};
+         .heard_at = now,
+         .reads_version_2 = p.reads_version_2};
     p.window.clear();
     acknowledged_[peer] = 0;
 }
@@ -32578,18 +33084,17 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::forget_leader() noexcept {
     if (options_.leases || role_ != raft_role::follower) return;
     leader_.clear();
-    promised_until_ = steady_time::min();
 }
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, output& out)
     -> result<void> {
+    wake(now, out);
     if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
     const std::size_t peer = find(node);
     if (peer == nobody || peers_[peer].is_learner)
         return std::unexpected(raft_errc::unknown_member);
     if (peer == self_) return {};
-    wake(now, out);
     successor_ = node;
     transfer_ends_at_ = saturating_add(now, options_.election_timeout);
     if (!hand_over_to(peer, out)) (void)send_append(peer, true, now, out);
@@ -32599,7 +33104,8 @@ auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::hand_over_to(std::size_t peer, output& out) {
     if (peers_[peer].name != successor_ || peers_[peer].match != last_index()) return false;
-    has_handed_over_ = true;
+    const bool checks_log = cluster_id_ != 0 || peers_[peer].reads_version_2;
+    handed_over_at_ = std::max(handed_over_at_, checks_log ? last_index() : max_index);
     message& m = send(successor_, raft_kind::campaign_now, out);
     m.index = last_index();
     m.log_term = term_of(last_index());
@@ -32623,10 +33129,14 @@ bool basic_raft<C, E, M>::may_hibernate(steady_time now) const noexcept {
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m) noexcept {
+void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, steady_time now,
+                                         output& out) {
     if (!m.yes || offered_in_ == 0 || m.number < offered_in_) return;
     agreed_.insert(static_cast<unsigned>(peer));
     if (agreed_.size() + 1 < peers_.size()) return;
+
+    change_by_itself(now, out);
+    if (offered_in_ == 0 || !may_hibernate(now)) return;
     is_hibernating_ = true;
     heartbeat_at_ = steady_time::max();
 }
@@ -32634,12 +33144,26 @@ void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m) noe
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::wake(steady_time now, output& out) {
     active_at_ = now;
+    offered_in_ = 0;
     if (!is_hibernating_) return;
     is_hibernating_ = false;
     if (role_ != raft_role::leader) return wait_for_leader(now);
     quorum_at_ = now;
+    for (peer_progress& p : peers_) {
+        p.heard_at = p.moved_at = now;
+        p.was_heard = false;
+    }
     proving_ = {};
     send_heartbeats(now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::wake_voters(output& out) {
+
+    if (self_ == nobody && cluster_id_ != 0) return;
+    for (std::size_t i = 0; i < peers_.size(); ++i)
+        if (i != self_ && !peers_[i].is_learner)
+            (void)send(peers_[i].name, raft_kind::pre_vote, out);
 }
 
 }
@@ -32664,8 +33188,9 @@ void basic_raft<C, E, M>::use_members(steady_time now) {
         names.push_back(p.name);
         acknowledged_.push_back(p.match);
     }
-    has_unheard_ = members.disks.empty() || !detail::are_heard(members, members.voters) ||
-                   !detail::are_heard(members, members.outgoing);
+    has_unheard_ = std::any_of(names.begin(), names.end(), [&](const std::string& name) {
+        return members.is_voter(name) && detail::disk_number(members, name) == 0;
+    });
     auto quorums = quorum_config::of(members, names);
     COTERIE_ASSERT(quorums.has_value());
     quorums_ = *std::move(quorums);
@@ -32677,6 +33202,7 @@ void basic_raft<C, E, M>::use_members(steady_time now) {
     }
 
     proving_ = {};
+    lease_ = {};
     granted_ = refused_ = {};
     if (M::has(raft_mistake::joint_commits_by_new) || M::has(raft_mistake::joint_elects_by_new)) {
         configuration counted = members;
@@ -32692,6 +33218,8 @@ void basic_raft<C, E, M>::use_members(steady_time now) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::lead_members(steady_time now, output& out) {
     use_members(now);
+
+    for (peer_progress& p : peers_) p.match_round = round_;
     if (!members_.is_voter(identity_.name) && options_.steps_down_when_removed) {
 
         for (std::size_t i = 0; i < peers_.size(); ++i) (void)send_append(i, true, now, out);
@@ -32707,9 +33235,8 @@ void basic_raft<C, E, M>::lead_members(steady_time now, output& out) {
 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::has_lost_disk() const noexcept {
-    const member_disk* const known = latest_members().disk_of(identity_.name);
-    return disk_ != 0 && known != nullptr && known->number != disk_ &&
-           !M::has(raft_mistake::empty_disk_votes);
+    const std::uint64_t known = detail::disk_number(latest_members(), identity_.name);
+    return disk_ != 0 && known != 0 && known != disk_;
 }
 
 template <replicable C, class E, class M>
@@ -32738,8 +33265,59 @@ auto basic_raft<C, E, M>::check_change() const -> result<void> {
 }
 
 template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::is_down(const std::string& name, steady_time now) const noexcept {
+    const std::size_t at = find(name);
+    if (at == nobody || at == self_) return at == nobody;
+    return peers_[at].new_disk != 0 ||
+           now >= saturating_add(peers_[at].heard_at, options_.election_timeout);
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::check_responding(const configuration& next, steady_time now) const
+    -> result<void> {
+    const auto stays = [&](const member_disk& d) {
+        return d.number == 0 || (detail::has_name(next.voters, d.node) && next.counts(d.node));
+    };
+    if (!options_.checks_changes ||
+        std::all_of(members_.disks.begin(), members_.disks.end(), stays))
+        return {};
+
+    for (const std::vector<std::string>& voters :
+         {next.is_joint() ? next.voters : detail::heard_among(next, next.voters),
+          detail::heard_among(next, next.outgoing)}) {
+        quorum::node_set kept, up, responding;
+        for (unsigned i = 0; i < voters.size(); ++i) {
+            const std::string& name = voters[i];
+            const bool is_new = next.disk_of(name) == nullptr;
+            const peer_progress* const p = is_new ? nullptr : &peers_[find(name)];
+            const bool is_replaced = !is_new && detail::disk_number(next, name) == 0;
+            if (!is_replaced || p->new_disk != 0) kept.insert(i);
+            if (is_replaced || (!is_new && is_down(name, now))) continue;
+            up.insert(i);
+            if (is_new || name == identity_.name ||
+                (p->was_heard && now - p->heard_at <= 3 * options_.heartbeat_interval))
+                responding.insert(i);
+        }
+        const auto quorums = quorum_config::of({.voters = voters,
+                                                .election_rule = next.election_rule,
+                                                .commit_rule = next.commit_rule},
+                                               voters);
+        if (!quorums.has_value()) continue;
+
+        if (quorums->votes(kept, {}) != vote_result::won || !quorums->is_commit_quorum(up))
+            return std::unexpected(raft_errc::no_quorum);
+        if (!quorums->is_commit_quorum(responding))
+            return std::unexpected(raft_errc::change_pending);
+    }
+    return {};
+}
+
+template <replicable C, class E, class M>
 std::uint64_t basic_raft<C, E, M>::append_members(configuration members, steady_time now,
                                                   output& out) {
+
+    COTERIE_ASSERT(is_mutant || !options_.checks_changes || last_index() == 0 ||
+                   (has_committed_in_term() && members_from(applied_ + 1) == nullptr));
     pending_change_ = log_.next();
     return append_own([&](entry_run<C>& log) { log.push_members(term_, std::move(members)); }, now,
                       out);
@@ -32748,14 +33326,24 @@ std::uint64_t basic_raft<C, E, M>::append_members(configuration members, steady_
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes, change_path path,
                                          steady_time now, output& out) -> result<std::uint64_t> {
+    wake(now, out);
     if (const auto free = check_change(); !free.has_value()) return std::unexpected(free.error());
-    auto next = change(latest_members(), changes, path);
+    std::vector<member_change> all(changes.begin(), changes.end());
+
+    for (const member_change& c : changes)
+        if (c.what == change_kind::remove && detail::has_rule(members_) &&
+            members_.disk_of(c.node) != nullptr && is_down(c.node, now))
+            all.push_back({change_kind::add_voter, c.node});
+    auto next = change(latest_members(), all, path);
     if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
+    if (const auto safe = check_responding(*next, now); !safe.has_value())
+        return std::unexpected(safe.error());
     return append_members(*std::move(next), now, out);
 }
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::leave_joint(steady_time now, output& out) -> result<std::uint64_t> {
+    wake(now, out);
     if (const auto free = check_change(); !free.has_value()) return std::unexpected(free.error());
     auto next = consensus::leave_joint(latest_members());
     if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
@@ -32774,6 +33362,10 @@ void basic_raft<C, E, M>::change_by_itself(steady_time now, output& out) {
     if (std::any_of(peers_.begin(), peers_.end(),
                     [&](const peer_progress& p) { return relearn(p, now, out); }))
         return;
+    if (!has_unheard_ && may_draw_cluster_id(pending_change_)) {
+        draw_cluster_id(now, out);
+        wake(now, out);
+    }
     if (disk_ == 0 || !has_unheard_) return;
     configuration known = members_with_disks();
     if (known != members_) (void)append_members(std::move(known), now, out);
@@ -32808,9 +33400,12 @@ auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_
     if (!forced.is_voter(identity_.name) || !forced.validate().has_value() || term_ >= max_index)
         return std::unexpected(raft_errc::unknown_member);
     if (disk_ != 0) forced.disks.push_back({identity_.name, disk_});
+    wake(now, out);
     follow(term_ + 1, {}, now, out);
     vote_ = identity_.name;
     promised_until_ = steady_time::min();
+    lost_until_ = 0;
+    if (disk_ != 0 && forced.voters.size() == 1) draw_cluster_id(now, out);
     const std::uint64_t index = log_.next();
     log_.push_members(term_, std::move(forced));
     use_members(now);
@@ -32828,6 +33423,7 @@ namespace coterie::inline v0::consensus {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
+    COTERIE_ASSERT(role_ == raft_role::leader && !is_hibernating_);
     ++round_;
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
     if (!may_hibernate(now)) {
@@ -32839,8 +33435,11 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
     const bool begins = proving_.number == 0;
     if (begins) {
         const bool knows_all = has_committed_in_term() || M::has(raft_mistake::read_before_commit);
-        proving_ = {
-            .number = round_, .began = now, .answered = {}, .commit = knows_all ? commit_ : 0};
+        proving_ = {.number = round_,
+                    .began = now,
+                    .answered = {},
+                    .commit = knows_all ? commit_ : 0,
+                    .promise = own_promise()};
         if (self_ != nobody) proving_.answered.insert(static_cast<unsigned>(self_));
         for (waiting_read& r : reads_) {
             if (r.is_confirmed || r.round != 0 || !knows_all) continue;
@@ -32868,10 +33467,21 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message& m, steady_time now,
                                                 output& out) {
     peer_progress& p = peers_[peer];
+
+    if (m.index < p.match && m.number > p.match_round) {
+        if (p.match >= first_of_term_)
+            tell({.what = raft_event::kind::log_reverted, .index = m.index, .node = p.name}, out);
+        begin_progress(peer, now);
+        wake(now, out);
+    }
+    if (m.index >= last_index() || m.index > p.arrived) p.moved_at = now;
+    p.arrived = std::max(p.arrived, m.index);
     p.clock = m.clock;
     const bool is_in_time = m.number >= proving_.number || M::has(raft_mistake::read_by_old_round);
     if (proving_.number != 0 && is_in_time && m.number <= round_) {
         proving_.answered.insert(static_cast<unsigned>(peer));
+        if (m.cluster_id != 0 && !p.is_learner)
+            proving_.promise = std::min(proving_.promise, m.promise);
         judge_round(now, out);
     }
     if (p.state == progress_state::snapshot) {
@@ -32882,10 +33492,13 @@ void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message&
             send_part(peer, p.part_at, out);
         return;
     }
-    take_agreement(peer, m);
+    take_agreement(peer, m, now, out);
+    if (now < p.retry_at) return;
     p.is_paused = false;
-    if (p.match < last_index() || p.state == progress_state::probe)
-        (void)send_append(peer, true, now, out);
+    if (p.match == last_index() && p.state != progress_state::probe) return;
+
+    p.retry_at = saturating_add(now, std::min((now - p.moved_at) / 2, options_.election_timeout));
+    (void)send_append(peer, true, now, out);
 }
 
 template <replicable C, class E, class M>
@@ -32894,6 +33507,7 @@ void basic_raft<C, E, M>::judge_round(steady_time now, output& out) {
     const round proven = std::exchange(proving_, {});
     quorum_at_ = now;
     led_from_ = M::has(raft_mistake::lease_from_answer) ? now : proven.began;
+    lease_ = proven.promise;
     if (proven.commit > 0) {
         fresh_clock_ = clock_value(proven.began);
         fresh_commit_ = proven.commit;
@@ -32911,7 +33525,20 @@ void basic_raft<C, E, M>::judge_round(steady_time now, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message& m, steady_time now,
                                          output& out) {
-    set_commit(std::min(m.commit, last_index()), out);
+
+    const bool is_proven =
+        term_of(last_index()) == term_ || M::has(raft_mistake::heartbeat_commits_all);
+    const std::uint64_t shared =
+        is_proven ? last_index() : std::min(std::max(commit_, verified_), last_index());
+    set_commit(std::min(m.commit, shared), out);
+    if (m.commit > std::max(last_index(), lost_until_)) {
+
+        lost_until_ = m.commit;
+        if (vote_.empty()) {
+            vote_ = from;
+            save_ballot(out);
+        }
+    }
     if (m.number == 0) return;
 
     const std::uint64_t age = clock_value(now) - m.clock;
@@ -32921,9 +33548,11 @@ void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message&
         fresh_commit_ = m.index;
     }
     message& answer = send(from, raft_kind::heartbeat_answer, out, ballot_written());
-    answer.index = last_index();
+    answer.index = shared;
+    if (cluster_id_ != 0) answer.promise = own_promise();
     answer.number = m.number;
     answer.clock = clock_value(now);
+    ask_leader(now, out);
     if (!m.yes || !has_applied_all() || !reads_.empty()) return;
     answer.yes = true;
     is_hibernating_ = true;
@@ -32932,14 +33561,14 @@ void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message&
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
+    wake(now, out);
     if (leader_.empty()) return std::unexpected(raft_errc::not_leader);
     if (reads_.size() >= options_.max_reads) return std::unexpected(raft_errc::busy);
-    wake(now, out);
     const std::uint64_t number = ++last_read_;
     reads_.push_back(
         {.number = number, .from = {}, .ends_at = saturating_add(now, options_.election_timeout)});
     if (role_ != raft_role::leader) {
-        send(leader_, raft_kind::read, out).number = number;
+        ask_leader(now, out);
     } else if (M::has(raft_mistake::read_without_quorum)) {
         reads_.back().is_confirmed = true;
         release_reads(out);
@@ -32947,6 +33576,15 @@ auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint
         begin_reads(now, out);
     }
     return number;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::ask_leader(steady_time now, output& out) {
+    if (reads_.empty() || reads_.back().is_confirmed) return;
+    if (asked_read_ != 0 && now < saturating_add(asked_at_, options_.heartbeat_interval)) return;
+    asked_read_ = reads_.back().number;
+    asked_at_ = now;
+    send(leader_, raft_kind::read, out).number = asked_read_;
 }
 
 template <replicable C, class E, class M>
@@ -32978,18 +33616,15 @@ void basic_raft<C, E, M>::release_reads(output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::fail_reads(output& out) {
-    std::erase_if(reads_, [&](const waiting_read& r) {
-        if (r.is_confirmed && r.index <= commit_) return false;
-        if (r.from.empty()) tell({.what = raft_event::kind::read_failed, .index = r.number}, out);
-        return true;
-    });
+    asked_read_ = 0;
+    expire_reads(steady_time::max(), out);
 }
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::expire_reads(steady_time now, output& out) {
     std::erase_if(reads_, [&](const waiting_read& r) {
-        if (r.is_confirmed || now < r.ends_at) return false;
-        tell({.what = raft_event::kind::read_failed, .index = r.number}, out);
+        if (is_certain(r) || now < r.ends_at) return false;
+        if (r.from.empty()) tell({.what = raft_event::kind::read_failed, .index = r.number}, out);
         return true;
     });
 }
@@ -33002,25 +33637,29 @@ auto basic_raft<C, E, M>::take_read(const std::string& from, const message& m, s
         return {};
     }
     wake(now, out);
-    reads_.push_back({.number = m.number, .from = from});
+    reads_.push_back({.number = m.number,
+                      .from = from,
+                      .ends_at = saturating_add(now, options_.election_timeout)});
     begin_reads(now, out);
     return {};
 }
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_read_answer(const message& m, output& out) -> result<void> {
-    const auto r = std::find_if(reads_.begin(), reads_.end(), [&m](const waiting_read& w) {
-        return w.from.empty() && w.number == m.number && !w.is_confirmed;
-    });
-    if (r == reads_.end() || role_ == raft_role::leader) return {};
-    if (m.yes) {
-        r->is_confirmed = true;
-        r->index = m.index;
-        release_reads(out);
-    } else {
-        reads_.erase(r);
-        tell({.what = raft_event::kind::read_failed, .index = m.number}, out);
+auto basic_raft<C, E, M>::take_read_answer(const message& m, steady_time now, output& out)
+    -> result<void> {
+    if (role_ != raft_role::follower || leader_.empty() || m.number > last_read_) return {};
+    for (waiting_read& r : reads_) {
+        if (r.is_confirmed || r.number > m.number) continue;
+        r.is_confirmed = m.yes;
+        r.index = m.index;
+        if (!m.yes) r.ends_at = now;
     }
+    if (m.yes)
+        release_reads(out);
+    else
+        expire_reads(now, out);
+    if (m.number == asked_read_) asked_read_ = 0;
+    ask_leader(now, out);
     return {};
 }
 
@@ -33033,9 +33672,10 @@ auto basic_raft<C, E, M>::shortened(nanoseconds by_my_clock) const noexcept -> n
 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::has_lease(steady_time now) const noexcept {
-    const bool is_handing_over = has_handed_over_ && !M::has(raft_mistake::lease_kept_in_transfer);
-    return role_ == raft_role::leader && options_.leases && !is_handing_over &&
-           now < saturating_add(led_from_, shortened(options_.election_timeout));
+    const bool is_handing_over = handed_over_at_ >= commit_ && handed_over_at_ != 0 &&
+                                 !M::has(raft_mistake::lease_kept_in_transfer);
+    return role_ == raft_role::leader && lease_.count() > 0 && !is_handing_over &&
+           now < saturating_add(led_from_, shortened(lease_));
 }
 
 template <replicable C, class E, class M>
@@ -33062,27 +33702,45 @@ auto basic_raft<C, E, M>::read_stale(std::chrono::nanoseconds max_age, steady_ti
 namespace coterie::inline v0::consensus {
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::propose(std::span<const C> commands, steady_time now, output& out)
-    -> result<std::uint64_t> {
-    const auto refuse_with = [this](raft_errc why) {
-        ++refused_proposals_;
-        return std::unexpected(why);
-    };
-    if (role_ != raft_role::leader || self_ == nobody) return refuse_with(raft_errc::not_leader);
-    if (!successor_.empty()) return refuse_with(raft_errc::handing_over);
+auto basic_raft<C, E, M>::check_commands(std::span<const C> commands) -> result<std::size_t> {
+    if constexpr (checks_commands)
+        for (const C& c : commands)
+            if (const result<void> good = check_(c); !good.has_value())
+                return std::unexpected(good.error());
     std::size_t bytes = commands.size() * sizeof(C);
     if constexpr (detail::sized_command<C>) {
         bytes = 0;
         for (const C& c : commands) {
             const std::size_t size = detail::command_bytes(c);
-            if (size > options_.max_command_bytes) return refuse_with(raft_errc::too_large);
+            if (size > options_.max_command_bytes) return std::unexpected(raft_errc::too_large);
             bytes += size;
         }
     }
     if (commands.size() > 1 && bytes > options_.max_uncommitted_bytes)
-        return refuse_with(raft_errc::too_large);
+        return std::unexpected(raft_errc::too_large);
+    return bytes;
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::propose(std::span<const C> commands, steady_time now, output& out)
+    -> result<std::uint64_t> {
+    const result<std::size_t> bytes = role_ == raft_role::leader ? check_commands(commands) : 0;
+    const result<std::uint64_t> index = bytes.has_value()
+                                            ? append_commands(commands, *bytes, now, out)
+                                            : std::unexpected(bytes.error());
+    if (!index.has_value()) ++refused_proposals_;
+    return index;
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::append_commands(std::span<const C> commands, std::size_t bytes,
+                                          steady_time now, output& out) -> result<std::uint64_t> {
+    wake(now, out);
+    if (role_ != raft_role::leader || self_ == nobody)
+        return std::unexpected(raft_errc::not_leader);
+    if (!successor_.empty()) return std::unexpected(raft_errc::handing_over);
     if (waiting_bytes_ > 0 && waiting_bytes_ + bytes > options_.max_uncommitted_bytes)
-        return refuse_with(raft_errc::busy);
+        return std::unexpected(raft_errc::busy);
     if (commands.empty()) return log_.next();
     return append_own([&](entry_run<C>& log) { log.push_all(term_, commands); }, now, out);
 }
@@ -33093,6 +33751,8 @@ auto basic_raft<C, E, M>::forward(std::span<const C> commands, steady_time now, 
     wake(now, out);
     if (leader_.empty() || role_ == raft_role::leader)
         return std::unexpected(raft_errc::not_leader);
+    if (const result<std::size_t> good = check_commands(commands); !good.has_value())
+        return std::unexpected(good.error());
     const bool has_one = !out.messages.empty() && out.messages.back().to == leader_ &&
                          out.messages.back().message.kind == raft_kind::proposal;
     message* m = has_one ? &out.messages.back().message : nullptr;
@@ -33111,6 +33771,7 @@ auto basic_raft<C, E, M>::forward(std::span<const C> commands, steady_time now, 
 template <replicable C, class E, class M>
 template <class Push>
 std::uint64_t basic_raft<C, E, M>::append_own(Push&& push, steady_time now, output& out) {
+    COTERIE_ASSERT(role_ == raft_role::leader);
     wake(now, out);
     const std::uint64_t begin = log_.next();
     push(log_);
@@ -33125,10 +33786,23 @@ std::uint64_t basic_raft<C, E, M>::append_own(Push&& push, steady_time now, outp
 }
 
 template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::is_stalled(steady_time now) const {
+    if (commit_ == last_index()) return false;
+    quorum::node_set moving;
+    for (unsigned i = 0; i < peers_.size(); ++i)
+        if (i == self_ ||
+            now < saturating_add(peers_[i].moved_at, stall_timeouts_ * options_.election_timeout))
+            moving.insert(i);
+    return !quorums_.is_commit_quorum(moving);
+}
+
+template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, steady_time  ,
                                       output& out) {
     peer_progress& p = peers_[peer];
     if (peer == self_ || p.is_paused || p.state == progress_state::snapshot) return false;
+    COTERIE_ASSERT(is_mutant ||
+                   (role_ == raft_role::leader && p.match < p.next && p.next <= log_.next()));
     if (p.next < log_.first()) {
         begin_snapshot(peer, out);
         return false;
@@ -33240,13 +33914,16 @@ void basic_raft<C, E, M>::take_refusal(std::size_t peer, const message& m, stead
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::acknowledge(std::size_t peer, std::uint64_t index) noexcept {
     peer_progress& p = peers_[peer];
+    COTERIE_ASSERT(is_mutant || index <= last_index());
     p.match = std::max(p.match, index);
+    p.match_round = round_;
     p.next = std::max(p.next, p.match + 1);
     acknowledged_[peer] = p.match;
 }
 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::try_commit(steady_time now, output& out) {
+    COTERIE_ASSERT(role_ == raft_role::leader);
     const quorum_config& quorums =
         M::has(raft_mistake::joint_commits_by_new) ? new_quorums_ : quorums_;
     if (M::has(raft_mistake::removed_leader_counts) && self_ == nobody)
@@ -33268,6 +33945,7 @@ bool basic_raft<C, E, M>::try_commit(steady_time now, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::set_commit(std::uint64_t index, output& out) {
     if (index <= commit_) return;
+    COTERIE_ASSERT(is_mutant || index <= last_index());
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, commit_ + 1, index + 1));
     const bool is_told = applied_ < commit_;
     commit_ = index;
@@ -33326,7 +34004,10 @@ auto basic_raft<C, E, M>::check_entries(const message& m) const -> result<void> 
 
     constexpr std::size_t beginnings = std::size_t{32} << 10;
     const std::size_t bytes = detail::bytes_between(e, e.first(), e.next());
-    const std::size_t most = 2 * options_.max_uncommitted_bytes + beginnings;
+    std::size_t most = 2 * options_.max_uncommitted_bytes;
+
+    if (term_of(last_index()) < m.term) most = std::max(most, options_.max_snapshot_bytes);
+    most += beginnings;
     if (m.commit < e.next() - 1 && waiting_bytes_ > most && waiting_bytes_ + bytes > most)
         return std::unexpected(raft_errc::busy);
     return {};
@@ -33366,6 +34047,7 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
         waiting_bytes_ += detail::bytes_between(log_, begin, end);
         if (loses_members || members_from(begin) != nullptr) use_members(now);
     }
+    verified_ = std::max(verified_, end - 1);
     const std::uint64_t known = M::has(raft_mistake::commits_unmatched) ? last_index() : end - 1;
     set_commit(std::min(m.commit, known), out);
 
@@ -33403,6 +34085,9 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::set_applied(std::uint64_t index, steady_time now, output& out) {
     COTERIE_ASSERT(applied_ <= index && index <= commit_);
     std::size_t mark = log_.marks_until(applied_);
+
+    if (applied_ < index && index < commit_)
+        tell({.what = raft_event::kind::committed, .index = commit_}, out);
     applied_ = index;
     if (arriving_.is_ready && arriving_.index <= index) arriving_ = {};
     bool has_changed = false;
@@ -33434,7 +34119,9 @@ void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_tim
                                  .index = applied_,
                                  .log_term = term_of(applied_),
                                  .members = members_,
-                                 .state = {}}};
+                                 .state = {},
+                                 .cluster_id = cluster_id_,
+                                 .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_}};
     out.snapshot->snapshot.state = std::move(state);
     if (M::has(raft_mistake::snapshot_without_members)) out.snapshot->snapshot.members = {};
     const std::uint64_t kept = std::min(options_.kept_entries, applied_);
@@ -33499,11 +34186,12 @@ void basic_raft<C, E, M>::send_part(std::size_t peer, std::uint64_t at, output& 
 }
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_snapshot_answer(std::size_t peer, const message& m, output& out)
-    -> result<void> {
-    const peer_progress& p = peers_[peer];
+auto basic_raft<C, E, M>::take_snapshot_answer(std::size_t peer, const message& m, steady_time now,
+                                               output& out) -> result<void> {
+    peer_progress& p = peers_[peer];
     const bool is_it = p.state == progress_state::snapshot && m.index == leaving_.index &&
                        m.sum == leaving_.sum && m.offset < leaving_.bytes.size();
+    if (is_it && m.offset > p.part_at) p.moved_at = now;
 
     if (is_it && m.offset != p.part_at) send_part(peer, m.offset, out);
     return {};
@@ -33583,6 +34271,7 @@ void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
         log_.drop_before(a.index + 1);
     else
         log_.begin_at(a.index + 1);
+    COTERIE_ASSERT(is_mutant || role_ != raft_role::leader);
     leaving_ = {};
     base_term_ = a.log_term;
     commit_ = applied_ = a.index;
@@ -33602,7 +34291,9 @@ void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
                                  .index = a.index,
                                  .log_term = a.log_term,
                                  .members = a.members,
-                                 .state = std::move(state)}};
+                                 .state = std::move(state),
+                                 .cluster_id = cluster_id_,
+                                 .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_}};
     members_ = std::move(a.members);
     use_members(now);
     tell({.what = raft_event::kind::members_changed, .index = a.index}, out);
@@ -33628,7 +34319,8 @@ basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicat
                                          S machine)
     : options_(options),
       raft_(identity, options.raft),
-      random_(identity.boot, "replicated " + identity.name),
+      name_(identity.name),
+      boot_(identity.boot),
       machine_(std::move(machine)) {
     COTERIE_DETAIL_REQUIRE_VALID(options_);
     patience_ = options_.raft.election_timeout;
@@ -33640,11 +34332,22 @@ replicated_status basic_replicated<S, M>::status() const {
                                     requests_.end(), [](const request& r) { return !r.is_done; });
     return {.raft = raft_.status(),
             .under_way = static_cast<std::size_t>(open),
-            .sessions = sessions_.size()};
+            .sessions = sessions_.size(),
+            .unreadable_snapshots = unreadable_snapshots_};
+}
+
+template <state_machine S, class M>
+void basic_replicated<S, M>::run_on(const host_traits& host) {
+    if (boot_ == 0) boot_ = host.boot;
+    check_.run_on(host, options_.raft);
+    raft_.run_on(host);
 }
 
 template <state_machine S, class M>
 void basic_replicated<S, M>::start(steady_time now, output& out) {
+    if (is_unreadable_) return;
+    random_ =
+        rng(coterie::detail::start_number(name_, boot_, now), "replicated", raft_.log().next());
     raft_.start(now, out);
     raft_.install_snapshot(now, out);
     settle(now, out);
@@ -33653,6 +34356,7 @@ void basic_replicated<S, M>::start(steady_time now, output& out) {
 template <state_machine S, class M>
 auto basic_replicated<S, M>::receive(const std::string& from, const message& m, steady_time now,
                                      output& out) -> result<void> {
+    if (is_unreadable_) return std::unexpected(raft_errc::unreadable);
     const result<void> taken = raft_.receive(from, m, now, out);
     settle(now, out);
     return taken;
@@ -33660,6 +34364,7 @@ auto basic_replicated<S, M>::receive(const std::string& from, const message& m, 
 
 template <state_machine S, class M>
 void basic_replicated<S, M>::tick(steady_time now, output& out) {
+    if (is_unreadable_) return;
     if (now >= raft_.next_deadline().value_or(steady_time::max())) raft_.tick(now, out);
     if (now >= retry_at_) retry(now);
     if (now >= time_at_) pass_time(now, out);
@@ -33668,6 +34373,7 @@ void basic_replicated<S, M>::tick(steady_time now, output& out) {
 
 template <state_machine S, class M>
 std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcept {
+    if (is_unreadable_) return std::nullopt;
     const steady_time next =
         std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_, time_at_});
     return next == steady_time::max() ? std::nullopt : std::optional(next);
@@ -33675,8 +34381,10 @@ std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcep
 
 template <state_machine S, class M>
 void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
-    const bool is_loaded = try_restore(token, s).has_value();
-    COTERIE_ASSERT(is_loaded);
+    if (try_restore(token, s).has_value()) return;
+    is_unreadable_ = true;
+    ++unreadable_snapshots_;
+    raft_.restore(token, s);
 }
 
 template <state_machine S, class M>
@@ -33703,6 +34411,7 @@ void basic_replicated<S, M>::stream_changed(const std::string& peer, stream_stat
 
 template <state_machine S, class M>
 auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
+    if (is_unreadable_) return std::unexpected(raft_errc::unreadable);
     const result<std::uint64_t> number = raft_.read(now, out);
     settle(now, out);
     return number;
@@ -33710,12 +34419,14 @@ auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::u
 
 template <state_machine S, class M>
 void basic_replicated<S, M>::settle(steady_time now, output& out) {
+    if (is_unreadable_) return;
     const std::uint64_t applied = raft_.applied();
     if (raft_.has_arrived_state()) {
         if (load_state(raft_.arrived_state()).has_value()) {
             raft_.install_snapshot(now, out);
             finish_known(out);
         } else {
+            ++unreadable_snapshots_;
             raft_.refuse_snapshot();
         }
     }
@@ -33725,7 +34436,11 @@ void basic_replicated<S, M>::settle(steady_time now, output& out) {
     }
     if (options_.tells_applied && raft_.applied() != applied)
         out.events.push_back({event(event::applied, raft_.applied())});
-    if (raft_.is_state_wanted()) (void)raft_.send_snapshot(encode_state(), now, out);
+    if (raft_.is_state_wanted() && raft_.applied() != unreadable_at_) {
+
+        const std::vector<std::byte> state = encode_state();
+        if (is_readable(state)) (void)raft_.send_snapshot(state, now, out);
+    }
     if (raft_.leader() != leader_ || raft_.term() != term_) {
         leader_ = raft_.leader();
         term_ = raft_.term();
@@ -33742,13 +34457,21 @@ template <state_machine S, class M>
 void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& out) {
     applied_bytes_ += detail::command_bytes(e);
     if (e.client != 0) return take_command(e, out);
-    if (e.sequence == 0) {
+
+    const bool is_time = e.sequence % 2 == 0;
+    const std::uint64_t limit = is_time ? e.sequence / 2 : e.acknowledged;
+    has_used_options_ = has_used_options_ || limit == 0;
+    if (is_time) {
         if (M::has(raft_mistake::sessions_expire_locally)) return;
-        constexpr std::uint64_t latest = std::uint64_t{1} << 62;
-        const auto time = static_cast<nanoseconds::rep>(std::min(e.acknowledged, latest));
-        return sessions_.pass_time(nanoseconds(time), options_.session_timeout);
+        const auto time = [](std::uint64_t count) {
+            return nanoseconds(static_cast<nanoseconds::rep>(std::min(count, max_index)));
+        };
+        return sessions_.pass_time(time(e.acknowledged),
+                                   limit == 0 ? options_.session_timeout : time(limit));
     }
-    sessions_.open(index, options_.max_sessions);
+    sessions_.open(index, limit == 0 ? options_.max_sessions
+                                     : static_cast<std::size_t>(
+                                           std::min<std::uint64_t>(limit, ~std::size_t{0})));
     if (e.sequence != asked_by_) return;
     asked_by_ = 0;
     session_ = index;
@@ -33758,8 +34481,9 @@ void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& o
 
 template <state_machine S, class M>
 void basic_replicated<S, M>::take_command(const entry& e, output& out) {
-    session_verdict verdict =
-        sessions_.judge(e.client, e.sequence, e.acknowledged, options_.max_under_way);
+
+    const session_verdict verdict =
+        sessions_.judge(e.client, e.sequence, e.acknowledged, ~std::uint64_t{0});
     if (verdict == session_verdict::repeated && M::has(raft_mistake::command_applied_twice)) {
         (void)machine_.apply(e.command);
     }
@@ -33794,38 +34518,59 @@ std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
 }
 
 template <state_machine S, class M>
-auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
-    -> std::expected<void, decode_error> {
+auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
+    -> std::expected<std::pair<session_table<answer>, S>, decode_error> {
     constexpr std::size_t any = ~std::size_t{0};
     reader r(state, {.max_bytes = any, .max_elements = any, .max_memory = any});
     auto sessions = r.read<session_table<answer>>();
     auto machine = r.read<S>();
     if (!r.finish() || !sessions.has_value() || !machine.has_value())
         return std::unexpected(r.error());
-    sessions_ = *std::move(sessions);
-    machine_ = *std::move(machine);
+    return std::pair(*std::move(sessions), *std::move(machine));
+}
+
+template <state_machine S, class M>
+auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
+    -> std::expected<void, decode_error> {
+    auto decoded = decode_state(state);
+    if (!decoded.has_value()) return std::unexpected(decoded.error());
+    sessions_ = std::move(decoded->first);
+    machine_ = std::move(decoded->second);
     is_loaded_ = true;
     return {};
 }
 
 template <state_machine S, class M>
+bool basic_replicated<S, M>::is_readable(std::span<const std::byte> own_state) {
+    if (decode_state(own_state).has_value()) return true;
+    ++unreadable_snapshots_;
+    unreadable_at_ = raft_.applied();
+    return false;
+}
+
+template <state_machine S, class M>
 void basic_replicated<S, M>::save_if_long(steady_time now, output& out) {
-    if (applied_bytes_ < std::max(options_.snapshot_after_bytes, snapshot_bytes_)) return;
+    const bool is_long = applied_bytes_ >= std::max(options_.snapshot_after_bytes, snapshot_bytes_);
+    if (!std::exchange(has_used_options_, false) && !is_long) return;
     std::vector<std::byte> state = encode_state();
     snapshot_bytes_ = state.size();
     applied_bytes_ = 0;
-    raft_.save_snapshot(std::move(state), now, out);
+
+    if (is_readable(state)) raft_.save_snapshot(std::move(state), now, out);
 }
 
 template <state_machine S, class M>
 auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
                                     output& out) -> result<std::uint64_t> {
+    if (is_unreadable_) return std::unexpected(raft_errc::unreadable);
     const std::size_t before = requests_.size();
     if (commands.size() > options_.max_under_way) return std::unexpected(raft_errc::too_large);
     std::size_t bytes = under_way_bytes_;
     for (const auto& c : commands) {
         const std::size_t size = bytes_of(c);
         if (size > options_.raft.max_command_bytes) return std::unexpected(raft_errc::too_large);
+        if (const result<void> good = check_(c); !good.has_value())
+            return std::unexpected(good.error());
         bytes += size;
     }
     if (before - begin_ + commands.size() > options_.max_under_way ||
@@ -33910,7 +34655,7 @@ void basic_replicated<S, M>::retry(steady_time now) noexcept {
 template <state_machine S, class M>
 void basic_replicated<S, M>::open_session(steady_time now, output& out) {
     if (asked_by_ == 0) asked_by_ = random_() | 1;
-    const entry e{.sequence = asked_by_};
+    const entry e{.sequence = asked_by_, .acknowledged = options_.max_sessions};
     pass_on(std::span(&e, 1), now, out);
 }
 
@@ -33956,11 +34701,15 @@ void basic_replicated<S, M>::finish_known(output& out) {
 template <state_machine S, class M>
 void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
     time_at_ = saturating_add(now, options_.session_timeout / 8);
-    if (raft_.role() != raft_role::leader || sessions_.size() == 0) return;
+
+    if (raft_.role() != raft_role::leader || sessions_.size() == 0 || raft_.cluster_id() == 0)
+        return;
     const nanoseconds time = led_from_time_ + (now - led_from_);
     if (M::has(raft_mistake::sessions_expire_locally))
         return sessions_.pass_time(time, options_.session_timeout);
-    const entry e{.acknowledged = static_cast<std::uint64_t>(time.count())};
+    const auto timeout = static_cast<std::uint64_t>(options_.session_timeout.count());
+    const entry e{.sequence = 2 * timeout,
+                  .acknowledged = static_cast<std::uint64_t>(time.count())};
     (void)raft_.propose(e, now, out);
 }
 
@@ -34478,6 +35227,23 @@ struct client_options {
 
 }
 
+// <coterie/coordination/detail/can_travel.hpp>
+namespace coterie::inline v0::coordination::detail {
+
+[[nodiscard]] inline bool can_travel(const store_message& m, const host_traits& host,
+                                     std::size_t growth = 0) {
+    const std::size_t most = std::min(host.max_message, host.limits.max_bytes);
+
+    std::size_t memory = sizeof m + m.asked.held_bytes() + growth;
+    for (const key_value& k : m.answer.keys) memory += sizeof k + k.key.size() + k.value.size();
+    if (memory <= std::min({most, host.limits.max_elements, host.limits.max_memory / 2}))
+        return true;
+    const std::vector<std::byte> bytes = encode(m);
+    return bytes.size() + growth <= most && decode<store_message>(bytes, host.limits).has_value();
+}
+
+}
+
 // <coterie/coordination/session.hpp>
 namespace coterie::inline v0::coordination {
 
@@ -34498,6 +35264,8 @@ public:
           random_(random),
           lease_(options_.lease),
           next_question_(1 + random_() % first_question) {}
+
+    void run_on(const host_traits& host) noexcept { host_ = host; }
 
     [[nodiscard]] const client_options& options() const noexcept { return options_; }
 
@@ -34598,7 +35366,9 @@ private:
                                                            .cap = std::chrono::seconds(1)};
 
     client_options options_;
+    host_traits host_;
     rng random_;
+    std::uint64_t salt_ = 0;
     coordination::lease lease_;
     calls calls_;
     std::vector<lane> lanes_;
@@ -34619,7 +35389,7 @@ inline void session::send(std::uint64_t question, call& c, steady_time now) {
     const request_kind what = c.asked.what;
 
     constexpr std::uint64_t most = std::uint64_t{1} << 62;
-    if (what == request_kind::grant) c.asked.lease = 1 + random_() % most;
+    if (what == request_kind::grant) c.asked.lease = 1 + (random_() ^ salt_) % most;
     if (what == request_kind::grant || c.number == 0) c.asked_at = now;
     c.number = question * sends + (c.number + 1) % sends;
     c.server = server_;
@@ -34639,6 +35409,12 @@ inline void session::send(std::uint64_t question, call& c, steady_time now) {
 }
 
 inline std::uint64_t session::begin(call c, steady_time now) {
+    if (salt_ == 0) {
+
+        salt_ =
+            coterie::detail::start_number("session", std::max<std::uint64_t>(host_.boot, 1), now);
+        next_question_ = 1 + (next_question_ ^ salt_) % first_question;
+    }
     const std::uint64_t question = next_question_++;
     send(question, calls_.emplace(question, std::move(c)).first->second, now);
     return question;
@@ -34662,9 +35438,12 @@ inline void session::retry_later(call& c, bool may_be_done, steady_time now) {
 }
 
 inline std::uint64_t session::ask(std::uint64_t owner, request q, steady_time now) {
-    if (waiting() < options_.max_waiting)
-        return begin({.asked = std::move(q), .owner = owner}, now);
-    report(owner, q.what, {.error = store_errc::unavailable}, next_question_);
+    store_message m{.number = ~std::uint64_t{0}, .asked = std::move(q)};
+    const bool fits = detail::can_travel(m, host_);
+    if (fits && waiting() < options_.max_waiting)
+        return begin({.asked = std::move(m.asked), .owner = owner}, now);
+    report(owner, m.asked.what, {.error = fits ? store_errc::unavailable : store_errc::too_large},
+           next_question_);
     return next_question_++;
 }
 
@@ -34726,7 +35505,8 @@ inline void session::tick(steady_time now) {
         is_renewing_ = true;
         begin({.asked = {.what = request_kind::renew, .lease = lease_.number()}}, now);
     }
-    if (now >= check_at_) retry_due(now);
+
+    while (now >= check_at_ && check_at_ != steady_time::max()) retry_due(now);
     while (!queue_.empty() && queue_.front().until <= now) {
         const std::uint64_t owner = queue_.front().owner;
         queue_.pop_front();
@@ -34789,7 +35569,11 @@ inline void session::close(std::uint64_t owner, steady_time now) {
 
 inline void session::commit(std::uint64_t owner, transaction t, steady_time now) {
     if (waiting() >= options_.max_waiting) return report_commit(owner, store_errc::unavailable);
-    queue_.push_back({owner, std::move(t), saturating_add(now, options_.timeout)});
+    store_message m{.asked = {.what = request_kind::commit, .changes = std::move(t)}};
+
+    if (!detail::can_travel(m, host_, 2 * options_.marks.size() + 128))
+        return report_commit(owner, store_errc::too_large);
+    queue_.push_back({owner, std::move(m.asked.changes), saturating_add(now, options_.timeout)});
     want_lease(now);
     send_queued(now);
 }
@@ -35212,6 +35996,7 @@ public:
 
             c.store.take_back(c.number);
             lease_ = modified_ = 0;
+            retry_at_ = steady_time::max();
             is_putting_ = false;
         }
         if (is_done_ || (is_ending_ && lease_ != 0)) return;
@@ -35696,6 +36481,8 @@ public:
     }
     [[nodiscard]] client_status status() const;
 
+    void run_on(const host_traits& host) noexcept { session_.run_on(host); }
+
     static void start(steady_time  , output&  ) {}
     std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
                                        output& out);
@@ -36014,6 +36801,8 @@ struct keyspace_limits {
             return "max_ttl: expected more than 0, and min_ttl or more";
         return nullptr;
     }
+
+    friend bool operator==(const keyspace_limits&, const keyspace_limits&) = default;
 };
 
 class keyspace {
@@ -36031,10 +36820,16 @@ public:
     keyspace() = default;
 
     explicit keyspace(const keyspace_limits& limits, std::uint64_t revision = 1)
-        : limits_(limits), revision_(revision), forgotten_(revision) {
+        : revision_(revision), forgotten_(revision) {
         COTERIE_DETAIL_REQUIRE_VALID(limits);
+        adopt(limits);
+    }
 
-        limits_.min_ttl = std::max(limits_.min_ttl, std::chrono::nanoseconds(1));
+    [[nodiscard]] static request set_limits(keyspace_limits limits);
+
+    [[nodiscard]] static bool sets_limits(const request& q) {
+        return q.what == request_kind::commit && q.changes.then.size() == 1 &&
+               q.changes.then[0].key.empty() && q.changes.then[0].value == limits_tag;
     }
 
     reply apply(const request& q);
@@ -36042,6 +36837,8 @@ public:
     [[nodiscard]] reply read(const request& q) const;
 
     [[nodiscard]] bool has_news(const key_range& keys, std::uint64_t after) const;
+
+    [[nodiscard]] const keyspace_limits& limits() const noexcept { return limits_; }
 
     [[nodiscard]] std::uint64_t revision() const noexcept { return revision_; }
 
@@ -36067,13 +36864,29 @@ private:
                 .modified = e.second.modified,
                 .lease = e.second.lease};
     }
+
     [[nodiscard]] static std::size_t bytes_of(std::string_view key, std::string_view value) {
-        return key.size() + value.size() + sizeof(entry);
+        return key.size() + value.size() + 56;
+    }
+    [[nodiscard]] static std::size_t bytes_of(const transaction& t) {
+        const std::size_t strings =
+            t.held_bytes() - t.when.size() * sizeof(condition) - t.then.size() * sizeof(change);
+        return strings + t.when.size() * 40 + t.then.size() * 80;
     }
     [[nodiscard]] reply answer_with(store_errc error) const {
         return {.error = error, .revision = revision_};
     }
 
+    static constexpr std::string_view limits_tag = "limits 1";
+
+    template <class Use>
+    static void for_each_limit(keyspace_limits& l, Use&& visit);
+    void adopt(const keyspace_limits& limits) {
+        limits_ = limits;
+
+        limits_.min_ttl = std::max(limits_.min_ttl, std::chrono::nanoseconds(1));
+    }
+    reply take_limits(const std::vector<condition>& values);
     reply grant(const request& q);
     reply end_lease(std::uint64_t number);
     reply commit(const transaction& t);
@@ -36099,7 +36912,42 @@ private:
     std::size_t history_bytes_ = 0;
 };
 
+template <class Use>
+void keyspace::for_each_limit(keyspace_limits& l, Use&& visit) {
+    for (std::size_t* const limit : {&l.max_changes, &l.max_request_bytes, &l.max_answer_bytes,
+                                     &l.max_bytes, &l.max_history, &l.max_leases}) {
+        std::uint64_t value = *limit;
+        visit(value);
+        *limit = static_cast<std::size_t>(std::min<std::uint64_t>(value, ~std::size_t{0}));
+    }
+    for (std::chrono::nanoseconds* const limit : {&l.min_ttl, &l.max_ttl}) {
+        auto value = static_cast<std::uint64_t>(limit->count());
+        visit(value);
+        *limit = std::chrono::nanoseconds(static_cast<std::int64_t>(value));
+    }
+}
+
+inline request keyspace::set_limits(keyspace_limits limits) {
+    transaction t{.then = {coordination::put({}, std::string(limits_tag))}};
+    for_each_limit(limits, [&t](std::uint64_t value) { t.when.push_back({{}, value}); });
+    return {.what = request_kind::commit, .changes = std::move(t)};
+}
+
+inline reply keyspace::take_limits(const std::vector<condition>& values) {
+    keyspace_limits limits;
+    std::size_t count = 0;
+    for_each_limit(limits, [&](std::uint64_t& value) {
+        if (count < values.size()) value = values[count].modified;
+        ++count;
+    });
+    if (count != values.size() || limits.find_bad() != nullptr)
+        return answer_with(store_errc::invalid);
+    adopt(limits);
+    return answer_with(store_errc::none);
+}
+
 inline reply keyspace::apply(const request& q) {
+    if (sets_limits(q)) return take_limits(q.changes.when);
     switch (q.what) {
         case request_kind::grant: return grant(q);
         case request_kind::renew: {
@@ -36158,7 +37006,7 @@ inline store_errc keyspace::judge_room(const transaction& t) const {
 
 inline store_errc keyspace::judge(const transaction& t) const {
     if (t.when.size() > limits_.max_changes || t.then.size() > limits_.max_changes ||
-        t.held_bytes() > limits_.max_request_bytes)
+        bytes_of(t) > limits_.max_request_bytes)
         return store_errc::too_large;
     std::set<std::string_view> changed;
     for (const change& c : t.then) {
@@ -36309,7 +37157,7 @@ struct coterie::codec<coterie::coordination::keyspace> {
 
     static void encode(writer& w, const keyspace& k) {
         auto limits = k.limits_;
-        for_each_limit(limits, [&w](auto limit) { w.varint(static_cast<std::uint64_t>(limit)); });
+        keyspace::for_each_limit(limits, [&w](std::uint64_t limit) { w.varint(limit); });
         w.varint(k.revision_);
         w.varint(k.forgotten_);
         w.varint(k.leases_.size());
@@ -36330,9 +37178,7 @@ struct coterie::codec<coterie::coordination::keyspace> {
         const auto is_possible = [&k](const key_value& c) {
             return c.created <= c.modified && 0 < c.modified && c.modified <= k.revision_;
         };
-        for_each_limit(k.limits_, [&r](auto& limit) {
-            limit = static_cast<std::remove_reference_t<decltype(limit)>>(r.varint());
-        });
+        keyspace::for_each_limit(k.limits_, [&r](std::uint64_t& limit) { limit = r.varint(); });
         k.revision_ = r.varint();
         k.forgotten_ = r.varint();
         if (k.limits_.min_ttl.count() <= 0 || k.limits_.max_ttl < k.limits_.min_ttl ||
@@ -36364,23 +37210,6 @@ struct coterie::codec<coterie::coordination::keyspace> {
             k.history_bytes_ += keyspace::bytes_of(k.history_.back().key, k.history_.back().value);
         }
         return r.result(std::move(k));
-    }
-
-private:
-    template <class Use>
-    static void for_each_limit(coterie::coordination::keyspace_limits& l, Use&& use) {
-        use(l.max_changes);
-        use(l.max_request_bytes);
-        use(l.max_answer_bytes);
-        use(l.max_bytes);
-        use(l.max_history);
-        use(l.max_leases);
-        std::uint64_t least = static_cast<std::uint64_t>(l.min_ttl.count());
-        std::uint64_t most = static_cast<std::uint64_t>(l.max_ttl.count());
-        use(least);
-        use(most);
-        l.min_ttl = std::chrono::nanoseconds(static_cast<std::int64_t>(least));
-        l.max_ttl = std::chrono::nanoseconds(static_cast<std::int64_t>(most));
     }
 };
 
@@ -36486,6 +37315,8 @@ public:
 
     void look_after_leases(bool does, steady_time now);
 
+    void run_on(const host_traits& host) noexcept { host_ = host; }
+
     void start(steady_time now, output& out);
     std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
                                        output& out);
@@ -36509,13 +37340,14 @@ private:
     void finish(std::uint64_t number, reply answer, output& out);
     void check_leases(steady_time now, output& out);
 
-    [[nodiscard]] reply anew(const key_range& keys) const {
-        reply all = own_.read({.what = request_kind::list, .keys = keys});
+    [[nodiscard]] reply anew(const key_range& range) const {
+        reply all = keys().read({.what = request_kind::list, .keys = range});
         all.is_whole = all.error == store_errc::none;
         return all;
     }
 
     server_options options_;
+    host_traits host_;
     keyspace own_;
     const keyspace* others_ = nullptr;
     std::map<std::uint64_t, waiting_request> waiting_;
@@ -36570,6 +37402,8 @@ inline std::uint64_t server::begin(waiting_request w, steady_time now, output& o
 
     if (waiting_.size() > (is_poll ? options_.max_waiting / 2 : options_.max_waiting)) {
         finish(number, {.error = store_errc::unavailable}, out);
+    } else if (keyspace::sets_limits(asked)) {
+        finish(number, {.error = store_errc::invalid}, out);
     } else if (is_poll) {
         if (others_ == nullptr && asked.revision > own_.revision())
             finish(number, anew(asked.keys), out);
@@ -36611,15 +37445,22 @@ inline void server::finish(std::uint64_t number, reply answer, output& out) {
     if (at == waiting_.end()) return;
     const waiting_request w = std::move(at->second);
     waiting_.erase(at);
-    if (w.asked.what == request_kind::expire) return;
+    if (w.asked.what == request_kind::expire) {
+
+        if (const auto end = ends_.find(w.asked.lease);
+            end != ends_.end() && answer.error == store_errc::unavailable)
+            end->second.when = steady_time::min();
+        return;
+    }
     if (w.from.empty()) {
         out.events.push_back(
             {{.what = event::answered, .number = number, .answer = std::move(answer)}});
     } else {
-        out.messages.push_back(
-            {.to = w.from,
-             .message = {.number = w.number, .is_answer = true, .answer = std::move(answer)},
-             .via = channel::stream});
+        message m{.number = w.number, .is_answer = true, .answer = std::move(answer)};
+        if (w.asked.what == request_kind::poll && !detail::can_travel(m, host_))
+            m.answer = anew(w.asked.keys);
+        if (!detail::can_travel(m, host_)) m.answer = {.error = store_errc::too_large};
+        out.messages.push_back({.to = w.from, .message = std::move(m), .via = channel::stream});
     }
 }
 
@@ -36799,6 +37640,14 @@ inline std::unexpected<record_log_error> log_error(record_log_errc code, std::st
                                                    std::uint64_t offset = 0) {
     return std::unexpected(
         record_log_error{.code = code, .file = std::move(file), .offset = offset});
+}
+
+inline std::unexpected<record_log_error> missing_records(std::string file,
+                                                         std::uint64_t offset = 0) {
+    auto error = log_error(record_log_errc::missing, std::move(file), offset);
+    error.error().option =
+        "restore the newest content of this file, or treat the whole directory as a lost disk";
+    return error;
 }
 
 inline constexpr std::size_t log_name_digits = 20;
@@ -37049,6 +37898,89 @@ private:
 
 }
 
+// <coterie/core/detail/log_progress.hpp>
+namespace coterie::inline v0::detail {
+
+struct log_progress {
+    std::uint64_t synced = 0;
+    std::uint64_t covered = 0;
+    std::uint64_t segment = 0;
+
+    friend bool operator==(const log_progress&, const log_progress&) = default;
+};
+
+template <file_system Files>
+class progress_file {
+public:
+    static constexpr std::string_view name = "durable";
+    static constexpr std::string_view new_name = "durable.new";
+
+    [[nodiscard]] const log_progress& last() const noexcept { return last_; }
+
+    log_result<void> read(const log_files<Files>& files, std::uint64_t size) {
+        file_window<Files> file(files.files(), files.path(name), size);
+        const auto salt = read_header(file, kind, 0);
+        if (!salt.has_value() && salt.error().code == record_log_errc::damaged) return {};
+        if (!salt.has_value()) return std::unexpected(salt.error());
+        for (std::uint64_t at = log_file_header::size; size - at >= entry_size; at += entry_size) {
+            const auto entry = file.view(at, entry_size);
+            if (!entry.has_value()) return std::unexpected(entry.error());
+            const auto number = [&entry](std::size_t offset) {
+                return load<std::uint64_t, std::endian::little>(entry->data() + offset);
+            };
+            const auto sum = load<std::uint32_t, std::endian::little>(entry->data() + sum_offset);
+
+            if (crc32c(entry->first(sum_offset), *salt) == sum && number(0) >= last_.synced)
+                last_ = {.synced = number(0), .covered = number(8), .segment = number(16)};
+        }
+        return {};
+    }
+
+    void append(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
+        if (size_ == 0 || size_ >= max_size) {
+            [[maybe_unused]] const auto replaced = replace(files, now, salt);
+        } else if (files.put(files.path(name), size_, encode(now, salt)).has_value()) {
+            last_ = now;
+        }
+    }
+
+    log_result<void> replace(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
+        size_ = 0;
+        const std::string fresh = files.path(new_name);
+        auto size = files.make(fresh, {.kind = kind, .number = 0, .salt = salt});
+        auto done = size.has_value() ? files.put(fresh, *size, encode(now, salt))
+                                     : std::unexpected(size.error());
+        if (done.has_value()) done = files.publish(fresh, files.path(name));
+        if (!done.has_value()) return can_repeat(done.error().code) ? log_result<void>() : done;
+        size_ = *size;
+        last_ = now;
+        return {};
+    }
+
+private:
+    static constexpr char kind = 'd';
+    static constexpr std::size_t sum_offset = 24;
+    static constexpr std::size_t entry_size = sum_offset + 4;
+
+    static constexpr std::uint64_t max_size = 64 * 1024;
+
+    static std::array<std::byte, entry_size> encode(const log_progress& p, std::uint32_t salt) {
+        std::array<std::byte, entry_size> out{};
+        store<std::endian::little>(p.synced, out.data());
+        store<std::endian::little>(p.covered, out.data() + 8);
+        store<std::endian::little>(p.segment, out.data() + 16);
+        store<std::endian::little>(crc32c(std::span(out).first(sum_offset), salt),
+                                   out.data() + sum_offset);
+        return out;
+    }
+
+    log_progress last_;
+
+    std::uint64_t size_ = 0;
+};
+
+}
+
 // <coterie/core/record_log.hpp>
 namespace coterie::inline v0 {
 
@@ -37103,6 +38035,12 @@ public:
 
     [[nodiscard]] std::uint64_t covered() const noexcept { return covered_; }
 
+    [[nodiscard]] std::size_t max_record_bytes() const noexcept {
+
+        return static_cast<std::size_t>(
+            std::min(options_.max_record_bytes, options_.max_collected_bytes));
+    }
+
     [[nodiscard]] result<std::vector<std::byte>> read_snapshot() const;
 
     template <class Visit>
@@ -37146,6 +38084,10 @@ private:
         return reader::open(files_.files(), path(s), s.size, s.first);
     }
 
+    [[nodiscard]] detail::log_progress progress() const noexcept {
+        return {.synced = synced(), .covered = covered_, .segment = segments_.back().first};
+    }
+
     void collect(std::span<const std::byte> record);
     result<void> begin_segment();
     result<void> add_segment(segment fresh);
@@ -37157,11 +38099,13 @@ private:
 
     result<void> recover();
     result<void> check_snapshots(const std::vector<file_entry>& found);
+    result<void> check_progress(const std::vector<file_entry>& found);
     result<void> check_segments();
     result<void> end_after_crash(reader& last);
     result<void> copy_records(segment from, std::uint64_t end);
 
     detail::log_files<Files> files_;
+    detail::progress_file<Files> progress_;
     record_log_options options_;
     std::uint32_t salt_ = 0;
 
@@ -37201,9 +38145,8 @@ auto record_log<Files>::append(std::span<const std::byte> record) -> result<std:
         return std::unexpected(usable.error());
     if (leftovers_.has_value())
         if (const auto done = repair(); !done.has_value()) return std::unexpected(done.error());
-
-    if (record.size() > options_.max_record_bytes || record.size() > options_.max_collected_bytes)
-        return detail::log_error(record_log_errc::record_too_large);
+    if (record.size() > max_record_bytes())
+        return detail::log_error(record_log_errc::record_too_large, files_.directory());
     if (collected_.size() + record.size() > options_.max_collected_bytes)
         return detail::log_error(record_log_errc::too_much_collected);
     collect(record);
@@ -37242,6 +38185,7 @@ void record_log<Files>::mark_synced() {
     all.encode(salt_, mark);
     segment& last = segments_.back();
     (void)files_.put(path(last), last.size, mark);
+    progress_.append(files_, progress(), salt_);
 }
 
 template <file_system Files>
@@ -37265,7 +38209,7 @@ auto record_log<Files>::add_segment(segment fresh) -> result<void> {
     segments_.push_back(fresh);
     appending_ = true;
     remove_covered();
-    return {};
+    return progress_.replace(files_, progress(), salt_);
 }
 
 template <file_system Files>
@@ -37357,7 +38301,7 @@ auto record_log<Files>::finish_snapshot() -> result<void> {
     snapshot_size_ = finished.size;
     if (covered_ >= next_) skip_to_covered();
     remove_covered();
-    return {};
+    return progress_.replace(files_, progress(), salt_);
 }
 
 template <file_system Files>
@@ -37401,6 +38345,7 @@ auto record_log<Files>::recover() -> result<void> {
     salt_ = static_cast<std::uint32_t>(
         hash_of(options_.key, files_.directory(), segments_.empty() ? 0 : segments_.back().first));
     if (const auto done = check_snapshots(*found); !done.has_value()) return done;
+    if (const auto done = check_progress(*found); !done.has_value()) return done;
     if (!segments_.empty()) {
         if (const auto done = check_segments(); !done.has_value()) return done;
         return options_.defer_repair ? result<void>() : repair();
@@ -37425,7 +38370,9 @@ auto record_log<Files>::repair() -> result<void> {
         if (!copied.has_value()) return copied;
     }
     leftovers_.reset();
-    return {};
+
+    if (segments_.empty() || progress_.last() == progress()) return {};
+    return progress_.replace(files_, progress(), salt_);
 }
 
 template <file_system Files>
@@ -37444,8 +38391,21 @@ auto record_log<Files>::check_snapshots(const std::vector<file_entry>& found) ->
     std::vector<std::string>& leftovers = leftovers_.emplace();
     for (const file_entry& f : found)
         if (detail::number_in(f.name, ".snapshot").value_or(covered_) != covered_ ||
-            f.name == "segment.new" || f.name == "snapshot.new")
+            f.name == "segment.new" || f.name == "snapshot.new" || f.name == progress_.new_name)
             leftovers.push_back(f.name);
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::check_progress(const std::vector<file_entry>& found) -> result<void> {
+    for (const file_entry& f : found)
+        if (f.name == progress_.name)
+            if (const auto done = progress_.read(files_, f.size); !done.has_value()) return done;
+    const detail::log_progress& was = progress_.last();
+    if (covered_ < was.covered)
+        return detail::missing_records(files_.path(was.covered, ".snapshot"));
+    if ((segments_.empty() ? 0 : segments_.back().first) < was.segment)
+        return detail::missing_records(files_.path(was.segment, ".log"));
     return {};
 }
 
@@ -37466,9 +38426,9 @@ auto record_log<Files>::check_segments() -> result<void> {
         }
         if (is_last) return end_after_crash(*records);
         if (records->number() == end) continue;
-        const bool is_short = records->offset() == segments_[i].size;
-        return detail::log_error(is_short ? record_log_errc::missing : record_log_errc::damaged,
-                                 records->path(), records->offset());
+        if (records->offset() == segments_[i].size)
+            return detail::missing_records(records->path(), records->offset());
+        return detail::log_error(record_log_errc::damaged, records->path(), records->offset());
     }
 }
 
@@ -37480,6 +38440,8 @@ auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
         return detail::log_error(record_log_errc::damaged, last.path(), last.offset());
     synced_ = written_ = std::max(*synced, covered_);
     next_ = std::max(written_ + 1, last.number());
+    if (next_ <= progress_.last().synced)
+        return detail::missing_records(last.path(), last.offset());
     return {};
 }
 
@@ -37524,6 +38486,7 @@ public:
 
     [[nodiscard]] virtual std::uint64_t next() const = 0;
     [[nodiscard]] virtual std::uint64_t covered() const = 0;
+    [[nodiscard]] virtual std::size_t max_record_bytes() const { return ~std::size_t{0}; }
     virtual std::expected<std::vector<std::byte>, error> read_snapshot() = 0;
     virtual std::expected<void, error> replay(
         callback<bool(std::uint64_t, std::span<const std::byte>)> visit) = 0;
@@ -37543,6 +38506,7 @@ public:
 
     [[nodiscard]] std::uint64_t next() const override { return log_.next(); }
     [[nodiscard]] std::uint64_t covered() const override { return log_.covered(); }
+    [[nodiscard]] std::size_t max_record_bytes() const override { return log_.max_record_bytes(); }
     std::expected<std::vector<std::byte>, error> read_snapshot() override {
         return log_.read_snapshot();
     }
@@ -37680,7 +38644,12 @@ inline std::expected<void, record_log_error> group_commit::write_records() {
         }
         const std::size_t begin = appended_ == 0 ? 0 : under_way_.ends[appended_ - 1];
         const std::size_t size = under_way_.ends[appended_] - begin;
-        const auto number = log_->append(all.subspan(begin, size));
+        auto number = log_->append(all.subspan(begin, size));
+
+        if (!number.has_value() && number.error().code == record_log_errc::too_much_collected) {
+            if (auto written = log_->write(); !written.has_value()) return written;
+            number = log_->append(all.subspan(begin, size));
+        }
         if (!number.has_value()) return std::unexpected(number.error());
         ++appended_;
         COTERIE_ASSERT(*number == under_way_.last - (under_way_.ends.size() - appended_));
@@ -37778,9 +38747,17 @@ struct host_error {
     friend bool operator==(const host_error&, const host_error&) = default;
 };
 
+namespace detail {
+
+[[nodiscard]] constexpr bool found_no_room(const record_log_error& why) noexcept {
+    return why.code == record_log_errc::no_space ||
+           (why.code == record_log_errc::files_failed && why.cause == file_errc::no_space);
+}
+
+}
+
 [[nodiscard]] inline host_error storage_error(const record_log_error& why) {
-    const bool is_full = why.code == record_log_errc::no_space;
-    return {is_full ? host_errc::disk_full : host_errc::storage, to_string(why)};
+    return {detail::found_no_room(why) ? host_errc::disk_full : host_errc::storage, to_string(why)};
 }
 
 struct host_status {
@@ -37856,7 +38833,7 @@ private:
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
 
     const void* type_;
-    bool is_disk_full_ = false;
+    std::optional<record_log_error> problem_;
 };
 
 template <class P>
@@ -37995,6 +38972,8 @@ public:
 
     [[nodiscard]] host_status status() const noexcept;
 
+    [[nodiscard]] std::string storage_problem() const;
+
     [[nodiscard]] std::string status_text() const;
 
 protected:
@@ -38033,6 +39012,8 @@ private:
 
     virtual void on_storage_failure(const record_log_error& error) = 0;
 
+    [[nodiscard]] virtual host_traits traits() const { return {.boot = boot_}; }
+
     virtual void append_status(std::string&  ) const {}
 
     struct timer {
@@ -38040,6 +39021,7 @@ private:
         callback<void()> f;
     };
 
+    [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log) const;
     void store(detail::any_hosted& p);
     void finish_store(detail::any_hosted& p, const std::expected<void, record_log_error>& result);
     void arm();
@@ -38308,7 +39290,9 @@ writer hosted<P>::begin_packet(std::uint8_t version) {
 
 template <hostable_protocol P>
 void hosted<P>::send(const outgoing<std::string, message>& m) {
-    const std::uint8_t version = version_for(m.to);
+    std::uint8_t version = version_for(m.to);
+    if constexpr (requires { codec_type::version_of(m.message); })
+        version = codec_type::version_of(m.message);
     writer w = begin_packet(version);
     codec_type::encode(w, m.message, version);
     std::string label;
@@ -38323,8 +39307,16 @@ void hosted<P>::send(const outgoing<std::string, message>& m) {
 inline host_status host::status() const noexcept {
     host_status all = status_;
     for (const detail::any_hosted* p : protocols_)
-        all.is_disk_full = all.is_disk_full || p->is_disk_full_;
+        if (const auto& why = p->problem_;
+            why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
+            all.is_disk_full = true;
     return all;
+}
+
+inline std::string host::storage_problem() const {
+    for (const detail::any_hosted* p : protocols_)
+        if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
+    return {};
 }
 
 inline std::string host::status_text() const {
@@ -38336,6 +39328,18 @@ inline std::string host::status_text() const {
         p->append_status(text);
     }
     return text;
+}
+
+inline host_traits host::traits_for(std::string_view protocol_name, group_commit* log) const {
+    const auto less = [](std::size_t limit, std::size_t header) {
+        return limit < header ? 0 : limit - header;
+    };
+    host_traits told = traits();
+    told.limits.written_by = wire_release::commit_ec43dc4;
+
+    told.max_message = less(told.max_message, protocol_name.size() + 3);
+    if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
+    return told;
 }
 
 template <hostable_protocol P>
@@ -38350,6 +39354,7 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
         if (!opened.has_value()) return std::unexpected(opened.error());
         log = new group_commit(*opened);
     }
+    if constexpr (requires { p.run_on(host_traits()); }) p.run_on(traits_for(protocol_name, log));
     auto* const added = new hosted<P>(*this, std::string(protocol_name), std::move(p));
     added->log_ = log;
     if constexpr (persistent_protocol<P>) {
@@ -38457,8 +39462,8 @@ inline void host::store(detail::any_hosted& p) {
 
 inline void host::finish_store(detail::any_hosted& p,
                                const std::expected<void, record_log_error>& result) {
-    p.is_disk_full_ = !result.has_value() && can_repeat(result.error().code);
-    if (p.is_disk_full_) {
+    p.problem_ = result.has_value() ? std::nullopt : std::optional(result.error());
+    if (!result.has_value() && can_repeat(result.error().code)) {
         return after(disk_full_retry, [this, &p] {
             write_group(*p.log_, [this, &p](const auto& again) { finish_store(p, again); });
         });
@@ -38495,6 +39500,16 @@ namespace detail {
 
 [[nodiscard]] constexpr std::uint64_t name_of_command(std::uint64_t number) { return 2 * number; }
 [[nodiscard]] constexpr std::uint64_t name_of_read(std::uint64_t number) { return 2 * number + 1; }
+
+inline void log_limits(const keyspace_limits& own, std::optional<keyspace_limits>& logged,
+                       hosted<replicated_keys>& keys) {
+    keys.call([&](replicated_keys& k, steady_time now, replicated_keys::output& out) {
+
+        const keyspace_limits wanted = k.log().cluster_id() != 0 ? own : k.machine().limits();
+        if (logged != wanted && k.submit(keyspace::set_limits(wanted), now, out).has_value())
+            logged = wanted;
+    });
+}
 
 inline void pass_on(const server_event& e, hosted<server>& clients, hosted<replicated_keys>& keys) {
 
@@ -38546,12 +39561,15 @@ inline std::expected<replicated_server, host_error> add_replicated_server(
     const auto clients = node.add(name, server((*keys)->protocol().machine(), options));
     if (!clients.has_value()) return std::unexpected(clients.error());
     const replicated_server both{*clients, *keys};
-    both.clients->on_event([both, on_answer = std::move(on_answer)](const server_event& e) mutable {
-        if (e.what != server_event::answered)
-            detail::pass_on(e, *both.clients, *both.keys);
-        else if (on_answer)
-            on_answer(e);
-    });
+    both.clients->on_event(
+        [both, on_answer = std::move(on_answer), own = options.limits,
+         logged = std::optional<keyspace_limits>()](const server_event& e) mutable {
+            if (e.what == server_event::apply) detail::log_limits(own, logged, *both.keys);
+            if (e.what != server_event::answered)
+                detail::pass_on(e, *both.clients, *both.keys);
+            else if (on_answer)
+                on_answer(e);
+        });
     both.keys->on_event([both, own = node.name()](const replicated_keys::event& e) {
         both.clients->call([&](server& s, steady_time now, server::output& out) {
             detail::pass_back(e, own, s, now, out);
@@ -39045,6 +40063,8 @@ struct member_row {
     std::uint16_t size = 0;
     std::uint16_t profile_size = 0;
     member_state state = member_state::alive;
+
+    bool is_contested = false;
 
     [[nodiscard]] std::span<const std::byte> news() const noexcept { return {announcement, size}; }
     [[nodiscard]] std::span<const std::byte> profile() const noexcept {
@@ -39990,6 +41010,8 @@ public:
 
     std::expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
 
+    void run_on(const host_traits& host);
+
     void start(steady_time now, output& out);
     std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
                                        output& out);
@@ -40049,7 +41071,15 @@ private:
     [[nodiscard]] steady_time next_due() const;
 
     void announce(steady_time t);
+    void store_own_profile();
     [[nodiscard]] std::vector<std::byte> encode_own_profile() const;
+
+    [[nodiscard]] bool can_send(std::size_t bytes) const noexcept {
+        constexpr std::size_t fields = 16;
+        constexpr std::size_t around = 21;
+        return bytes + fields <= max_profile &&
+               head_size + around + identity_.name.size() + fields + bytes <= options_.max_packet;
+    }
 
     void learn_news(const message& m, steady_time t, output& out);
     bool learn(const swim_news& n, const message& in, steady_time t, output& out);
@@ -40120,9 +41150,9 @@ private:
 
     swim_identity identity_;
     swim_options options_;
-    std::uint32_t process_;
+    std::uint32_t process_ = 0;
     std::uint32_t rival_ = 0;
-    rng random_;
+    rng random_{0};
     detail::member_rows rows_;
     detail::suspicion_table suspicions_;
     detail::rumor_queue rumors_;
@@ -40149,8 +41179,10 @@ private:
     std::size_t next_old_ = 0;
     std::uint64_t announcing_ = 0;
     std::size_t next_contact_ = 0;
+    std::size_t configured_contacts_ = 0;
     std::uint64_t broadcast_number_ = 0;
     bool has_just_joined_ = false;
+    bool is_replaced_ = false;
     std::uint32_t sequence_ = 0;
     std::uint32_t announced_ = 0;
     bool gives_way_ = false;
@@ -41276,8 +42308,6 @@ template <class M>
 basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
     : identity_(std::move(identity)),
       options_(std::move(coterie::detail::checked(options))),
-      process_(static_cast<std::uint32_t>(coterie::detail::mix64(identity_.boot) >> 32) | 1),
-      random_(identity_.boot, "swim"),
       health_(options_.health_levels) {
 
     static_assert(most_helpers == 8 && most_doubts == 8 &&
@@ -41290,7 +42320,6 @@ basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
 
     options_.push_pull_interval =
         std::clamp(options_.push_pull_interval, nanoseconds(0), nanoseconds::max() / 64);
-    sequence_ = static_cast<std::uint32_t>(random_());
     const std::vector<std::byte> profile = encode_own_profile();
     rows_.add(
         {.name = identity_.name, .profile_incarnation = identity_.incarnation, .profile = profile},
@@ -41298,11 +42327,24 @@ basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
     rows_[self].incarnation = identity_.incarnation;
     rumors_.reserve(1);
     std::erase(options_.contacts, identity_.name);
-    if (options_.contacts.size() > most_contacts) options_.contacts.resize(most_contacts);
+    configured_contacts_ = options_.contacts.size();
+}
+
+template <class M>
+void basic_swim<M>::run_on(const host_traits& host) {
+    if (host.boot != 0) identity_.boot = rng(identity_.boot, "host", host.boot)();
+    const std::size_t carried = std::max(
+        head_size, std::min({host.max_message, host.limits.max_bytes, host.limits.max_elements}));
+    options_.max_packet = std::min(options_.max_packet, carried);
+    options_.max_state_part = std::min(options_.max_state_part, carried - head_size);
 }
 
 template <class M>
 void basic_swim<M>::start(steady_time now, output& out) {
+    random_ = rng(coterie::detail::start_number(identity_.name, identity_.boot, now));
+    process_ = static_cast<std::uint32_t>(random_()) | 1;
+    announced_ = sequence_ = static_cast<std::uint32_t>(random_());
+    store_own_profile();
     const auto begin = [&](nanoseconds interval) {
         return options_.staggers
                    ? saturating_add(now,
@@ -41314,8 +42356,9 @@ void basic_swim<M>::start(steady_time now, output& out) {
     probe_at_ = begin(options_.probe_interval);
     gossip_at_ = begin(options_.gossip_interval);
     push_pull_at_ = begin(options_.push_pull_interval);
-    for (const std::string& peer : options_.contacts)
-        send_state(peer, swim_kind::state_request, out);
+
+    for (std::size_t i = 0; i < std::min(options_.contacts.size(), most_contacts); ++i)
+        send_state(options_.contacts[i], swim_kind::state_request, out);
 }
 
 template <class M>
@@ -41324,7 +42367,8 @@ void basic_swim<M>::join(const std::string& peer, steady_time now, output& out) 
     if (peer == identity_.name) return;
     auto& contacts = options_.contacts;
     if (std::ranges::find(contacts, peer) == contacts.end()) {
-        if (contacts.size() == most_contacts) contacts.erase(contacts.begin());
+        if (contacts.size() == configured_contacts_ + most_contacts)
+            contacts.erase(contacts.end() - std::ptrdiff_t{most_contacts});
         contacts.push_back(peer);
     }
     send_state(peer, swim_kind::state_request, out);
@@ -41375,7 +42419,9 @@ template <class M>
 std::expected<void, swim_errc> basic_swim<M>::set_metadata(std::string metadata, steady_time now,
                                                            output&  ) {
     const steady_time t = notice_pause(now);
-    if (metadata.size() > options_.max_metadata) return std::unexpected(swim_errc::too_large);
+    if (metadata.size() > options_.max_metadata ||
+        !can_send(identity_.address.size() + metadata.size()))
+        return std::unexpected(swim_errc::too_large);
     identity_.metadata = std::move(metadata);
     announce(t);
     return {};
@@ -41385,7 +42431,8 @@ template <class M>
 std::expected<void, swim_errc> basic_swim<M>::broadcast(std::string_view payload, steady_time now,
                                                         output&  ) {
     const steady_time t = notice_pause(now);
-    if (payload.size() > options_.max_broadcast) return std::unexpected(swim_errc::too_large);
+    if (payload.size() > options_.max_broadcast || !can_send(payload.size()))
+        return std::unexpected(swim_errc::too_large);
     if (broadcasts_.is_full()) return std::unexpected(swim_errc::busy);
     ++broadcast_number_;
     (void)broadcasts_.is_news(process_, broadcast_number_, t);
@@ -41490,12 +42537,11 @@ template <class M>
 std::vector<std::byte> basic_swim<M>::encode_own_profile() const {
     std::vector<std::byte> links;
     writer lw(links);
-    const std::size_t room =
-        max_profile - 16 - identity_.address.size() - identity_.metadata.size();
+    const std::size_t own = identity_.address.size() + identity_.metadata.size();
     for (const doubt& d : doubts_) {
         if (!d.report.has_value()) continue;
         const std::string_view name = rows_[d.target].name();
-        if (links.size() + name.size() + 2 > room) break;
+        if (!can_send(own + links.size() + name.size() + 2)) break;
         lw.fixed(static_cast<std::uint8_t>(*d.report));
         lw.string(name);
     }
@@ -41511,12 +42557,17 @@ std::vector<std::byte> basic_swim<M>::encode_own_profile() const {
 }
 
 template <class M>
-void basic_swim<M>::announce(steady_time t) {
-    detail::member_row& me = rows_[self];
-    if (me.incarnation < max_incarnation) ++me.incarnation;
+void basic_swim<M>::store_own_profile() {
     const std::vector<std::byte> profile = encode_own_profile();
-    rows_.announce(
-        self, {.name = identity_.name, .profile_incarnation = me.incarnation, .profile = profile});
+    rows_.announce(self, {.name = identity_.name,
+                          .profile_incarnation = rows_[self].incarnation,
+                          .profile = profile});
+}
+
+template <class M>
+void basic_swim<M>::announce(steady_time t) {
+    if (rows_[self].incarnation < max_incarnation) ++rows_[self].incarnation;
+    store_own_profile();
     note_reporter(self);
     announced_ = next_sequence();
     spread(self, t);
@@ -41543,7 +42594,7 @@ template <class M>
 void basic_swim<M>::pass_gossip_times(steady_time t) {
     if (gossip_at_ > t) return;
     const auto passed = (t - gossip_at_) / options_.gossip_interval + 1;
-    gossip_at_ += passed * options_.gossip_interval;
+    gossip_at_ = saturating_add(gossip_at_, passed * options_.gossip_interval);
 }
 
 template <class M>
@@ -41587,7 +42638,9 @@ std::expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, c
         if (was_dead && options_.push_pull_interval.count() > 0) greet(from, t, out);
     }
     switch (m.kind()) {
-        case swim_kind::ping: send(from, swim_kind::ack, m.sequence(), out); break;
+        case swim_kind::ping:
+            if (!is_replaced_) send(from, swim_kind::ack, m.sequence(), out);
+            break;
         case swim_kind::ack:
         case swim_kind::indirect_ack:
         case swim_kind::nack: take_answer(m, sender, t, out); break;
@@ -41744,7 +42797,10 @@ void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_
     if (me.state == member_state::left) {
         if (M::has(swim_mistake::leaver_refutes)) rows_.set_state(self, member_state::alive, t);
 
-        if (other != 0 && is_newer) return rumors_.take(self);
+        if (other != 0 && is_newer) {
+            is_replaced_ = true;
+            return rumors_.take(self);
+        }
         if (is_newer) rows_[self].incarnation = n.incarnation;
         if (is_newer || n.state < me.state) spread(self, t);
         return;
@@ -41793,8 +42849,11 @@ std::optional<swim_event_kind> basic_swim<M>::take_profile(row_id id, const swim
     const member_profile p = member_profile::decode(now_reader);
     const bool has_moved = before.address != p.address;
     if (has_moved && before.process != p.process && is_up(row.state) &&
-        options_.moves == address_change::after_death)
+        options_.moves == address_change::after_death) {
+        row.is_contested = true;
         return std::nullopt;
+    }
+    row.is_contested = false;
     std::optional<swim_event_kind> change;
     if (has_moved || before.metadata != p.metadata ||
         !std::ranges::equal(before.unreachable, p.unreachable))
@@ -41841,6 +42900,9 @@ void basic_swim<M>::accuse(row_id id, std::uint32_t accuser, steady_time t, outp
             rows_[id].suspicion = suspicions_.begin(id, accuser, terms(), t);
         } else if (suspicions_.confirm(row.suspicion, accuser,
                                        M::has(swim_mistake::one_accuser_confirms))) {
+
+            if (std::max(suspicions_.next_deadline().value_or(t), judge_from_) < t)
+                judge_from_ = saturating_add(t, options_.probe_interval);
             spread(id, t);
         }
     }
@@ -41905,12 +42967,15 @@ void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequ
             .encode(w);
     const std::size_t most = options_.max_packet - head_size;
     if (std::exchange(must_object_, false)) encode_belief(w, self, false);
-    if (options_.tells_suspects && !is_everybody_alive()) {
-        const auto id = rows_.id_of(to);
+    const row_id receiver = is_everybody_alive() ? nobody : rows_.id_of(to).value_or(nobody);
+    const member_state believed = receiver == nobody ? member_state::alive : rows_[receiver].state;
+    if (options_.tells_suspects && believed != member_state::alive) {
         const std::size_t before = news_.size();
-        if (id.has_value() && rows_[*id].state != member_state::alive) encode_belief(w, *id, false);
+        encode_belief(w, receiver, false);
         if (news_.size() > most) news_.resize(before);
     }
+
+    const bool has_broadcasts = !broadcasts_.is_empty() && is_up(believed);
 
     const std::size_t room = is_doubted(to) ? news_.size() : most;
     const std::size_t limit =
@@ -41923,7 +42988,7 @@ void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequ
         return false;
     };
     std::size_t reserved = 0;
-    if (!std::exchange(gives_way_, false) && !broadcasts_.is_empty() &&
+    if (!std::exchange(gives_way_, false) && has_broadcasts &&
         !M::has(swim_mistake::broadcasts_starve))
         reserved = std::min(room - news_.size(), broadcasts_.front().size());
     if (!rumors_.is_empty()) {
@@ -41941,7 +43006,7 @@ void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequ
             },
             [&] { return news_.size() + shortest_news > within; });
     }
-    if (!broadcasts_.is_empty()) {
+    if (has_broadcasts) {
         const std::size_t within = M::has(swim_mistake::two_budgets) ? news_.size() + room : room;
         broadcasts_.send(limit, [&](const detail::queued_broadcast& b) {
             const std::size_t before = news_.size();
@@ -41964,18 +43029,20 @@ void basic_swim<M>::send_state(std::string_view to, swim_kind kind, output& out,
     if (sequence == 0) sequence = next_sequence();
     std::vector<std::byte> part;
     writer w(part);
-    const auto send_part = [&](bool is_last) {
-        out.messages.push_back({.to = std::string(to),
-                                .message = message(kind, process_, sequence, part, is_last),
-                                .via = channel::stream});
-        part.clear();
+    const auto send_part = [&](std::size_t size, bool is_last) {
+        out.messages.push_back(
+            {.to = std::string(to),
+             .message = message(kind, process_, sequence, std::span(part).first(size), is_last),
+             .via = channel::stream});
+        part.erase(part.begin(), part.begin() + static_cast<std::ptrdiff_t>(size));
     };
     for (row_id id = 0; id < rows_.bound(); ++id) {
         if (rows_[id].announcement == nullptr) continue;
+        const std::size_t before = part.size();
         encode_belief(w, id, true);
-        if (part.size() >= options_.max_state_part && id + 1 < rows_.bound()) send_part(false);
+        if (before > 0 && part.size() > options_.max_state_part) send_part(before, false);
     }
-    send_part(true);
+    send_part(part.size(), true);
 }
 
 template <class M>
@@ -42098,7 +43165,8 @@ void basic_swim<M>::take_answer(const message& m, std::optional<row_id> sender, 
         if (is_helper && M::has(swim_mistake::nack_is_ack)) return succeed();
         if (is_helper && probe_.nacked < probe_.asked) return void(++probe_.nacked);
     } else if (m.kind() == swim_kind::indirect_ack) {
-        if (is_helper || is_any) {
+
+        if ((is_helper && !rows_[probe_.target].is_contested) || is_any) {
             begin_doubt(probe_.target);
             return succeed();
         }
@@ -42106,6 +43174,7 @@ void basic_swim<M>::take_answer(const message& m, std::optional<row_id> sender, 
                 is_accepted(m.process(), process_of(rows_[by].profile()))) ||
                is_any) {
         const auto time = std::chrono::duration_cast<std::chrono::microseconds>(t - probe_.sent);
+        rows_[probe_.target].is_contested = false;
         rows_[probe_.target].round_trip = static_cast<std::uint32_t>(
             std::clamp<std::int64_t>(time.count(), 1, std::numeric_limits<std::uint32_t>::max()));
         return succeed();
@@ -42242,8 +43311,9 @@ std::optional<link_report> basic_swim<M>::report_of(row_id id, std::string_view 
 
 template <class M>
 std::size_t basic_swim<M>::count_reports(std::string_view about) const {
-    return static_cast<std::size_t>(std::ranges::count_if(
-        reporters_, [&](row_id id) { return report_of(id, about).has_value(); }));
+    return static_cast<std::size_t>(std::ranges::count_if(reporters_, [&](row_id id) {
+        return is_up(rows_[id].state) && report_of(id, about).has_value();
+    }));
 }
 
 template <class M>
@@ -42285,7 +43355,10 @@ void basic_swim<M>::forget(row_id id) {
     if (probe_.target == id) probe_.target = nobody;
     rumors_.take(id);
     std::erase(reporters_, id);
+    const bool was_reported = std::ranges::any_of(
+        doubts_, [&](const doubt& d) { return d.target == id && d.report.has_value(); });
     std::erase_if(doubts_, [&](const doubt& d) { return d.target == id; });
+    if (was_reported) announce(called_at_);
     std::erase_if(requests_, [&](const request& r) { return r.target == id; });
     rows_.remove(id);
 }
@@ -43211,6 +44284,39 @@ using hybrid_clock = causality::hybrid_logical_clock<any_wall_clock>;
 
 }
 
+// <coterie/replication/detail/payload.hpp>
+namespace coterie::inline v0::replication::detail {
+
+inline constexpr decode_limits any_payload{.max_bytes = ~std::size_t{0},
+                                           .max_elements = ~std::size_t{0},
+                                           .max_depth = ~std::size_t{0},
+                                           .max_memory = ~std::size_t{0}};
+
+[[nodiscard]] constexpr decode_limits payload_limits(const host_traits& host) noexcept {
+
+    constexpr std::size_t other_fields = 320, other_levels = 2;
+    decode_limits limits = host.limits;
+    if (host.max_message < limits.max_bytes) limits.max_bytes = host.max_message;
+    if (limits.max_bytes > other_fields) limits.max_bytes -= other_fields;
+    if (limits.max_depth > other_levels) limits.max_depth -= other_levels;
+    return limits;
+}
+
+template <encodable Key, encodable T>
+[[nodiscard]] std::expected<void, decode_errc> read_back(const Key& key, const T& x,
+                                                         const decode_limits& limits,
+                                                         std::vector<std::byte>& scratch) {
+    scratch.clear();
+    writer w(scratch);
+    encode_to(w, key);
+    encode_to(w, x);
+    const auto decoded = decode<std::pair<Key, T>>(scratch, limits);
+    if (!decoded.has_value()) return std::unexpected(decoded.error().code);
+    return {};
+}
+
+}
+
 // <coterie/replication/latency_quantile.hpp>
 namespace coterie::inline v0::replication {
 
@@ -43340,6 +44446,14 @@ public:
         for (std::size_t i = 0; i < size_; ++i)
             dual.add(parts_[i].among, parts_[i].among.size() + 1 - parts_[i].needed);
         return dual;
+    }
+
+    [[nodiscard]] constexpr requirement with_majorities() const {
+        requirement raised = *this;
+        for (std::size_t i = 0; i < size_; ++i)
+            if (const unsigned half = parts_[i].among.size() / 2; parts_[i].needed <= half)
+                raised.parts_[i].needed = half + 1;
+        return raised;
     }
     [[nodiscard]] constexpr bool empty() const noexcept { return size_ == 0; }
 
@@ -44019,6 +45133,8 @@ struct store_operation {
     std::uint64_t last = 0;
     bool is_after_key = false;
     std::size_t limit = 0;
+
+    decode_limits limits = detail::any_payload;
 };
 
 template <class Key, replicated_value Value>
@@ -44082,6 +45198,10 @@ std::expected<void, store_errc> change(Store& store, const store_operation<Key, 
     if (!*found && is_deleted_before(now.value, o.forgotten)) return {};
     result.after = fingerprint_of(secret, o.key, now.value);
     if (result.after == result.before && now.is_held == was_held) return {};
+
+    if (std::vector<std::byte> scratch;
+        (is_update || !(now.value <= o.value)) && !read_back(o.key, now.value, o.limits, scratch))
+        return std::unexpected(store_errc::too_large);
     if (const auto done = store.put(o.token, o.key, now); !done.has_value()) return done;
     return store.commit();
 }
@@ -44300,6 +45420,12 @@ enum class not_sent : std::uint8_t {
     invalid_option,
 
     clock_failed,
+
+    too_large,
+
+    unreadable,
+
+    refused,
 };
 
 [[nodiscard]] constexpr const char* describe(not_sent why) noexcept {
@@ -44308,6 +45434,9 @@ enum class not_sent : std::uint8_t {
         case not_sent::overloaded: return "too many requests are under way";
         case not_sent::invalid_option: return "an option that the ring cannot satisfy";
         case not_sent::clock_failed: return "the wall clock failed";
+        case not_sent::too_large: return "the key or the value is too large for a message";
+        case not_sent::unreadable: return "the key or the value cannot be decoded";
+        case not_sent::refused: return "the update cannot be made";
     }
     return "unknown reason";
 }
@@ -44396,6 +45525,11 @@ public:
 
     void set_ring(const ring_view& view);
 
+    void run_on(const host_traits& host) noexcept {
+        identity_.boot += coterie::detail::mix64(host.boot);
+        limits_ = detail::payload_limits(host);
+    }
+
     static void start(steady_time  , output&  ) {}
     std::expected<void, error> receive(const address& from, const message& m, steady_time now,
                                        output& out);
@@ -44472,6 +45606,8 @@ private:
         steady_time began, deadline, due;
     };
 
+    template <class T>
+    std::expected<void, not_sent> check_payload(const Key& key, const T& x);
     std::expected<std::uint64_t, not_sent> begin_read(const Key& key, const Value* seen,
                                                       const read_options& options, steady_time now,
                                                       output& out);
@@ -44504,7 +45640,8 @@ private:
     void send_value(request& q, unsigned slot, wanted_answers answers, std::string hinted_for,
                     output& out);
     void send_to_all(request& q, output& out);
-    bool make_write(request& q, const typename Value::update& update, output& out);
+    std::expected<void, not_sent> make_write(request& q, const typename Value::update& update,
+                                             output& out);
     bool ask_for_update(request& q, output& out);
     void hint(request& q, unsigned slot, output& out);
     void hint_missing(request& q, bool only_unreachable, output& out);
@@ -44543,7 +45680,10 @@ private:
 
     store_identity<Key> identity_;
     coordinator_options options_;
+    wall_time made_at_;
     hybrid_clock clock_;
+    decode_limits limits_ = detail::any_payload;
+    std::vector<std::byte> scratch_;
     causality::replica_id writer_;
     ring_view view_;
     std::vector<peer> peers_;
@@ -44552,7 +45692,7 @@ private:
     std::vector<std::uint32_t> now_peers_, next_peers_;
     std::deque<request> requests_;
     std::vector<std::uint32_t> free_;
-    std::uint64_t sequence_;
+    std::uint64_t sequence_ = 0;
     latency_quantile slow_;
     std::optional<steady_time> due_;
     coordinator_status counts_;
@@ -44563,11 +45703,20 @@ private:
 // <coterie/replication/epoch_log.hpp>
 namespace coterie::inline v0::replication {
 
+namespace detail {
+
+using crdt::detail::count_leading;
+using quorum::detail::larger;
+using quorum::detail::smaller;
+
+}
+
 inline constexpr std::uint64_t max_log_number = std::uint64_t{1} << 62;
 
 struct epoch_start {
     std::uint64_t index = 0;
     std::uint64_t epoch = 0;
+    std::uint64_t tag = 0;
 
     friend bool operator==(const epoch_start&, const epoch_start&) = default;
 };
@@ -44591,6 +45740,17 @@ public:
         return until == 0 ? 0 : starts_[until - 1].epoch;
     }
 
+    [[nodiscard]] std::uint64_t tag_of(std::uint64_t epoch) const noexcept {
+        const std::size_t until = epochs_until(epoch);
+        return until > 0 && starts_[until - 1].epoch == epoch ? starts_[until - 1].tag : 0;
+    }
+
+    [[nodiscard]] epoch_start origin() const noexcept {
+        for (const epoch_start& start : starts_)
+            if (start.tag != 0) return start;
+        return {};
+    }
+
     [[nodiscard]] bool begins_epoch(std::uint64_t index) const noexcept {
         const std::size_t until = starts_until(index);
         return until > 0 && starts_[until - 1].index == index;
@@ -44609,10 +45769,8 @@ public:
 
     [[nodiscard]] std::uint64_t last_within(std::uint64_t index,
                                             std::uint64_t epoch) const noexcept {
-        const auto later = std::upper_bound(
-            starts_.begin(), starts_.end(), epoch,
-            [](std::uint64_t e, const epoch_start& start) { return e < start.epoch; });
-        return later == starts_.end() || later->index > index ? index : later->index - 1;
+        const std::size_t later = epochs_until(epoch);
+        return later == starts_.size() ? index : detail::smaller(index, starts_[later].index - 1);
     }
 
     [[nodiscard]] std::uint64_t common_with(const epoch_log& other) const noexcept;
@@ -44629,6 +45787,17 @@ public:
         ends_.push_back(gone_ + bytes_.size());
     }
 
+    bool set_tag(std::uint64_t epoch, std::uint64_t tag) noexcept {
+        if (tag == 0 || starts_.empty() || starts_.back().epoch != epoch || starts_.back().tag != 0)
+            return false;
+        starts_.back().tag = tag;
+        return true;
+    }
+
+    void clear_tags() noexcept {
+        for (epoch_start& start : starts_) start.tag = 0;
+    }
+
     void add(const epoch_log& from, std::uint64_t after, std::uint64_t until);
 
     [[nodiscard]] epoch_log part(std::uint64_t after, std::uint64_t until,
@@ -44640,9 +45809,10 @@ public:
 
     friend bool operator==(const epoch_log& a, const epoch_log& b) noexcept {
         if (a.base_ != b.base_ || a.starts_ != b.starts_ || a.bytes_ != b.bytes_) return false;
-        return std::equal(
-            a.ends_.begin(), a.ends_.end(), b.ends_.begin(), b.ends_.end(),
-            [&](std::uint64_t x, std::uint64_t y) { return x - a.gone_ == y - b.gone_; });
+        if (a.ends_.size() != b.ends_.size()) return false;
+        for (std::size_t i = 0; i < a.ends_.size(); ++i)
+            if (a.ends_[i] - a.gone_ != b.ends_[i] - b.gone_) return false;
+        return true;
     }
 
 private:
@@ -44650,10 +45820,13 @@ private:
 
     [[nodiscard]] std::size_t starts_until(std::uint64_t index) const noexcept {
         if (!starts_.empty() && starts_.back().index <= index) return starts_.size();
-        const auto after = std::upper_bound(
-            starts_.begin(), starts_.end(), index,
-            [](std::uint64_t i, const epoch_start& start) { return i < start.index; });
-        return static_cast<std::size_t>(after - starts_.begin());
+        return detail::count_leading(starts_,
+                                     [index](const epoch_start& s) { return s.index <= index; });
+    }
+
+    [[nodiscard]] std::size_t epochs_until(std::uint64_t epoch) const noexcept {
+        return detail::count_leading(starts_,
+                                     [epoch](const epoch_start& s) { return s.epoch <= epoch; });
     }
 
     [[nodiscard]] std::size_t begin_of(std::uint64_t index) const noexcept {
@@ -44669,7 +45842,7 @@ private:
 };
 
 inline std::uint64_t epoch_log::common_with(const epoch_log& other) const noexcept {
-    std::uint64_t index = std::min(last(), other.last());
+    std::uint64_t index = detail::smaller(last(), other.last());
     for (;;) {
         const std::size_t here = starts_until(index);
         const std::size_t there = other.starts_until(index);
@@ -44702,7 +45875,7 @@ inline epoch_log epoch_log::part(std::uint64_t after, std::uint64_t until, bool 
     if (with_starts) {
         x.starts_.assign(starts_.begin(), starts_.begin() + static_cast<std::ptrdiff_t>(known));
     } else if (known > 0) {
-        x.starts_.push_back({after, starts_[known - 1].epoch});
+        x.starts_.push_back({after, starts_[known - 1].epoch, starts_[known - 1].tag});
     }
     if (until > after) x.add(*this, after, until);
     return x;
@@ -44739,6 +45912,10 @@ struct coterie::codec<coterie::replication::epoch_log> {
         w.varint(x.starts_.size());
         coterie::replication::epoch_start before;
         for (const auto& start : x.starts_) {
+            if (start.tag != 0) {
+                w.varint(0);
+                w.fixed(start.tag);
+            }
             w.varint(start.index - before.index);
             w.varint(start.epoch - before.epoch);
             before = start;
@@ -44770,7 +45947,7 @@ struct coterie::codec<coterie::replication::epoch_log> {
 
         const bool has_epochs =
             x.last() == 0 ||
-            (!x.starts_.empty() && x.starts_[0].index <= std::max<std::uint64_t>(x.base_, 1));
+            (!x.starts_.empty() && x.starts_[0].index <= (x.base_ == 0 ? 1 : x.base_));
         if (r.ok() && (!has_epochs || start < x.starts_.size()))
             (void)r.fail(decode_errc::invalid_value);
         if (!r.ok() || !r.count_memory(static_cast<std::size_t>(bytes), 1))
@@ -44786,13 +45963,15 @@ private:
         x.starts_.reserve(r.reservable(count, sizeof(x.starts_[0])));
         coterie::replication::epoch_start at;
         for (std::size_t i = 0; i < count && r.ok(); ++i) {
-            const std::uint64_t entries = r.varint();
+            std::uint64_t entries = r.varint();
+            const std::uint64_t tag = entries == 0 ? r.fixed<std::uint64_t>() : 0;
+            if (tag != 0) entries = r.varint();
             const std::uint64_t epochs = r.varint();
             constexpr std::uint64_t most = coterie::replication::max_log_number;
             if (entries == 0 || epochs == 0 || entries > most - at.index ||
                 epochs > most - at.epoch)
                 return void(r.fail(decode_errc::invalid_value));
-            at = {at.index + entries, at.epoch + epochs};
+            at = {at.index + entries, at.epoch + epochs, tag};
             x.starts_.push_back(at);
         }
     }
@@ -44831,7 +46010,8 @@ enum class leader_follower_errc : std::uint8_t {
         case leader_follower_errc::too_large: return "too large";
         case leader_follower_errc::outdated: return "of an earlier epoch";
         case leader_follower_errc::taken: return "this epoch has a leader";
-        case leader_follower_errc::no_state: return "the state holds discarded entries";
+        case leader_follower_errc::no_state:
+            return "the state holds discarded entries or is not loaded";
         case leader_follower_errc::unknown_node: return "no follower of this name";
         case leader_follower_errc::other_mode: return "only in synchronous mode";
         case leader_follower_errc::other_cluster: return "message of another cluster";
@@ -44861,6 +46041,9 @@ struct leader_follower_event {
         snapshot_wanted,
         snapshot_ready,
         in_sync,
+        other_cluster,
+        log_reverted,
+        undeliverable,
     };
     using enum kind;
 
@@ -44878,6 +46061,8 @@ struct shipping_status {
     bool counts = false;
     std::uint64_t matched = 0;
     std::uint64_t lag = 0;
+    bool needs_state = false;
+    bool is_other_cluster = false;
 };
 
 struct leader_follower_status {
@@ -44895,6 +46080,8 @@ struct leader_follower_status {
     std::uint64_t refused_appends = 0;
     std::uint64_t discarded = 0;
     std::uint64_t snapshots_installed = 0;
+    std::uint64_t unreadable_snapshots = 0;
+    bool needs_state = false;
 
     void append_to(std::string& out) const {
         append_field(out, "role", std::string_view(is_leader ? "leader" : "follower"));
@@ -44909,13 +46096,17 @@ struct leader_follower_status {
         if (is_leader) {
             std::string lags;
             for (const shipping_status& f : followers)
-                lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
+                lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag) +
+                        (f.is_other_cluster ? ":other_cluster" : "") +
+                        (f.needs_state ? ":needs_state" : "");
             append_field(out, "lag", lags);
         }
         append_field(out, "refused_messages", refused_messages);
         append_field(out, "refused_appends", refused_appends);
         append_field(out, "discarded", discarded);
         append_field(out, "snapshots_installed", snapshots_installed);
+        append_field(out, "unreadable_snapshots", unreadable_snapshots);
+        append_field(out, "needs_state", needs_state);
     }
 };
 
@@ -44930,6 +46121,7 @@ enum class shipping_kind : std::uint8_t {
     refused,
     state,
     state_answer,
+    other_cluster,
 };
 
 [[nodiscard]] constexpr const char* describe(shipping_kind kind) noexcept {
@@ -44939,6 +46131,7 @@ enum class shipping_kind : std::uint8_t {
         case shipping_kind::refused: return "refused";
         case shipping_kind::state: return "state";
         case shipping_kind::state_answer: return "state answer";
+        case shipping_kind::other_cluster: return "other cluster";
     }
     return "unknown message";
 }
@@ -44960,6 +46153,10 @@ struct shipping_message {
 
     epoch_log entries{};
     std::vector<std::byte> part{};
+
+    std::uint64_t tag = 0;
+    std::uint64_t sequence = 0;
+    epoch_start origin{};
 
     friend bool operator==(const shipping_message&, const shipping_message&) = default;
 
@@ -44989,6 +46186,24 @@ struct shipping_snapshot {
     friend bool operator==(const shipping_snapshot&, const shipping_snapshot&) = default;
 };
 
+namespace detail {
+
+template <class T, epoch_log T::* Log>
+struct tagged_versions {
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+
+    static std::uint8_t version_of(const T& x) noexcept {
+        return (x.*Log).origin().tag == 0 ? oldest : newest;
+    }
+    static void encode(writer& w, const T& x, std::uint8_t  ) { codec<T>::encode(w, x); }
+    static std::expected<T, decode_error> decode(reader& r, std::uint8_t  ) {
+        return codec<T>::decode(r);
+    }
+};
+
+}
+
 }
 
 template <>
@@ -44998,7 +46213,10 @@ struct coterie::codec<coterie::replication::shipping_message> {
     using log = coterie::replication::epoch_log;
 
     static void encode(writer& w, const message& m) {
-        w.fixed(static_cast<std::uint8_t>(m.kind));
+        w.fixed(
+            static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) | (m.tag != 0 ? tagged : 0)));
+        if (m.tag != 0) w.fixed(m.tag);
+        if (m.tag != 0 && has_entries(m)) w.fixed(m.origin.tag);
         for_each_number(m, [&w](std::uint64_t number) { w.varint(number); });
         if (m.kind == kind::taken) w.boolean(m.wants_state);
         if (has_entries(m)) codec<log>::encode(w, m.entries);
@@ -45006,10 +46224,14 @@ struct coterie::codec<coterie::replication::shipping_message> {
     }
     static std::expected<message, decode_error> decode(reader& r) {
         message m;
-        const auto what = r.fixed<std::uint8_t>();
-        if (what > static_cast<std::uint8_t>(kind::state_answer))
+        const unsigned what = r.fixed<std::uint8_t>();
+        const bool has_tag = what >= tagged;
+        m.kind = static_cast<kind>(what & ~tagged);
+        if (has_tag) m.tag = r.fixed<std::uint64_t>();
+        if (m.kind > (has_tag ? kind::other_cluster : kind::state_answer) ||
+            (has_tag && m.tag == 0))
             return r.fail(decode_errc::invalid_value);
-        m.kind = static_cast<kind>(what);
+        if (has_tag && has_entries(m)) m.origin.tag = r.fixed<std::uint64_t>();
         for_each_number(m, [&r](std::uint64_t& number) { number = r.varint(); });
         if (m.kind == kind::taken) m.wants_state = r.boolean();
         if (has_entries(m)) m.entries = r.value<log>();
@@ -45021,11 +46243,18 @@ struct coterie::codec<coterie::replication::shipping_message> {
     }
 
 private:
+    static constexpr unsigned tagged = 0x80;
+
     static bool has_entries(const message& m) noexcept {
         return m.kind == kind::append || m.kind == kind::state;
     }
     template <class Message, class Use>
     static void for_each_number(Message& m, Use&& use) {
+        if (m.tag != 0) use(m.sequence);
+        if (m.tag != 0 && has_entries(m)) {
+            use(m.origin.index);
+            use(m.origin.epoch);
+        }
         use(m.cluster);
         use(m.epoch);
         switch (m.kind) {
@@ -45046,7 +46275,27 @@ private:
                 use(m.number);
                 use(m.offset);
                 break;
+            case kind::other_cluster: break;
         }
+    }
+};
+
+template <>
+struct coterie::versioned_codec<coterie::replication::shipping_message> {
+    using message = coterie::replication::shipping_message;
+
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+
+    static void encode(writer& w, const message& m, std::uint8_t version) {
+        if (version == newest) return codec<message>::encode(w, m);
+        message untagged = m;
+        untagged.tag = 0;
+        untagged.entries.clear_tags();
+        codec<message>::encode(w, untagged);
+    }
+    static std::expected<message, decode_error> decode(reader& r, std::uint8_t  ) {
+        return codec<message>::decode(r);
     }
 };
 
@@ -45088,6 +46337,16 @@ struct coterie::codec<coterie::replication::shipping_snapshot> {
         return r.result(std::move(x));
     }
 };
+
+template <>
+struct coterie::versioned_codec<coterie::replication::shipping_record>
+    : replication::detail::tagged_versions<replication::shipping_record,
+                                           &replication::shipping_record::entries> {};
+
+template <>
+struct coterie::versioned_codec<coterie::replication::shipping_snapshot>
+    : replication::detail::tagged_versions<replication::shipping_snapshot,
+                                           &replication::shipping_snapshot::log> {};
 
 // <coterie/replication/leader_follower_mistake.hpp>
 namespace coterie::inline v0::replication {
@@ -45255,6 +46514,8 @@ public:
 
     [[nodiscard]] leader_follower_status status() const;
 
+    void run_on(const host_traits& host);
+
     void start(steady_time now, output& out);
     result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
     void tick(steady_time now, output& out);
@@ -45269,6 +46530,9 @@ private:
     using mistake = leader_follower_mistake;
 
     static constexpr std::size_t most_writes = 1'024;
+
+    static constexpr std::size_t header_bytes = 192;
+    static constexpr std::size_t start_bytes = 27;
 
     struct write {
         persist_token token;
@@ -45285,6 +46549,14 @@ private:
         bool is_asked = false;
         bool is_full = false;
         bool wants_state = false;
+        bool is_greeted = false;
+        bool is_foreign = false;
+        bool is_doubted = false;
+
+        std::uint64_t ignored_until = 0;
+        std::uint64_t matched_at = 0;
+        std::uint64_t answered = 0;
+        std::uint64_t has_all_of = 0;
         std::uint64_t state_from = 0;
         std::uint64_t part_of = 0;
         std::uint64_t part_at = 0;
@@ -45317,6 +46589,7 @@ private:
     void tell(event e, output& out, persist_token after = 0) const {
         out.events.push_back({std::move(e), after});
     }
+    void warn(kind what, const std::string& node, steady_time now, output& out);
     message& send(const std::string& to, shipping_kind what, output& out, persist_token after = 0);
     void join(std::uint64_t epoch, const std::string& leader, output& out);
     void tell_joined(output& out) const;
@@ -45326,9 +46599,15 @@ private:
     [[nodiscard]] follower* find(std::string_view name) noexcept;
     [[nodiscard]] result<void> check(const std::string& from, const message& m) const;
 
+    [[nodiscard]] bool is_foreign(const message& m) const noexcept;
+    void turn_away(const std::string& from, const message& m, steady_time now, output& out);
+    bool asks_for_tag(const std::string& from, const message& m, steady_time now, output& out);
+    void take_reverted(follower& f, output& out);
+    void resolve_doubts();
+
     void send_entries(follower& f, steady_time now, output& out);
     void send_heartbeat(follower& f, output& out);
-    message* open_message(const follower& f, output& out) const;
+    message* open_message(const follower& f, std::size_t more, output& out) const;
     void count_in(follower& f, output& out);
     result<void> take_taken(follower& f, const message& m, steady_time now, output& out);
     result<void> take_refused(follower& f, const message& m, steady_time now, output& out);
@@ -45336,6 +46615,7 @@ private:
     void advance(output& out);
 
     result<void> take_append(const std::string& from, const message& m, output& out);
+    [[nodiscard]] bool has_room() const noexcept;
     void refuse_entries(const std::string& from, const message& m, output& out);
     void discard_after(std::uint64_t index, output& out);
     void answer(const std::string& to, std::uint64_t index, output& out);
@@ -45354,6 +46634,8 @@ private:
 
     leader_follower_identity identity_;
     leader_follower_options options_;
+    std::optional<host_traits> host_;
+    std::size_t message_room_ = ~std::size_t{0};
 
     std::uint64_t epoch_ = 0;
     epoch_log log_;
@@ -45366,9 +46648,19 @@ private:
 
     std::string leader_;
     bool is_leader_ = false;
+
+    std::uint64_t tag_ = 0;
+    std::uint64_t sequence_ = 0;
+    std::uint64_t untagged_epoch_ = 0;
+
+    steady_time untagged_from_{};
+    std::optional<steady_time> warned_at_{};
+
     std::uint64_t commit_ = 0;
     std::uint64_t applied_ = 0;
     bool is_state_lost_ = false;
+    bool is_unreadable_ =
+        false;
     bool is_length_told_ = false;
     arriving_state arriving_;
 
@@ -45381,12 +46673,14 @@ private:
     steady_time heartbeat_at_{};
     leaving_state leaving_;
     std::uint64_t last_state_ = 0;
-    bool is_state_asked_ = false;
+    std::optional<steady_time> state_asked_at_;
+    std::uint64_t doubted_at_ = 0;
 
     std::uint64_t refused_messages_ = 0;
     std::uint64_t refused_appends_ = 0;
     std::uint64_t discarded_ = 0;
     std::uint64_t snapshots_installed_ = 0;
+    std::uint64_t unreadable_snapshots_ = 0;
 };
 
 }
@@ -46903,7 +48197,8 @@ public:
         : items_(secret),
           options_(options),
           cluster_(hash_of_cluster(secret)),
-          next_(coterie::detail::mix64(boot)) {
+          boot_(boot),
+          next_(coterie::detail::start_number({}, boot, {})) {
         COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
@@ -46927,7 +48222,16 @@ public:
         return now;
     }
 
-    void start(steady_time  , output&  ) {}
+    void run_on(const host_traits& host) noexcept {
+        boot_ += coterie::detail::mix64(host.boot);
+
+        const std::size_t limit = std::min(host.max_message, host.limits.max_bytes);
+        options_.max_message = std::clamp<std::size_t>(limit / 4, 1, options_.max_message);
+    }
+
+    void start(steady_time now, output&  ) {
+        if (running_.empty()) next_ = coterie::detail::start_number({}, boot_, now);
+    }
 
     std::expected<void, error> receive(const Address& from, const message& m, steady_time now,
                                        output& out);
@@ -46964,6 +48268,7 @@ private:
     fingerprint_tree<IdSize> items_;
     reconcile_options options_;
     std::uint64_t cluster_;
+    std::uint64_t boot_;
     std::uint64_t next_;
     std::vector<session> running_;
     typename search::differences found_;
@@ -47182,6 +48487,10 @@ struct replica_options {
     std::chrono::nanoseconds page_interval = std::chrono::milliseconds(200);
     std::size_t page = 256;
 
+    bool is_restored = false;
+
+    std::chrono::nanoseconds rejoin_delay = std::chrono::seconds(1);
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (grace.count() < 0) return "grace: expected 0 or more";
         if (max_waiting == 0) return "max_waiting: expected more than 0";
@@ -47190,6 +48499,7 @@ struct replica_options {
         if (max_comparisons == 0) return "max_comparisons: expected more than 0";
         if (compare_retry.count() <= 0) return "compare_retry: expected more than 0";
         if (page == 0) return "page: expected more than 0";
+        if (rejoin_delay.count() < 0) return "rejoin_delay: expected 0 or more";
         return nullptr;
     }
 };
@@ -47215,6 +48525,10 @@ struct replica_status {
     std::uint64_t keys = 0;
 
     std::uint64_t to_compare = 0;
+    std::uint64_t no_space = 0;
+    std::uint64_t too_large = 0;
+    std::uint64_t store_failures = 0;
+    std::uint64_t other_cluster = 0;
 
     void append_to(std::string& out) const {
         append_field(out, "ring", ring);
@@ -47235,6 +48549,10 @@ struct replica_status {
         append_field(out, "copied", copied);
         append_field(out, "keys", keys);
         append_field(out, "to_compare", to_compare);
+        append_field(out, "no_space", no_space);
+        append_field(out, "too_large", too_large);
+        append_field(out, "store_failures", store_failures);
+        append_field(out, "other_cluster", other_cluster);
     }
 };
 
@@ -47264,6 +48582,11 @@ public:
     void pause_copying(bool is_paused) noexcept { is_copying_paused_ = is_paused; }
 
     [[nodiscard]] const hash_key& secret() const noexcept { return identity_.secret; }
+
+    void run_on(const host_traits& host) noexcept {
+        identity_.boot += coterie::detail::mix64(host.boot);
+        limits_ = detail::payload_limits(host);
+    }
 
     void start(steady_time now, output& out);
     std::expected<void, error> receive(const address& from, const message& m, steady_time now,
@@ -47348,6 +48671,8 @@ private:
     };
     using item_set = range_reconciler<8>;
 
+    void begin_life(steady_time now);
+    void count(store_errc failure) noexcept;
     template <class What>
     void answer(const std::string& to, std::uint64_t request, What&& what, output& out);
     void refuse(const std::string& to, std::uint64_t request, refusal why, output& out);
@@ -47388,11 +48713,16 @@ private:
     void drop_ended() {
         std::erase_if(comparisons_, [](const comparison& c) { return c.search == 0; });
     }
+    void adopt_view();
+    void on_mark(std::uint64_t mark, steady_time now, output& out);
+    void write_mark(std::uint64_t mark, output& out);
     void tell_ready(output& out);
 
     store_identity<Key> identity_;
     replica_options options_;
+    wall_time made_at_;
     hybrid_clock clock_;
+    decode_limits limits_ = detail::any_payload;
     ring_view view_;
     std::uint64_t newest_ring_ = 0;
     detail::fifo<task> waiting_;
@@ -47404,6 +48734,7 @@ private:
         syncing_keys_;
     std::optional<std::pair<steady_time, std::uint64_t>> first_wall_;
     static constexpr std::uint64_t tolerance = 1000;
+    std::uint64_t life_ = 0;
     std::uint64_t lives_ = 0;
 
     static constexpr std::size_t most_updates = 4096;
@@ -47412,7 +48743,7 @@ private:
 
     hint_queue<Key> hints_;
     std::vector<handover> handovers_;
-    std::uint64_t last_request_;
+    std::uint64_t last_request_ = 0;
 
     held_ranges ranges_;
     item_set items_;
@@ -47425,13 +48756,29 @@ private:
     std::size_t hurried_ = 0;
     bool is_indexed_ = false;
     bool is_copying_paused_ = false;
+
+    static constexpr std::uint64_t hashed_mark = std::uint64_t{1} << 62;
     std::uint64_t marked_ = 0;
+    std::uint64_t full_mark_ = 0;
+    steady_time rejoin_at_;
     std::uint64_t told_ready_ = 0;
 
     std::optional<steady_time> next_page_;
     std::optional<std::pair<std::uint64_t, Key>> page_end_;
     replica_status counts_;
 };
+
+}
+
+// <coterie/replication/detail/life_number.hpp>
+namespace coterie::inline v0::replication::detail {
+
+template <class Key>
+[[nodiscard]] std::uint64_t life_number(const store_identity<Key>& node, wall_time wall,
+                                        steady_time now) noexcept {
+    return coterie::detail::start_number(node.name, node.boot, now) ^
+           coterie::detail::mix64(static_cast<std::uint64_t>(wall.time_since_epoch().count()));
+}
 
 }
 
@@ -47445,11 +48792,9 @@ basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> i
                                                            any_wall_clock clock)
     : identity_(std::move(identity)),
       options_(coterie::detail::checked(options)),
+      made_at_(clock.now()),
       clock_({}, std::move(clock)),
-      writer_{.id = number_of(identity_.name), .incarnation = identity_.boot},
       view_(std::move(view)),
-
-      sequence_(coterie::detail::mix64(identity_.boot) >> 18),
       slow_(options.speculate_at == 0 ? 990 : options.speculate_at, std::chrono::milliseconds(10)) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
     set_ring(ring_view(view_));
@@ -47643,8 +48988,25 @@ bool basic_coordinator<Key, Value, Mistakes>::begin_votes(request& q, std::optio
 }
 
 template <class Key, replicated_value Value, class Mistakes>
+template <class T>
+std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::check_payload(const Key& key,
+                                                                                     const T& x) {
+    const auto checked = detail::read_back(key, x, limits_, scratch_);
+    if (checked.has_value()) return {};
+    const bool is_large = checked.error() == decode_errc::limit_exceeded ||
+                          checked.error() == decode_errc::memory_exceeded;
+    return std::unexpected(is_large ? not_sent::too_large : not_sent::unreadable);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
 auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::nanoseconds timeout,
                                                    steady_time now) -> request* {
+    if (requests_.empty()) {
+        writer_ = {.id = number_of(identity_.name),
+                   .incarnation = detail::life_number(identity_, made_at_, now)};
+
+        sequence_ = writer_.incarnation >> 18;
+    }
     if (free_.empty()) {
         if (requests_.size() == options_.max_requests) {
             ++counts_.unavailable;
@@ -47693,6 +49055,8 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     request* const opened = open(key, options.timeout, now);
     if (opened == nullptr) return std::unexpected(not_sent::overloaded);
     request& q = *opened;
+    if (const auto fits = check_payload(key, nothing()); !fits.has_value())
+        return refuse(q, fits.error());
     q.is_read = true;
     q.at = phase::reading;
     q.is_sloppy = options.is_sloppy;
@@ -47707,8 +49071,9 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
         !demand(q, q.needs, options.r, options.pr, options.level, false) ||
         (options.max_age.count() > 0 && q.size > 1 && q.needs.missing({}).first == 1))
         return refuse(q, not_sent::invalid_option);
+
     if (options.is_atomic && !Mistakes::has(replication_mistake::no_write_back))
-        q.to_hold = q.needs.meeting_all();
+        q.to_hold = q.needs.meeting_all().with_majorities();
     else if (options.repair == read_repair::blocking && !options.is_sloppy)
         q.to_hold = q.needs;
     (void)begin_votes(q, q.votes, q.needs);
@@ -47771,34 +49136,38 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     };
     if (is_impossible(q.votes) || is_impossible(q.disks))
         return std::unexpected(not_sent::unavailable);
-    if (detail::needs_state<Value>(update)) {
+    const bool needs_state = detail::needs_state<Value>(update);
+    if (needs_state || options.is_atomic) {
+        if (const auto fits = check_payload(q.key, update); !fits.has_value())
+            return std::unexpected(fits.error());
         q.update = update;
+    }
+    if (needs_state) {
         if (!ask_for_update(q, out)) return std::unexpected(not_sent::unavailable);
     } else if (options.is_atomic) {
 
         q.at = phase::timing;
-        q.update = update;
         q.to_hold = q.needs;
         q.needs = q.needs.meeting_all();
         if (!begin_votes(q, q.votes, q.needs)) return std::unexpected(not_sent::unavailable);
         ask_enough(q, out);
-    } else if (!make_write(q, update, out)) {
-        return std::unexpected(not_sent::clock_failed);
+    } else if (const auto made = make_write(q, update, out); !made.has_value()) {
+        return std::unexpected(made.error());
     }
     return q.id;
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-bool basic_coordinator<Key, Value, Mistakes>::make_write(request& q,
-                                                         const typename Value::update& update,
-                                                         output& out) {
+std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
+    request& q, const typename Value::update& update, output& out) {
     const auto time = clock_.now();
-    if (!time.has_value()) return false;
+    if (!time.has_value()) return std::unexpected(not_sent::clock_failed);
     auto made = Value().apply(update, {.time = *time, .writer = writer_});
-    if (!made.has_value()) return false;
+    if (!made.has_value()) return std::unexpected(not_sent::refused);
+    if (const auto fits = check_payload(q.key, *made); !fits.has_value()) return fits;
     q.value = *std::move(made);
     send_to_all(q, out);
-    return true;
+    return {};
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -48198,7 +49567,7 @@ void basic_coordinator<Key, Value, Mistakes>::on_due(request& q, steady_time now
             q.due = std::min(q.deadline, saturating_add(now, slow_.estimate()));
     }
     if (q.at == phase::updating && detail::is_repeatable<Value>(*q.update) &&
-        ask_for_update(q, out))
+        ask_for_update(q, out) && options_.hint_after.count() > 0)
         q.due = std::min(q.deadline, saturating_add(now, options_.hint_after));
 }
 
@@ -48350,6 +49719,85 @@ struct coterie::codec<coterie::replication::lattice_value<State, Update>> {
     }
 };
 
+// <coterie/replication/detail/leader_follower_peers.hpp>
+namespace coterie::inline v0::replication {
+
+template <class M>
+bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
+    if (m.cluster != identity_.cluster || m.kind == shipping_kind::other_cluster) return true;
+    if (m.kind != shipping_kind::append && m.kind != shipping_kind::state) return false;
+    const auto differs = [this](const epoch_start& start) {
+        const std::uint64_t own = log_.tag_of(start.epoch);
+        return own != 0 && start.tag != 0 && own != start.tag;
+    };
+    if (differs(m.origin) || differs({.epoch = m.epoch, .tag = m.tag})) return true;
+    for (const epoch_start& start : m.entries.starts())
+        if (differs(start)) return true;
+
+    const std::uint64_t first = log_.epoch_at(1);
+    return options_.mode != shipping_mode::asynchronous && commit_ > 0 && m.origin.index == 1 &&
+           first != 0 && first != m.origin.epoch && (m.epoch >= epoch_ || m.index > 0);
+}
+
+template <class M>
+void basic_leader_follower<M>::turn_away(const std::string& from, const message& m, steady_time now,
+                                         output& out) {
+    if (m.origin.tag != 0) send(from, shipping_kind::other_cluster, out).tag = m.tag;
+    follower* const f = find(from);
+    if (f == nullptr) return warn(kind::other_cluster, from, now, out);
+    if (m.kind == shipping_kind::other_cluster) {
+        if (m.tag != tag_) return;
+        if (f->matched > 0) take_reverted(*f, out);
+        f->is_probed = f->is_asked = true;
+    }
+    if (!std::exchange(f->is_foreign, true)) tell({.what = kind::other_cluster, .node = from}, out);
+}
+
+template <class M>
+bool basic_leader_follower<M>::asks_for_tag(const std::string& from, const message& m,
+                                            steady_time now, output& out) {
+    if (m.tag != 0 && m.epoch >= untagged_epoch_) untagged_epoch_ = 0;
+    if (m.tag != 0 || !host_.has_value() || log_.origin().tag == 0) return false;
+    if (m.epoch > untagged_epoch_) {
+        untagged_epoch_ = m.epoch;
+        untagged_from_ = saturating_add(now, std::chrono::seconds(1));
+    }
+    if (now >= untagged_from_) return false;
+    message& response = send(from, shipping_kind::state_answer, out);
+    response.epoch = m.epoch;
+    response.tag = response.sequence = 0;
+    return true;
+}
+
+template <class M>
+void basic_leader_follower<M>::take_reverted(follower& f, output& out) {
+    tell({.what = kind::log_reverted, .node = f.name}, out);
+    f.matched = 0;
+    f.ignored_until = sequence_;
+    f.is_admitted = f.is_admitted || f.counts;
+    if (!f.counts || options_.mode != shipping_mode::semi_synchronous) return;
+    f.counts = f.is_admitted = false;
+    f.is_doubted = true;
+    doubted_at_ = sequence_;
+}
+
+template <class M>
+void basic_leader_follower<M>::resolve_doubts() {
+    if (doubted_at_ == 0) return;
+    std::size_t counting = 0;
+    std::size_t confirming = 0;
+    for (const follower& f : followers_) {
+        if (f.counts) ++counting;
+        if (f.counts && f.answered > doubted_at_) ++confirming;
+    }
+    if (confirming < detail::smaller(counting, options_.acknowledging_followers)) return;
+    doubted_at_ = 0;
+    for (follower& f : followers_)
+        if (std::exchange(f.is_doubted, false)) f.is_admitted = true;
+}
+
+}
+
 // <coterie/replication/leader_follower_details.hpp>
 namespace coterie::inline v0::replication {
 
@@ -48360,7 +49808,25 @@ basic_leader_follower<M>::basic_leader_follower(leader_follower_identity identit
     COTERIE_ASSERT(!identity_.name.empty());
     COTERIE_DETAIL_REQUIRE_VALID(options_);
 
-    options_.answer_timeout = std::min(options_.answer_timeout, options_.answer_timeout.max() / 4);
+    options_.answer_timeout =
+        detail::smaller(options_.answer_timeout, options_.answer_timeout.max() / 4);
+}
+
+template <class M>
+void basic_leader_follower<M>::run_on(const host_traits& host) {
+    host_ = host;
+    const auto room = [](std::size_t limit) {
+        return limit - detail::smaller(limit, header_bytes);
+    };
+    message_room_ = room(detail::smaller(detail::smaller(host.max_message, host.limits.max_bytes),
+                                         host.limits.max_memory));
+    const std::size_t most = detail::smaller(message_room_, room(host.max_record));
+    options_.max_command_bytes = detail::smaller(options_.max_command_bytes, most);
+
+    options_.max_message_bytes = detail::smaller(
+        detail::smaller(options_.max_message_bytes, most / 2), host.limits.max_elements);
+    options_.snapshot_part_bytes =
+        detail::smaller(options_.snapshot_part_bytes, host.limits.max_elements);
 }
 
 template <class M>
@@ -48376,22 +49842,37 @@ auto basic_leader_follower<M>::find(std::string_view name) noexcept -> follower*
 }
 
 template <class M>
+void basic_leader_follower<M>::warn(kind what, const std::string& node, steady_time now,
+                                    output& out) {
+    if (warned_at_.has_value() && now < saturating_add(*warned_at_, options_.answer_timeout))
+        return;
+    warned_at_ = now;
+    tell({.what = what, .node = node}, out);
+}
+
+template <class M>
 auto basic_leader_follower<M>::send(const std::string& to, shipping_kind what, output& out,
                                     persist_token after) -> message& {
 
-    if (!M::has(mistake::epoch_not_durable)) after = std::max(after, epoch_token_);
+    if (!M::has(mistake::epoch_not_durable)) after = detail::larger(after, epoch_token_);
     if (after <= durable_token_) after = 0;
     out.messages.push_back({.to = to, .message = {.kind = what}, .after = after});
     message& m = out.messages.back().message;
     m.cluster = identity_.cluster;
     m.epoch = epoch_;
+    m.tag = tag_;
+    if (what == shipping_kind::append || what == shipping_kind::state) {
+        ++sequence_;
+        m.origin = log_.origin();
+    }
+    if (tag_ != 0) m.sequence = sequence_;
     return m;
 }
 
 template <class M>
 auto basic_leader_follower<M>::check(const std::string& from, const message& m) const
     -> result<void> {
-    if (m.cluster != identity_.cluster) return no(error::other_cluster);
+    if (is_foreign(m)) return no(error::other_cluster);
     if (m.epoch == 0 || m.epoch > max_log_number || from == identity_.name)
         return no(error::contradiction);
     const bool is_from_leader = m.kind == shipping_kind::append || m.kind == shipping_kind::state;
@@ -48413,8 +49894,13 @@ auto basic_leader_follower<M>::check(const std::string& from, const message& m) 
 template <class M>
 auto basic_leader_follower<M>::receive(const std::string& from, const message& m, steady_time now,
                                        output& out) -> result<void> {
-    if (const auto good = check(from, m); !good.has_value()) return refuse(good.error());
+    if (const auto good = check(from, m); !good.has_value()) {
+        if (good.error() == error::other_cluster) turn_away(from, m, now, out);
+        if (good.error() == error::too_large) warn(kind::undeliverable, from, now, out);
+        return refuse(good.error());
+    }
     const bool is_from_leader = m.kind == shipping_kind::append || m.kind == shipping_kind::state;
+    if (is_from_leader && asks_for_tag(from, m, now, out)) return {};
     if (m.epoch < epoch_ && !M::has(mistake::old_epoch_accepted)) {
 
         if (is_from_leader) send(from, shipping_kind::refused, out);
@@ -48423,13 +49909,20 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
     if (m.epoch > epoch_) join(m.epoch, is_from_leader ? from : std::string(), out);
     if (is_from_leader) {
         leader_ = from;
+        tag_ = m.tag;
+        sequence_ = m.sequence;
         return m.kind == shipping_kind::append ? take_append(from, m, out)
                                                : take_state(from, m, out);
     }
     if (!is_leader_) return {};
     follower* const f = find(from);
     if (f == nullptr) return refuse(error::unknown_node);
+
+    if (m.tag != 0 && (m.tag != tag_ || m.sequence <= f->ignored_until)) return {};
     f->heard_at = now;
+    if (m.kind != shipping_kind::state_answer) f->is_foreign = false;
+    f->answered = m.tag != 0 ? detail::larger(f->answered, m.sequence) : sequence_;
+    resolve_doubts();
     if (m.kind == shipping_kind::taken) return take_taken(*f, m, now, out);
     if (m.kind == shipping_kind::refused) return take_refused(*f, m, now, out);
     take_state_answer(*f, m, now, out);
@@ -48473,12 +49966,16 @@ leader_follower_status basic_leader_follower<M>::status() const {
                              .refused_messages = refused_messages_,
                              .refused_appends = refused_appends_,
                              .discarded = discarded_,
-                             .snapshots_installed = snapshots_installed_};
+                             .snapshots_installed = snapshots_installed_,
+                             .unreadable_snapshots = unreadable_snapshots_,
+                             .needs_state = is_state_lost_ || arriving_.is_own};
     for (const follower& f : followers_)
         s.followers.push_back({.node = f.name,
                                .counts = f.counts,
                                .matched = f.matched,
-                               .lag = log_.last() - f.matched});
+                               .lag = log_.last() - f.matched,
+                               .needs_state = f.wants_state,
+                               .is_other_cluster = f.is_foreign});
     return s;
 }
 
@@ -48489,14 +49986,20 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
     if (epoch > max_log_number) return no(error::contradiction);
 
     if (epoch == epoch_ && (!leader_.empty() || position().epoch == epoch)) return no(error::taken);
-    if (is_state_lost_) return no(error::no_state);
+
+    if (is_state_lost_ && !is_unreadable_) return no(error::no_state);
     if (is_leader_) step_down(epoch, out);
     if (!arriving_.is_own) arriving_ = {};
     epoch_ = epoch;
     leader_ = identity_.name;
     is_leader_ = true;
-    is_state_asked_ = false;
+    state_asked_at_.reset();
+    tag_ = coterie::detail::start_number(identity_.name, host_.has_value() ? host_->boot : 0, now);
+    sequence_ = doubted_at_ = 0;
+
+    last_state_ = tag_ >> 32;
     log_.begin_epoch(epoch);
+    log_.set_tag(epoch, tag_);
     begin_ = log_.last();
     durable_ = 0;
     write_entries(begin_ - 1, out);
@@ -48533,6 +50036,7 @@ void basic_leader_follower<M>::join(std::uint64_t epoch, const std::string& lead
     if (!arriving_.is_own && !M::has(mistake::parts_mixed)) arriving_ = {};
     epoch_ = epoch;
     leader_ = leader;
+    tag_ = 0;
     write_entries(log_.last(), out);
     epoch_token_ = last_token_;
     tell_joined(out);
@@ -48551,7 +50055,7 @@ void basic_leader_follower<M>::step_down(std::uint64_t epoch, output& out) {
     writes_.clear();
     leaving_ = {};
     tell({.what = kind::fenced, .index = epoch}, out);
-    const std::uint64_t first = std::max(commit_, begin_) + 1;
+    const std::uint64_t first = detail::larger(commit_, begin_) + 1;
     if (first <= log_.last() && !M::has(mistake::unknown_not_told))
         tell({.what = kind::unknown, .first = first, .index = log_.last()}, out);
 }
@@ -48581,10 +50085,12 @@ auto basic_leader_follower<M>::admit(const std::string& node, steady_time now, o
                               .progress_at = now,
                               .heard_at = now});
         f = &followers_.back();
-        send_heartbeat(*f, out);
     }
     f->is_admitted = true;
-    count_in(*f, out);
+    f->is_doubted = false;
+
+    f->ignored_until = sequence_;
+    send_heartbeat(*f, out);
     return {};
 }
 
@@ -48593,6 +50099,7 @@ void basic_leader_follower<M>::stream_changed(const std::string& peer, stream_st
                                               steady_time now, output& out) {
     follower* const f = find(peer);
     if (f == nullptr) return;
+    if (state == stream_state::too_large) warn(kind::undeliverable, peer, now, out);
     f->is_full = state == stream_state::full;
 
     if (!f->is_probed) f->next = f->matched + 1;
@@ -48608,10 +50115,17 @@ template <class M>
 void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
     const bool is_covered = installed_token_ > durable_token_ && out.snapshot.has_value() &&
                             out.snapshot->covers == last_token_;
+    const auto takes_more = [&](const record& r) {
+        const epoch_log& e = r.entries;
+        if (r.epoch != epoch_ || e.last() != after ||
+            e.tag_of(e.epoch_at(after)) != log_.tag_of(e.epoch_at(after)))
+            return false;
+        const std::size_t memory = e.memory(e.base(), after) + log_.memory(after, log_.last());
+        return !host_.has_value() || memory + header_bytes <= host_->max_record / 2;
+    };
     const bool is_open = !out.snapshot.has_value() && !out.records.empty() &&
                          out.records.back().token == last_token_ &&
-                         out.records.back().record.epoch == epoch_ &&
-                         out.records.back().record.entries.last() == after;
+                         takes_more(out.records.back().record);
     if (is_covered) {
 
         out.snapshot->snapshot.epoch = epoch_;
@@ -48644,14 +50158,16 @@ template <class M>
 void basic_leader_follower<M>::replay(persist_token token, const record& r) {
     last_token_ = durable_token_ = token;
     epoch_ = r.epoch;
-    if (r.entries.empty()) return;
-    log_.truncate(r.entries.base());
-    log_.add(r.entries, r.entries.base(), r.entries.last());
+    if (!r.entries.empty()) {
+        log_.truncate(r.entries.base());
+        log_.add(r.entries, r.entries.base(), r.entries.last());
+    }
+    log_.set_tag(r.epoch, r.entries.tag_of(r.epoch));
 }
 
 template <class M>
 void basic_leader_follower<M>::persisted(persist_token token, steady_time  , output& out) {
-    durable_token_ = std::max(durable_token_, token);
+    durable_token_ = detail::larger(durable_token_, token);
     std::size_t done = 0;
     while (done < writes_.size() && writes_[done].token <= token) durable_ = writes_[done++].last;
     writes_.erase(writes_.begin(), writes_.begin() + static_cast<std::ptrdiff_t>(done));
@@ -48673,6 +50189,7 @@ auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady
     if (!is_leader_) return refuse_it(error::not_leader);
     if (command.size() > options_.max_command_bytes) return refuse_it(error::too_large);
     const std::uint64_t before = log_.last();
+    note_length(out);
     if (log_.memory(commit_, before) >= options_.max_waiting_bytes ||
         log_.memory(log_.base(), before) >= options_.max_log_bytes || before == max_log_number)
         return refuse_it(error::busy);
@@ -48693,14 +50210,15 @@ void basic_leader_follower<M>::note_length(output& out) {
 }
 
 template <class M>
-auto basic_leader_follower<M>::open_message(const follower& f, output& out) const -> message* {
+auto basic_leader_follower<M>::open_message(const follower& f, std::size_t more, output& out) const
+    -> message* {
     std::size_t left = followers_.size();
     for (auto m = out.messages.rbegin(); m != out.messages.rend() && left > 0; ++m, --left) {
         message& sent = m->message;
         if (m->to != f.name || sent.kind != shipping_kind::append || sent.entries.empty()) continue;
         const epoch_log& e = sent.entries;
-        const bool has_room = e.memory(e.base(), e.last()) < options_.max_message_bytes;
-        return has_room && e.last() + 1 == f.next && sent.epoch == epoch_ ? &sent : nullptr;
+        const bool fits = e.memory(e.base(), e.last()) + more <= options_.max_message_bytes;
+        return fits && e.last() + 1 == f.next && sent.epoch == epoch_ ? &sent : nullptr;
     }
     return nullptr;
 }
@@ -48710,14 +50228,15 @@ void basic_leader_follower<M>::send_entries(follower& f, steady_time now, output
     while (f.next <= log_.last() && !f.is_full && !(f.is_probed && f.is_asked)) {
         const std::uint64_t before = f.next - 1;
         if (before < log_.base()) return want_state(f, log_.base(), now, out);
-        if (!f.is_probed &&
-            log_.memory(std::max(f.matched, log_.base()), before) >= options_.max_in_flight_bytes)
+        if (!f.is_probed && log_.memory(detail::larger(f.matched, log_.base()), before) >=
+                                options_.max_in_flight_bytes)
             return;
         std::uint64_t until = f.next;
         while (until < log_.last() && log_.memory(before, until + 1) <= options_.max_message_bytes)
             ++until;
         if (f.is_probed || before == f.matched) f.progress_at = now;
-        if (message* const open = f.is_probed ? nullptr : open_message(f, out)) {
+        if (message* const open =
+                f.is_probed ? nullptr : open_message(f, log_.memory(before, until), out)) {
             open->entries.add(log_, before, until);
         } else {
             message& m = send(f.name, shipping_kind::append, out);
@@ -48747,16 +50266,18 @@ auto basic_leader_follower<M>::take_taken(follower& f, const message& m, steady_
     if (m.index > log_.last()) return refuse(error::contradiction);
     if (m.index > f.matched) {
         f.matched = m.index;
+        f.matched_at = sequence_;
         f.progress_at = now;
     }
     if (f.is_probed) f.next = f.matched + 1;
-    f.next = std::max(f.next, f.matched + 1);
+    f.next = detail::larger(f.next, f.matched + 1);
     f.is_probed = f.is_asked = false;
+
     if (m.wants_state)
-        want_state(f, begin_, now, out);
+        want_state(f, f.wants_state ? begin_ : detail::larger(begin_, commit_), now, out);
     else
         f.wants_state = false;
-    count_in(f, out);
+    if (m.index == f.matched) count_in(f, out);
     advance(out);
     send_entries(f, now, out);
     return {};
@@ -48767,11 +50288,16 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
                                             output& out) -> result<void> {
 
     if (f.is_probed ? m.asked + 1 != f.next : m.asked < f.matched) return {};
-    if (m.index < f.matched) f.matched = 0;
-    const std::uint64_t equal = log_.last_within(std::min(m.index, log_.last()), m.log_epoch);
+    const std::uint64_t equal =
+        log_.last_within(detail::smaller(m.index, log_.last()), m.log_epoch);
+    if (equal < f.matched) {
+
+        if (m.tag != 0 && m.sequence <= f.matched_at) return {};
+        take_reverted(f, out);
+    }
     const bool was_asked = f.is_probed && f.next == equal + 1;
     f.is_probed = true;
-    f.next = std::max(equal, log_.base()) + 1;
+    f.next = detail::larger(equal, log_.base()) + 1;
     if (equal < m.least) {
 
         want_state(f, begin_, now, out);
@@ -48789,7 +50315,7 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
 
 template <class M>
 void basic_leader_follower<M>::count_in(follower& f, output& out) {
-    if (!f.is_admitted || f.matched < std::max(commit_, begin_)) return;
+    if (!f.is_admitted || f.matched < detail::larger(commit_, begin_)) return;
     f.is_admitted = false;
     f.counts = true;
     tell({.what = kind::in_sync, .node = f.name}, out);
@@ -48802,17 +50328,19 @@ std::uint64_t basic_leader_follower<M>::safe_until() {
     const std::uint64_t own = counts_unwritten ? log_.last() : durable_;
     if (options_.mode == shipping_mode::asynchronous) return own;
     reached_.clear();
-    for (const follower& f : followers_)
-        if (f.counts) reached_.push_back(f.matched);
-    std::sort(reached_.begin(), reached_.end(),
-              [](std::uint64_t a, std::uint64_t b) { return a > b; });
+    for (const follower& f : followers_) {
+        if (!f.counts) continue;
+        const std::size_t ahead =
+            detail::count_leading(reached_, [&f](std::uint64_t x) { return x >= f.matched; });
+        reached_.insert(reached_.begin() + static_cast<std::ptrdiff_t>(ahead), f.matched);
+    }
     if (M::has(mistake::follower_counted_twice) && !reached_.empty())
         reached_.insert(reached_.begin(), reached_[0]);
     if (M::has(mistake::leader_counts_as_follower)) reached_.insert(reached_.begin(), own);
     const bool is_synchronous = options_.mode == shipping_mode::synchronous;
     const std::size_t needed = is_synchronous ? reached_.size() : options_.acknowledging_followers;
     if (needed > reached_.size()) return 0;
-    return needed == 0 ? own : std::min(own, reached_[needed - 1]);
+    return needed == 0 ? own : detail::smaller(own, reached_[needed - 1]);
 }
 
 template <class M>
@@ -48822,7 +50350,7 @@ void basic_leader_follower<M>::advance(output& out) {
     if (safe <= commit_) return;
 
     if (safe < begin_ && !M::has(mistake::acknowledges_old_epoch)) return;
-    const std::uint64_t first = std::max(commit_, begin_) + 1;
+    const std::uint64_t first = detail::larger(commit_, begin_) + 1;
     commit(safe, out);
     if (first <= safe) tell({.what = kind::acknowledged, .first = first, .index = safe}, out);
 }
@@ -48833,21 +50361,20 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
     const epoch_log& sent = m.entries;
     std::uint64_t equal = log_.common_with(sent);
     if (M::has(mistake::previous_not_checked) && sent.base() <= log_.last())
-        equal = std::max(equal, sent.base());
+        equal = detail::larger(equal, sent.base());
     if (equal < sent.base()) {
         refuse_entries(from, m, out);
         return {};
     }
 
-    const bool has_room = log_.memory(log_.base(), log_.last()) < options_.max_log_bytes;
-    if (equal < sent.last() && has_room) {
+    if (equal < sent.last() && has_room()) {
         if (equal < saved_) {
             refuse_entries(from, m, out);
             return {};
         }
         if (equal < log_.last()) {
             if (M::has(mistake::diverged_log_kept))
-                equal = std::min(log_.last(), sent.last());
+                equal = detail::smaller(log_.last(), sent.last());
             else
                 discard_after(equal, out);
         }
@@ -48856,14 +50383,24 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
             write_entries(equal, out);
         }
         equal = sent.last();
-        note_length(out);
     }
 
+    if (log_.set_tag(m.epoch, m.tag)) write_entries(log_.last(), out);
+
     if (position().epoch == m.epoch) equal = log_.last();
-    commit(std::min(m.index, equal), out);
+    commit(detail::smaller(m.index, equal), out);
+    if (!sent.empty()) note_length(out);
     answer(from, equal, out);
     if (M::has(mistake::old_epoch_accepted)) out.messages.back().message.epoch = m.epoch;
     return {};
+}
+
+template <class M>
+bool basic_leader_follower<M>::has_room() const noexcept {
+    const std::size_t memory = log_.memory(log_.base(), log_.last());
+    if (commit_ > saved_) return memory < options_.max_log_bytes;
+    return memory / 2 <
+           detail::larger(options_.max_log_bytes, leader_follower_options().max_log_bytes);
 }
 
 template <class M>
@@ -48871,7 +50408,7 @@ void basic_leader_follower<M>::answer(const std::string& to, std::uint64_t index
     const persist_token written = M::has(mistake::append_not_durable) ? 0 : last_token_;
     message& m = send(to, shipping_kind::taken, out, written);
     m.index = index;
-    m.wants_state = is_state_lost_ && !arriving_.is_ready;
+    m.wants_state = is_state_lost_ && (!arriving_.is_ready || arriving_.is_own);
 }
 
 template <class M>
@@ -48882,7 +50419,7 @@ void basic_leader_follower<M>::refuse_entries(const std::string& from, const mes
     message& answer = send(from, shipping_kind::refused, out, last_token_);
     answer.asked = before;
     answer.index = equal >= before ? equal
-                                   : log_.last_within(std::min(before, log_.last()),
+                                   : log_.last_within(detail::smaller(before, log_.last()),
                                                       m.entries.epoch_at(before));
     answer.log_epoch = log_.epoch_at(answer.index);
     answer.least = saved_;
@@ -48893,7 +50430,7 @@ void basic_leader_follower<M>::discard_after(std::uint64_t index, output& out) {
     discarded_ += log_.last() - index;
     tell({.what = kind::discarded, .first = index + 1, .index = log_.last()}, out);
     log_.truncate(index);
-    commit_ = std::min(commit_, index);
+    commit_ = detail::smaller(commit_, index);
     if (applied_ <= index) return;
     applied_ = index;
     if (M::has(mistake::discarded_stays_applied)) return;
@@ -48947,7 +50484,7 @@ template <class M>
 bool basic_leader_follower<M>::rewound(std::uint64_t index) noexcept {
     if (!is_state_lost_ || index < log_.base() || index > applied_) return false;
     applied_ = index;
-    is_state_lost_ = false;
+    is_state_lost_ = is_unreadable_ = false;
     arriving_ = {};
     return true;
 }
@@ -48955,7 +50492,7 @@ bool basic_leader_follower<M>::rewound(std::uint64_t index) noexcept {
 template <class M>
 void basic_leader_follower<M>::want_state(follower& f, std::uint64_t from, steady_time now,
                                           output& out) {
-    f.state_from = from;
+    f.state_from = f.wants_state ? detail::larger(f.state_from, from) : from;
     if (std::exchange(f.wants_state, true)) return;
     f.part_of = 0;
     serve_states(now, out);
@@ -48968,10 +50505,13 @@ void basic_leader_follower<M>::serve_states(steady_time now, output& out) {
         if (!f.wants_state) continue;
         is_wanted = true;
 
-        const std::uint64_t least = std::max(f.state_from, log_.base());
+        const std::uint64_t least = detail::larger(f.state_from, log_.base());
         if (leaving_.number != 0 && leaving_.starts.base() >= least) {
             if (f.part_of != leaving_.number) send_part(f, 0, now, out);
-        } else if (applied_ >= least && !std::exchange(is_state_asked_, true)) {
+        } else if (applied_ >= least && !arriving_.is_own && !is_state_lost_ &&
+                   (!state_asked_at_.has_value() ||
+                    now >= saturating_add(*state_asked_at_, options_.answer_timeout))) {
+            state_asked_at_ = now;
             tell({.what = kind::snapshot_wanted}, out);
         }
     }
@@ -48981,9 +50521,10 @@ void basic_leader_follower<M>::serve_states(steady_time now, output& out) {
 template <class M>
 auto basic_leader_follower<M>::send_snapshot(std::vector<std::byte> state, steady_time now,
                                              output& out) -> result<void> {
-    is_state_asked_ = false;
     if (!is_leader_) return no(error::not_leader);
+    if (arriving_.is_own || is_state_lost_) return no(error::no_state);
     if (state.size() > options_.max_snapshot_bytes) return no(error::too_large);
+    state_asked_at_.reset();
     const std::uint64_t index = M::has(mistake::snapshot_covers_too_much) ? commit_ : applied_;
     leaving_ = {.number = ++last_state_, .starts = log_.part(index, index, true), .bytes = {}};
     leaving_.bytes = std::move(state);
@@ -49005,31 +50546,44 @@ void basic_leader_follower<M>::send_part(follower& f, std::uint64_t at, steady_t
     m.size = leaving_.bytes.size();
     m.entries = leaving_.starts;
     const auto rest = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(at));
-    const auto part =
-        rest.first(is_first ? 0 : std::min(rest.size(), options_.snapshot_part_bytes));
+    const std::size_t starts = m.entries.starts().size() * start_bytes;
+    const std::size_t room = message_room_ > starts ? message_room_ - starts : 1;
+    const auto part = rest.first(
+        is_first
+            ? 0
+            : detail::smaller(detail::smaller(rest.size(), options_.snapshot_part_bytes), room));
     m.part.assign(part.begin(), part.end());
 }
 
 template <class M>
 void basic_leader_follower<M>::take_state_answer(follower& f, const message& m, steady_time now,
                                                  output& out) {
+
+    if (m.number == 0 && !std::exchange(f.is_greeted, true))
+        return stream_changed(f.name, stream_state::ready, now, out);
     const bool is_it = f.wants_state && f.part_of == m.number && m.number == leaving_.number;
 
     if (!is_it || m.number == 0 || m.offset == f.part_at) return;
     f.progress_at = now;
-    if (m.offset < leaving_.bytes.size()) send_part(f, m.offset, now, out);
+    if (m.offset >= leaving_.bytes.size()) return void(f.has_all_of = m.number);
+    for (const follower& x : followers_)
+        if (x.wants_state && x.has_all_of != m.number) return send_part(f, m.offset, now, out);
+
+    leaving_ = {};
+    serve_states(now, out);
 }
 
 template <class M>
 auto basic_leader_follower<M>::take_state(const std::string& from, const message& m, output& out)
     -> result<void> {
-    if (arriving_.is_own) return {};
+
+    if (arriving_.is_own && !is_state_lost_) return {};
     if (has(m.entries) && (!is_state_lost_ || m.entries.base() < log_.base())) {
         answer(from, position().epoch == m.epoch ? log_.last() : m.entries.base(), out);
         return {};
     }
     arriving_state& a = arriving_;
-    const bool is_same = a.number == m.number && a.size == m.size;
+    const bool is_same = !a.is_own && a.number == m.number && a.size == m.size;
     if (!is_same && !(M::has(mistake::parts_mixed) && a.number != 0)) a = {};
     if (!a.is_ready) {
         a.number = m.number;
@@ -49054,19 +50608,23 @@ bool basic_leader_follower<M>::install_snapshot(output& out, F&& load) {
 
     const bool is_needed = is_own || is_state_lost_ || !is_known;
     const bool is_loaded = is_needed && load(std::span<const std::byte>(arriving_.bytes));
-    if (is_own && !is_loaded) return false;
+    if (is_needed && !is_loaded) ++unreadable_snapshots_;
+    if (is_own && !is_loaded) {
+        is_state_lost_ = is_unreadable_ = true;
+        return false;
+    }
     arriving_state a = std::exchange(arriving_, {});
     if (!is_loaded) return false;
     if (is_own) {
 
     } else if (is_known) {
         applied_ = a.starts.base();
-        commit_ = std::max(commit_, applied_);
+        commit_ = detail::larger(commit_, applied_);
         ++snapshots_installed_;
     } else {
         replace_log(std::move(a), out);
     }
-    is_state_lost_ = false;
+    is_state_lost_ = is_unreadable_ = false;
     if (commit_ > applied_) tell({.what = kind::committed, .index = commit_}, out);
     return true;
 }
@@ -49416,6 +50974,10 @@ namespace coterie::inline v0::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
+    begin_life(now);
+    items_ = item_set(life_, identity_.secret, {.timeout = options_.compare_retry});
+    items_.run_on({.limits = limits_});
+    rejoin_at_ = saturating_add(now, options_.rejoin_delay);
     if (compares())
         ask_for_page(out);
     else if (options_.page_interval.count() > 0)
@@ -49429,11 +50991,54 @@ void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
 
     for (const comparison& c : comparisons_) items_.cancel(c.search);
     comparisons_.clear();
-    ranges_.set_view(view_);
+    adopt_view();
+    hurried_ = std::min(hurried_, pairs());
     if (is_indexed_ && compares()) next_comparison_ = steady_time::min();
 
     hints_.remove_if(
         [&](const std::string& node, const auto& key) { return !is_replica(node, key.first); });
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::adopt_view() {
+    ranges_.set_view(view_);
+    if (!compares()) ranges_.trust_store();
+    std::uint64_t hash = hash_of(identity_.secret, identity_.name, view_.settled());
+    for (std::uint64_t first = 0;;) {
+        const std::uint64_t last = view_.now().same_until(first);
+
+        for (const placement::node_index n : view_.now().replicas(first))
+            hash += hash_of(identity_.secret, last, view_.now().nodes()[n].name);
+        first = last + 1;
+        if (first == 0) break;
+    }
+    full_mark_ = hash >> 2 | hashed_mark;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_mark(std::uint64_t mark, steady_time now,
+                                                  output& out) {
+    marked_ = mark;
+    next_comparison_ = now;
+    const bool is_full =
+        mark == 0 ? options_.is_new_cluster : mark == full_mark_ || mark == view_.settled();
+    if (is_full && !options_.is_restored) {
+        ranges_.trust_store();
+        rejoin_at_ = steady_time::min();
+
+        if (mark != 0) compare_now(now);
+    } else if (mark != 0 && mark != hashed_mark) {
+
+        write_mark(hashed_mark, out);
+    }
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::write_mark(std::uint64_t mark, output& out) {
+    marked_ = mark;
+    ask({.action = store_action::set_mark, .token = mark}, {.what = purpose::other}, out);
+    unsynced_.push_back({.to = {}, .what = {}});
+    begin_sync(out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -49484,9 +51089,9 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
         pass_on(now, out);
     }
     const bool is_urgent = !ranges_.is_ready() || hurried_ > 0;
-    const auto pause = options_.compare_interval / static_cast<std::int64_t>(1 + pairs());
-    next_comparison_ =
-        saturating_add(now, is_urgent ? std::min(pause, options_.compare_retry / 8) : pause);
+    auto pause = options_.compare_interval / static_cast<std::int64_t>(1 + pairs());
+    if (is_urgent) pause = std::min(pause, options_.compare_retry / 8);
+    next_comparison_ = saturating_add(now, std::max(pause, std::chrono::nanoseconds(1)));
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -49509,8 +51114,10 @@ void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, 
         for (comparison& c : comparisons_)
             if (!m.message.is_answer && c.what.peer == m.to && c.what.first == m.message.first)
                 c.asked = m.message.number;
-        answer(m.to, message::replica_request, range_comparison{std::move(m.message), is_complete},
-               out);
+        const bool claim = m.message.is_answer ? is_complete
+                                               : ranges_.is_complete(m.message.first) ||
+                                                     ranges_.is_new(m.message.first);
+        answer(m.to, message::replica_request, range_comparison{std::move(m.message), claim}, out);
     }
     const auto events = std::exchange(found_.events, {});
     found_.clear();
@@ -49544,6 +51151,8 @@ void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const 
 
     if (!compares() || !is_indexed_) return;
     if (!c.part.is_answer) {
+
+        if (!c.is_complete) rejoin_at_ = steady_time::min();
         if (questions_.size() >= 64) return;
         questions_.push_back({from, view_.number(), c.part});
         if (waiting_.empty()) return on_question(now, out);
@@ -49552,6 +51161,8 @@ void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const 
     for (comparison& own : comparisons_)
         if (own.what.peer == from && own.asked == c.part.number) {
             own.was_complete = own.was_complete && c.is_complete;
+
+            if (c.is_complete && own.what.is_urgent && own.began < rejoin_at_) own.is_void = true;
 
             if (m.ring > view_.number() ||
                 (m.ring < view_.number() && !Mistakes::has(replication_mistake::old_ring_accepted)))
@@ -49648,18 +51259,17 @@ void basic_replica<Key, Value, Mistakes>::on_fetch(const message& m, const fetch
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_looked_up(
     const task& t, std::vector<stored_entry<Key, Value>>& entries, output& out) {
-    constexpr std::size_t enough = std::size_t{1} << 20;
+    const std::size_t enough = std::min(std::size_t{1} << 20, limits_.max_bytes);
     const auto d = std::ranges::find_if(
         deliveries_, [&](const delivery& x) { return x.request == t.request && x.to == t.from; });
     if (d == deliveries_.end()) return;
     --d->left;
 
-    if (d->bytes < enough) {
+    if (d->bytes <= enough)
+        for (const auto& e : entries) d->bytes += encode(e.key).size() + encode(e.value).size();
+    if (d->bytes <= enough || d->keys.done == 0) {
         ++d->keys.done;
-        for (auto& e : entries) {
-            d->bytes += encode(e.key).size() + encode(e.value).size();
-            d->keys.entries.emplace_back(std::move(e.key), std::move(e.value));
-        }
+        for (auto& e : entries) d->keys.entries.emplace_back(std::move(e.key), std::move(e.value));
     }
     if (d->left > 0) return;
     answer(d->to, d->request, std::move(d->keys), out);
@@ -49683,16 +51293,12 @@ void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, stead
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
     if (!ranges_.is_ready()) return;
-    const bool is_changing = view_.next() != nullptr;
-    if (is_changing ? told_ready_ == view_.number() : marked_ == view_.settled()) return;
-    if (is_changing) {
-        told_ready_ = view_.number();
-    } else {
-        marked_ = view_.settled();
-        ask({.action = store_action::set_mark, .token = marked_}, {.what = purpose::other}, out);
+    if (view_.next() == nullptr) {
+        if (marked_ != full_mark_) write_mark(full_mark_, out);
+    } else if (std::exchange(told_ready_, view_.number()) != view_.number()) {
+        unsynced_.push_back({.to = {}, .what = {}, .ready_for = view_.number()});
+        begin_sync(out);
     }
-    unsynced_.push_back({.to = {}, .what = {}, .ready_for = is_changing ? view_.number() : 0});
-    begin_sync(out);
 }
 
 }
@@ -49706,17 +51312,33 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
                                                    any_wall_clock clock)
     : identity_(std::move(identity)),
       options_(coterie::detail::checked(options)),
+      made_at_(clock.now()),
       clock_({}, std::move(clock)),
       view_(std::move(view)),
-
-      last_request_(coterie::detail::mix64(identity_.boot) >> 2),
       ranges_(identity_.name,
               Mistakes::has(replication_mistake::range_from_one) ? 16 : options.least_w),
       items_(identity_.boot, identity_.secret, {.timeout = options.compare_retry}) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
 
     options_.compare_retry = std::min(options_.compare_retry, std::chrono::nanoseconds::max() / 64);
-    ranges_.set_view(view_);
+    adopt_view();
+    begin_life({});
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::begin_life(steady_time now) {
+    life_ = detail::life_number(identity_, made_at_, now);
+
+    last_request_ = life_ >> 2;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::count(store_errc failure) noexcept {
+    switch (failure) {
+        case store_errc::no_space: ++counts_.no_space; break;
+        case store_errc::too_large: ++counts_.too_large; break;
+        case store_errc::failed: ++counts_.store_failures; break;
+    }
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -49731,6 +51353,7 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
     s.complete = ranges_.complete();
     s.keys = items_.status().items;
     s.to_compare = hurried_;
+    s.other_cluster = items_.status().refused_other_cluster;
     return s;
 }
 
@@ -49783,6 +51406,7 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) {
     waiting_.push(std::move(t));
+    o.limits = limits_;
     out.events.emplace_back().event = std::move(o);
 }
 
@@ -49865,10 +51489,9 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
         }
 
         constexpr std::uint64_t low = 0xFFFF'FFFF;
-        const std::uint64_t life =
-            Mistakes::has(replication_mistake::lives_reused)
-                ? 1
-                : (coterie::detail::mix64(identity_.boot) & ~low) | (++lives_ & low);
+        const std::uint64_t life = Mistakes::has(replication_mistake::lives_reused)
+                                       ? 1
+                                       : (life_ & ~low) | (++lives_ & low);
         ask({.action = store_action::update,
              .token = identity_.token_of(update->key),
              .key = update->key,
@@ -49936,9 +51559,13 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         if (t.what == purpose::page)
             next_page_ =
                 saturating_add(now, std::max(options_.page_interval, options_.compare_retry));
-        const bool is_unchanged = result.outcome.error() != store_errc::failed;
+        const store_errc failure = result.outcome.error();
+        count(failure);
         if (is_request)
-            refuse(t.from, t.request, is_unchanged ? refusal::overloaded : refusal::store_failed,
+            refuse(t.from, t.request,
+                   failure == store_errc::failed      ? refusal::store_failed
+                   : failure == store_errc::too_large ? refusal::not_possible
+                                                      : refusal::overloaded,
                    out);
         if (t.what == purpose::other) marked_ = 0;
         if (t.what == purpose::mark) next_comparison_ = now;
@@ -50000,12 +51627,7 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         case purpose::hint: on_hint_value(t, result.value, result.is_held, now, out); break;
         case purpose::page: on_page(result.entries, now, out); break;
         case purpose::forget: break;
-        case purpose::mark:
-            marked_ = result.mark;
-            if (marked_ == 0 ? options_.is_new_cluster : marked_ == view_.settled())
-                ranges_.trust_store();
-            if (compares()) next_comparison_ = now;
-            break;
+        case purpose::mark: on_mark(result.mark, now, out); break;
         case purpose::copy:
             for (comparison& c : comparisons_)
                 if (c.search == t.request) {
@@ -50032,8 +51654,9 @@ void basic_replica<Key, Value, Mistakes>::hold(const task& t, message m, output&
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::begin_sync(output& out) {
-    next_sync_.reset();
+
     if (is_syncing_) return;
+    next_sync_.reset();
     is_syncing_ = true;
     covered_ = unsynced_.size();
     syncing_keys_.insert(unsynced_keys_);
@@ -50045,6 +51668,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::synced(std::expected<void, store_errc> result,
                                                  steady_time now, output& out) {
     COTERIE_ASSERT(is_syncing_);
+    if (!result.has_value()) count(result.error());
     const auto end = unsynced_.begin() + static_cast<std::ptrdiff_t>(covered_);
     for (auto a = unsynced_.begin(); a != end; ++a) {
         if (a->to.empty()) {
@@ -50230,7 +51854,7 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
         if (t.has_value() && (!first.has_value() || *t < *first)) first = t;
     };
     add(next_page_);
-    add(next_sync_);
+    if (!is_syncing_) add(next_sync_);
     if (!is_copying_paused_) add(next_comparison_);
     add(items_.next_deadline());
     for (const comparison& c : comparisons_)
@@ -50340,6 +51964,11 @@ public:
     }
 
     [[nodiscard]] const hash_key& secret() const noexcept { return copies_.secret(); }
+
+    void run_on(const host_traits& host) {
+        requests_.run_on(host);
+        copies_.run_on(host);
+    }
 
     void start(steady_time now, output& out) {
         requests_.start(now, out);
@@ -56692,8 +58321,16 @@ private:
     std::expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
     void write_group(group_commit& group,
                      callback<void(const std::expected<void, record_log_error>&)> done) override;
-    void on_storage_failure(const record_log_error&  ) override {
+    void on_storage_failure(const record_log_error& error) override {
+
+        if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
         self_.world().crash(self_.id());
+    }
+    [[nodiscard]] host_traits traits() const override {
+        const std::size_t most = std::min(net_.limits_.max_message, net_.limits_.max_queue);
+        return {.boot = boot(),
+                .max_message = most,
+                .limits = coterie::detail::limits_for_messages(most)};
     }
 
     node& self_;
@@ -56760,7 +58397,7 @@ inline void host::take(trace::node_id from, const packet& p) {
     if (met_.size() <= from) met_.resize(self_.world().node_count());
     if (std::exchange(met_[from], p.boot) != p.boot) meet(peer);
     const channel via = p.stream == 0 ? channel::datagram : channel::stream;
-    if (!receive(peer, via, p.bytes) && p.stream != 0) refuse(from, p.stream);
+    if (!receive(peer, via, p.bytes, traits().limits) && p.stream != 0) refuse(from, p.stream);
 }
 
 inline bool host::take_in_order(trace::node_id from, const packet& p) {
@@ -56804,7 +58441,7 @@ inline void host::transmit(const std::string& to, channel via, std::span<const s
 }
 
 inline void host::send_in_stream(trace::node_id to, packet p) {
-    if (p.bytes.size() > std::min(net_.limits_.max_message, net_.limits_.max_queue))
+    if (p.bytes.size() > traits().max_message)
         return change_stream(self_.world().at(to).name(), stream_state::too_large);
     outgoing_stream& out = outgoing_[to];
     const std::uint64_t waiting = net_.streams_.waiting(self_.id(), to);
@@ -56835,7 +58472,16 @@ inline void host::set_alarm(std::optional<steady_time> when) {
 }
 
 inline std::expected<any_record_log*, host_error> host::open_log(const std::string& protocol_name) {
-    auto log = record_log<disk>::open(self_.disk(), "records/" + protocol_name);
+
+    constexpr std::uint64_t around = 64 << 10;
+    const std::uint64_t largest =
+        std::clamp<std::uint64_t>(traits().max_message,
+                                  record_log_options().max_record_bytes - around,
+                                  coterie::detail::record_frame::max_size - around) +
+        around;
+    auto log =
+        record_log<disk>::open(self_.disk(), "records/" + protocol_name,
+                               {.max_record_bytes = largest, .max_collected_bytes = 4 * largest});
     if (log.has_value()) return new record_log_on<disk>(*std::move(log));
     if (log.error().code == record_log_errc::no_space) finds_no_room_ = true;
     return std::unexpected(storage_error(log.error()));

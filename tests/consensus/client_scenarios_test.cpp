@@ -251,6 +251,22 @@ TEST_CASE("a state that its codec does not decode replaces no entries") {
     CHECK(c["a"].machine().sum.value == -7);
 }
 
+TEST_CASE("a follower gets the state once its codec decodes it again") {
+    three_nodes<balance> c({.raft = {.kept_entries = 0}, .snapshot_after_bytes = 1});
+    const std::string leader = c.leader(), late = c.follower();
+    c.crash(late);
+    for (const std::int64_t command : {11, 0}) {
+        CHECK(c.submit(leader, {command}).has_value());
+        c.run(1s);
+    }
+    c.start(late);
+    c.run(1s);
+    CHECK(c.submit(leader, {30}).has_value());
+    c.run(1s);
+    CHECK(c[late].machine().sum.value == 11);
+    CHECK(c[late].status().unreadable_snapshots == 0);
+}
+
 TEST_CASE("a node whose stored state cannot be decoded takes no part") {
     replicated<balance> node({.name = "a", .boot = 1, .first_voters = {"a"}});
     replicated<balance>::output out;

@@ -119,6 +119,8 @@ struct model {
             if (what == voter) voters.insert(node);
             if (what == learner) learners.insert(node);
         }
+        for (const auto& [what, node] : changes)
+            if (what == removed && voters.contains(node) && disks.contains(node)) disks[node] = 0;
     }
 
     /// How many of these voters count.
@@ -230,7 +232,7 @@ TEST_CASE("a disk is forgotten with its member, and not before") {
     CHECK(joint->disks == two.disks);
     CHECK(leave_joint(*joint)->disks == std::vector<member_disk>{{"b", 8}});
     const std::array again{member_change{removed, "a"}, member_change{voter, "a"}};
-    CHECK(change_one(two, again) == two);
+    CHECK(change_one(two, again)->disks == std::vector<member_disk>{{"a", 0}, {"b", 8}});
 }
 
 TEST_CASE("random changes do what they do to sets") {

@@ -135,6 +135,31 @@ TEST_CASE("a node with entries and no id yet does not join another cluster") {
     CHECK(c.count("d", raft_event::other_cluster) > 0);
 }
 
+TEST_CASE(
+    "a learner that was removed before the id is added again under a leader that it never knew") {
+    cluster c({"a", "b"});
+    c.add("e");
+    hide_version(c, "b");
+    REQUIRE(c.elect("a"));
+    change(c, change_kind::add_learner, "e");
+    change(c, change_kind::remove, "e");
+    c.crash("e");
+    c.alter({});
+    c.add("d");
+    change(c, change_kind::add_voter, "d");
+    REQUIRE(c["a"].cluster_id() != 0);
+    REQUIRE(c.call("a", [](auto& n, steady_time now, auto& out) {
+                 return n.transfer_to("d", now, out);
+             }).has_value());
+    c.run(seconds(1));
+    c.start("e");
+    REQUIRE(c["e"].cluster_id() == 0);
+    REQUIRE(c.change("d", {{change_kind::add_learner, "e"}}).has_value());
+    commit(c, "d", {1});
+    c.run(seconds(5));
+    CHECK(c.state("e") == commands{1});
+}
+
 TEST_CASE("after force_members the old disks are another cluster") {
     cluster c({"a", "b", "c"});
     REQUIRE(c.elect("a"));
@@ -227,7 +252,12 @@ TEST_CASE("a node that has outlived a restored majority says so, and follows it 
         REQUIRE(c.elect("a"));
         commit(c, "a", {1});
         const auto restores = {c.back_up("a"), c.back_up("b")};
-        commit(c, "a", {2, 3});
+        // The restored nodes must not use this next term again.
+        REQUIRE(c.call("a", [](auto& n, steady_time now, auto& out) {
+                     return n.transfer_to("b", now, out);
+                 }).has_value());
+        c.settle();
+        commit(c, "b", {2, 3});
         if (has_compacted) c.save_snapshot("c");
         c.isolate("c");
         for (const auto& restore : restores) restore();

@@ -28,7 +28,6 @@
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/raft_output.hpp>
 #include <coterie/consensus/record_positions.hpp>
-#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
@@ -474,7 +473,8 @@ private:
     std::uint64_t lost_until_ =
         0;  // This node has acknowledged and then lost this committed entry.
     std::uint64_t reverted_term_ =
-        ~std::uint64_t{0};  // Its leader lacks entries that this node has committed.
+        ~std::uint64_t{0};             // Its leader lacks entries that this node has committed.
+    std::uint64_t skipped_terms_ = 0;  // The next election skips so many.
     steady_time report_stranger_at_ = steady_time::min();
     quorum::node_set granted_;
     quorum::node_set refused_;

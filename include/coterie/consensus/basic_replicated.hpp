@@ -264,6 +264,7 @@ private:
     [[nodiscard]] static std::expected<std::pair<session_table<answer>, Machine>, decode_error>
     decode_state(std::span<const std::byte> state);
     [[nodiscard]] std::expected<void, decode_error> load_state(std::span<const std::byte> state);
+    bool is_readable(std::span<const std::byte> own_state);
     void save_if_long(steady_time now, output& out);
 
     // Time of the log.
@@ -283,6 +284,7 @@ private:
     bool has_used_options_ = false;  // An entry of ec43dc4 was applied since the last snapshot.
     bool is_unreadable_ = false;     // The stored state cannot be decoded.
     std::uint64_t unreadable_snapshots_ = 0;
+    std::uint64_t unreadable_at_ = 0;  // The state after this entry cannot be decoded.
 
     // Commands without an answer; those before `begin_` are gone. The number of the one at `begin_` is `first_`.
     std::vector<request> requests_;

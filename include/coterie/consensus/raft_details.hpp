@@ -106,6 +106,8 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
     // Nobody knows when this node has last made a promise.
     if (last_token_ != 0 && !M::has(raft_mistake::lease_forgotten))
         promised_until_ = saturating_add(now, std::max(stored_promise_, own_promise()));
+    // The disk may be a backup. Then later terms were used already, and equal terms would hide different entries.
+    if (disk_ != 0 && last_index() > 0) skipped_terms_ = start_number_ >> 48;
     const bool is_new_disk = disk_ == 0 && !M::has(raft_mistake::empty_disk_votes);
     if (is_new_disk) disk_ = start_number_;
     if (is_new_disk || (cluster_id_ != 0 && stored_promise_ < own_promise()))
@@ -569,6 +571,7 @@ void basic_raft<C, E, M>::hear_leader(const std::string& from, steady_time now, 
     if (role_ != raft_role::follower || M::has(raft_mistake::vote_cleared_in_term))
         follow(term_, from, now, out);
     if (leader_.empty()) set_leader(from, out);
+    skipped_terms_ = 0;
     if (is_hibernating_) wait_for_leader(now);
     const nanoseconds patience = election_at_ - silent_since_;
     silent_since_ = now;

@@ -70,7 +70,7 @@ void basic_raft<C, E, M>::begin_election(raft_role as, bool is_handed_over, stea
     wait_for_leader(now);
     if (is_real) {
         fail_reads(out);
-        ++term_;
+        term_ = std::min(term_ + 1 + std::exchange(skipped_terms_, 0), max_index);
         verified_ = 0;
         vote_ = identity_.name;
         save_ballot(out);

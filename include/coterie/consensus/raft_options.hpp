@@ -17,7 +17,8 @@ struct raft_identity {
     /// A number of your choice. Nodes refuse messages with another one, also while their disks are empty. Besides, a
     /// cluster draws an id of its own: see `raft::cluster_id`.
     std::uint64_t cluster = 0;
-    /// A number that no other start of this node has. With 0 it is that of the host, or else a random one.
+    /// A number that no other start of this node has. With 0 it is that of the host, or else a random one. Leave it out
+    /// rather than pass a constant.
     std::uint64_t boot = 0;
     /// The voters of a new cluster, the same list on each of them; empty for a node that is added later. The first
     /// election needs all of them. Keep the list up to date for the next start: otherwise nodes that have lost their

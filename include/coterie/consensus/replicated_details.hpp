@@ -16,6 +16,7 @@
 
 #include <coterie/consensus/basic_replicated.hpp>
 #include <coterie/consensus/command_bytes.hpp>
+#include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft.hpp>  // IWYU pragma: keep
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_mistake.hpp>
@@ -159,7 +160,11 @@ void basic_replicated<S, M>::settle(steady_time now, output& out) {
     }
     if (options_.tells_applied && raft_.applied() != applied)
         out.events.push_back({event(event::applied, raft_.applied())});
-    if (raft_.is_state_wanted()) (void)raft_.send_snapshot(encode_state(), now, out);
+    if (raft_.is_state_wanted() && raft_.applied() != unreadable_at_) {
+        // The leader would send the same bytes again and again, also once the state is readable.
+        const std::vector<std::byte> state = encode_state();
+        if (is_readable(state)) (void)raft_.send_snapshot(state, now, out);
+    }
     if (raft_.leader() != leader_ || raft_.term() != term_) {
         leader_ = raft_.leader();
         term_ = raft_.term();
@@ -261,6 +266,14 @@ auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
 }
 
 template <state_machine S, class M>
+bool basic_replicated<S, M>::is_readable(std::span<const std::byte> own_state) {
+    if (decode_state(own_state).has_value()) return true;
+    ++unreadable_snapshots_;
+    unreadable_at_ = raft_.applied();
+    return false;
+}
+
+template <state_machine S, class M>
 void basic_replicated<S, M>::save_if_long(steady_time now, output& out) {
     const bool is_long = applied_bytes_ >= std::max(options_.snapshot_after_bytes, snapshot_bytes_);
     if (!std::exchange(has_used_options_, false) && !is_long) return;
@@ -268,10 +281,7 @@ void basic_replicated<S, M>::save_if_long(steady_time now, output& out) {
     snapshot_bytes_ = state.size();
     applied_bytes_ = 0;
     // The entries are the only other copy of the state.
-    if (decode_state(state).has_value())
-        raft_.save_snapshot(std::move(state), now, out);
-    else
-        ++unreadable_snapshots_;
+    if (is_readable(state)) raft_.save_snapshot(std::move(state), now, out);
 }
 
 // --- this node as a client -------------------------------------------------------------------------
