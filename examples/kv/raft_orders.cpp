@@ -106,28 +106,27 @@ void raft_orders::set_reachable(const std::string& node, bool is_reachable) {
 }
 
 void raft_orders::hear(const shared_keys::event& e) {
-    using kind = coterie::consensus::replicated_event_kind;
     switch (e.what) {
-        case kind::members_changed:
+        case coterie::consensus::replicated_event_kind::members_changed:
             std::erase_if(lost_disks_, [&](const auto& n) { return !log().members().counts(n); });
             std::erase_if(reverted_logs_,
                           [&](const auto& n) { return !log().members().contains(n); });
             return finish_orders(e);
-        case kind::leader_changed:
+        case coterie::consensus::replicated_event_kind::leader_changed:
             // The next leader finds out for itself which disks are lost.
             if (!e.node.empty()) lost_disks_.clear();
             return finish_orders(e);
-        case kind::disk_lost:
+        case coterie::consensus::replicated_event_kind::disk_lost:
             if (lost_disks_.insert(e.node).second)
                 options_->tell(e.node +
                                " has come back with an empty disk: " + replace_orders(e.node));
             return;
-        case kind::log_reverted:
+        case coterie::consensus::replicated_event_kind::log_reverted:
             reverted_logs_.insert(e.node);
             return options_->tell(e.node +
                                   " has lost entries that it had acknowledged, and gets "
                                   "them again; check its disk");
-        case kind::other_cluster: {
+        case coterie::consensus::replicated_event_kind::other_cluster: {
             const auto until = node_->now() + 3 * options_->election_timeout;
             if (other_clusters_.insert_or_assign(e.node, until).second)
                 options_->tell(e.node + " belongs to another cluster; see kv status");

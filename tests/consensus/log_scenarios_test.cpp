@@ -387,3 +387,29 @@ TEST_CASE("a leader whose followers have slow disks does not step down") {
     c.run(30s);
     CHECK(c.leader() == "a");
 }
+
+TEST_CASE("an acknowledgement of an earlier term does not count for the entry in its place") {
+    const auto goes_wrong = [](std::optional<raft_mistake> planted) {
+        return with_mistake(planted, [] {
+            small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
+            REQUIRE(c.elect("a"));
+            std::vector<small_cluster<>::letter> late;
+            c.lose([&](const auto& l) {
+                if (l.to == "a") late.push_back(l);
+                return l.to != "b";
+            });
+            for (const std::int64_t command : {1, 2, 3}) CHECK(c.propose("a", command).has_value());
+            c.settle();
+            c.lose({});
+            c.isolate("b");
+            REQUIRE(c.elect("c"));
+            // Only "d" gets the first entry of this term, and two of five are no majority.
+            c.lose([](const auto& l) { return l.what.kind == raft_kind::append && l.to != "d"; });
+            REQUIRE(c.elect("a"));
+            for (const auto& l : late) (void)c.deliver(l);
+            return c["a"].committed() + 1 == c["a"].log().next();
+        });
+    };
+    CHECK(!goes_wrong({}));
+    CHECK(goes_wrong(raft_mistake::late_answer_counts));
+}

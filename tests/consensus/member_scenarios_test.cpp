@@ -360,3 +360,22 @@ TEST_CASE("two of four can commit where three have to elect") {
     CHECK(c.state("d") == std::vector<std::int64_t>{1});
     CHECK(c.faults().empty());
 }
+
+TEST_CASE("no change begins while another one is in flight") {
+    const auto goes_wrong = [](mistake planted) {
+        return with_mistake(planted, [] {
+            small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
+            REQUIRE(c.elect("a"));
+            for (const char* one : {"a", "b"})
+                for (const char* other : {"c", "d", "e"}) c.cut(one, other);
+            CHECK(c.change("a", {{removed, "e"}}).has_value());
+            const bool is_accepted = c.change("a", {{removed, "d"}}).has_value();
+            c.settle();
+            CHECK(c.elect("b") == is_accepted);
+            CHECK(c.elect("c"));
+            return !c.faults().empty();
+        });
+    };
+    CHECK(!goes_wrong({}));
+    CHECK(goes_wrong(raft_mistake::second_change_allowed));
+}

@@ -85,11 +85,11 @@ public:
     }
     /// Describes what the seed has drawn, with the last start of each node.
     [[nodiscard]] std::string setup() const {
-        std::string text = std::string(describe(options_.mode)) + ", k " +
+        std::string line = std::string(describe(options_.mode)) + ", k " +
                            std::to_string(options_.acknowledging_followers) + ", faults";
-        for (const trouble t : troubles_) text += ' ' + std::to_string(static_cast<int>(t));
-        for (const auto& [name, drawn] : starts_) ((text += '\n') += name) += drawn;
-        return text;
+        for (const trouble t : troubles_) line += ' ' + std::to_string(static_cast<int>(t));
+        for (const auto& [name, drawn] : starts_) ((line += '\n') += name) += drawn;
+        return line;
     }
 
 private:
@@ -146,11 +146,11 @@ private:
     }
     // The mode and the number of followers are the same on all nodes, as the options require.
     void draw_start(const std::string& name) {
-        std::string& text = starts_[name] = old_.contains(name) ? " version=1" : "";
+        std::string& line = starts_[name] = old_.contains(name) ? " version=1" : "";
         const auto draw = [&](const char* what, std::size_t usual, std::size_t least,
                               std::size_t most) {
             const std::size_t value = one_in(2) ? usual : least + below(most - least + 1);
-            ((text += ' ') += what) += '=' + std::to_string(value);
+            ((line += ' ') += what) += '=' + std::to_string(value);
             return value;
         };
         leader_follower_options o{.mode = options_.mode,
