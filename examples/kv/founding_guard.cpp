@@ -49,6 +49,8 @@ void founding_guard::look_after() {
         } else if (now >= founds_at_) {
             if (const auto founded = go_on_alone(*keys_, node_->name()); !founded.has_value())
                 options_->tell(std::string("cannot found a cluster: ") + describe(founded.error()));
+            else
+                become(founding_state::settled);  // A member may be added before the next look.
         }
     }
     save();

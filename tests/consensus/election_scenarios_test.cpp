@@ -188,11 +188,13 @@ TEST_CASE("a candidate has written what it asks to be elected for") {
             c.restart("a");
             c.set_writing("a", true);
             CHECK(c["a"].log().next() == 2);
+            // After a late heartbeat it skips no terms.
+            CHECK(c.deliver(letter_to("c", "a", {.kind = raft_kind::heartbeat, .term = 1})));
             CHECK(c.campaign("a").has_value());
             (void)c.take([](const letter&) { return true; });
             for (const letter& l : votes) CHECK(c.deliver(l));
-            c.run(500ms);
-            return !c.faults().empty();
+            // It would lead without the committed entry of term 1.
+            return c["a"].role() == raft_role::leader && c["a"].term_of(2) != 1;
         });
     };
     CHECK(!loses_entry({}));
@@ -207,6 +209,7 @@ TEST_CASE("who elects itself leads once its vote is on the disk") {
             c.run(1s);
             CHECK(c.change("a", {{change_kind::add_learner, "b"}}).has_value());
             c.run(1s);
+            c.set_boot(5);  // Both starts then skip the same number of terms.
             c.restart("a");
             for (int life = 1; life <= 2; ++life) {
                 c.set_writing("a", life == 2);

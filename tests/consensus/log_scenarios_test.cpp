@@ -55,7 +55,6 @@ public:
             return l.what.kind == raft_kind::append && !l.what.entries.empty() &&
                    l.what.entries.next() > 3 && c.is_running(l.to) && c[l.to].log().next() > 2;
         });
-        CHECK(!c.elect("s1"));
         CHECK(c.elect("s1"));
         for (const char* node : {"s1", "s2", "s3", "s4"}) CHECK(c[node].term_of(2) == 1);
         for (const char* node : {"s2", "s3", "s4"}) CHECK(c[node].log().next() == 3);

@@ -44,7 +44,8 @@ protected:
     using message = typename Node::message;
     using bytes = std::vector<std::byte>;
     static constexpr std::size_t most_nodes = 8;
-    static constexpr std::size_t largest_state = 10'000;  // bytes
+    // The bytes of a state, or of the uncommitted entries that a new leader has inherited.
+    static constexpr std::size_t largest_state = 10'000'000;
 
     struct write {
         persist_token token = 0;
