@@ -17,6 +17,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/record_log.hpp>
+#include <coterie/core/versioned_codec.hpp>
 #include <coterie/replication/leader_follower.hpp>
 #include <coterie/replication/logged_store.hpp>
 

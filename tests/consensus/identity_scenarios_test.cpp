@@ -3,6 +3,7 @@
 // Nodes that are not who the others think: of another cluster, with another disk, or with an older copy of their own.
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <string>
