@@ -25,10 +25,19 @@ void ask_quorums(const configuration& c) {
     const std::vector<std::string> names = c.members();
     const auto quorums = quorum_config::of(c, names);
     demand(quorums.has_value());
-    demand(quorums->votes(quorums->voters(), {}) == vote_result::won);
+    // A voter whose disk is being replaced is in no quorum. Without one, all voters are a quorum.
+    coterie::quorum::node_set present;
+    for (const unsigned node : quorums->voters())
+        if (c.counts(names[node])) present.insert(node);
+    const bool are_all = present == quorums->voters();
+    const bool elects = are_all || quorums->elections().is_quorum(present);
+    const bool commits = are_all || quorums->commits().is_quorum(present);
+    demand((quorums->votes(quorums->voters(), {}) == vote_result::won) == elects);
     const std::vector<std::uint64_t> acknowledged(names.size(), 7);
     const std::uint64_t committed = quorums->committed(acknowledged);
-    demand(committed == (names.empty() ? std::numeric_limits<std::uint64_t>::max() : 7));
+    demand(committed == (names.empty() ? std::numeric_limits<std::uint64_t>::max()
+                         : commits     ? 7
+                                       : 0));
     if (names.empty()) return;
     demand(quorums->votes({}, quorums->voters()) == vote_result::lost);
     demand(quorums->commits().is_quorum(quorums->voters()));
