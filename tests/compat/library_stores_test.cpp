@@ -17,7 +17,6 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/record_log.hpp>
-#include <coterie/core/versioned_codec.hpp>
 #include <coterie/replication/leader_follower.hpp>
 #include <coterie/replication/logged_store.hpp>
 
@@ -195,6 +194,7 @@ TEST_CASE("a host accepts the packet of each release's host, and sends the same"
             ->call([](auto& p, auto now, auto& out) { REQUIRE(p.lead(5, now, out).has_value()); });
         folder_host::run({&a});
         // The byte after the protocol's name is the newest version that the sender reads.
+        // NOLINTNEXTLINE(misc-include-cleaner): the header of the message specialises it
         packet.at(sizeof "shipped") = std::byte{versioned_codec<leader_follower::message>::newest};
         CHECK(hex_of(a.first_packet) == hex_of(packet));
     }
