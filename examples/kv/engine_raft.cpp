@@ -191,7 +191,10 @@ private:
     void send() {
         will_send_ = false;
         const bool is_idle = writes_.empty() && reads_.empty() && next_.from.empty();
-        if (log().leader().empty() || is_idle || founding_.refusal().has_value()) return;
+        // An undecided node may know a leader that will refuse it, and then no command would get a response.
+        if (log().leader().empty() || is_idle || founding_.state() == founding_state::undecided ||
+            founding_.refusal().has_value())
+            return;
         keys_->call([this](shared_keys& k, steady_time now, auto& out) {
             while (collect() && submit(k, now, out)) {
             }

@@ -43,7 +43,7 @@ void founding_guard::look_after() {
     if (state_ == founding_state::undecided) {
         if (is_only_member(log().members(), node_->name())) {
             become(founding_state::settled);
-        } else if (log().term() > 0) {
+        } else if (now >= founds_at_ && log().term() > 0) {
             // A leader of an earlier release sends no claims, but its term has arrived.
             become(founding_state::joins);
         } else if (now >= founds_at_) {

@@ -28,6 +28,7 @@
 #include <coterie/trace/node_id.hpp>
 
 #include "kv/engine.hpp"
+#include "kv/founding_state.hpp"
 #include "kv/operation.hpp"
 #include "sim/scenarios/chaos.hpp"
 #include "sim/scenarios/seeds.hpp"
@@ -49,12 +50,13 @@ public:
         const std::vector<std::string> names = sim::node_names(first + later);
         const std::vector<std::string> voters(names.begin(), names.begin() + first);
         for (trace::node_id n = 0; n < names.size(); ++n) {
-            const kv::raft_engine_options options{
+            kv::raft_engine_options options{
                 .first_voters = n < first ? voters : std::vector<std::string>(),
                 .reads = reads,
                 .election_timeout = election_timeout,
                 .timeout = 2s};
-            net_.add(names[n], [this, n, options](host& node) {
+            net_.add(names[n], [this, n, options](host& node) mutable {
+                options.founding = founding;
                 engines_[n] = kv::start_raft_engine(node, options).value();
             });
         }
@@ -98,6 +100,7 @@ public:
     }
 
     sim::world world;
+    kv::founding_state founding = kv::founding_state::settled;  ///< Nodes start in this state.
 
 private:
     template <class Start>
@@ -304,6 +307,27 @@ TEST_CASE("members are added and removed, and leaders hand over") {
     nodes.world.run_for(3s);
     CHECK(nodes.ask(other, {"GET", "a"}) == "$1\r\n1\r\n");
     CHECK(nodes.ask(first, {"GET", "a"}).starts_with("-"));
+}
+
+TEST_CASE("the first command to a founder with an empty disk is told what has happened") {
+    for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+        CAPTURE(seed);
+        cluster nodes(seed, 1, 2);
+        nodes.world.run_for(3s);
+        for (const std::string name : {"n2", "n3"}) {
+            nodes.meet(0, name);
+            REQUIRE(nodes.administer(0, {"KV", "ADD", name}) == "+OK\r\n");
+            nodes.world.run_for(1s);
+        }
+        nodes.world.crash(0);
+        nodes.world.at(0).disk().wipe();
+        nodes.world.run_for(3s + seed * 13ms);
+        // The leader's heartbeat may come before the first claim.
+        nodes.founding = kv::founding_state::undecided;
+        nodes.world.restart(0);
+        CHECK_THAT(nodes.ask(0, {"SET", "a", "1"}),
+                   Catch::StartsWith("-CLUSTERDOWN this node has come back with an empty disk"));
+    }
 }
 
 TEST_CASE("without a majority clients are told so, and whether it may have been done") {
