@@ -19,6 +19,7 @@
 #include <coterie/core/wire.hpp>
 
 #include "consensus/small_cluster.hpp"
+#include "core/bytes.hpp"
 #include "support/catch.hpp"
 
 namespace {
@@ -180,23 +181,49 @@ TEST_CASE("after force_members the old disks are another cluster") {
     CHECK(c.state("a") == commands{1, 2, 3});
 }
 
-TEST_CASE("a value takes version 2 with a cluster id, and version 1 without") {
-    const auto check = []<class T>(T x) {
-        for (const std::uint8_t version : {std::uint8_t{1}, std::uint8_t{2}}) {
-            x.cluster_id = version == 1 ? 0 : 0x1122334455667788;
-            x.promise = seconds(version - 1);
+TEST_CASE("a value takes the documented version 2 with a cluster id, and version 1 without") {
+    const auto check = []<class T>(T x, const std::string& version_1,
+                                   const std::string& version_2) {
+        for (const std::string& expected : {version_1, version_2}) {
             std::vector<std::byte> bytes;
             coterie::writer w(bytes);
             coterie::encode_newest(w, x);
-            CHECK(bytes[0] == std::byte{version});
+            CHECK(bytes == coterie::test::from_hex(expected));
             coterie::reader r(bytes);
             CHECK(coterie::decode_version<T>(r) == x);
             CHECK(coterie::decode<T>(coterie::encode(x)) == x);
+            x.cluster_id = 0x1122334455667788;
+            x.promise = seconds(1);
         }
     };
-    check(cluster::message{.kind = raft_kind::heartbeat_answer, .term = 3, .clock = ~0ULL});
-    check(coterie::consensus::raft_record<int>{.disk = 1, .term = 3, .vote = "a", .entries = {}});
-    check(coterie::consensus::raft_snapshot{.term = 3, .vote = "a", .members = {}, .state = {}});
+    const std::string id = "8877665544332211";
+    const std::string promise = "8094ebdc03";
+    const std::string disk = "0100000000000000";
+    const std::string response = "0700000000000000" + disk + "03040506";
+    check(cluster::message{.kind = raft_kind::heartbeat_answer,
+                           .cluster = 7,
+                           .disk = 1,
+                           .term = 3,
+                           .index = 4,
+                           .number = 5,
+                           .clock = 6},
+          "010e" + response, "028e" + id + response + promise);
+
+    const std::string ballot_1 = "01" + disk + "030161";
+    const std::string ballot_2 = "02" + disk + "838080808080808080010161" + id + promise;
+    check(
+        coterie::consensus::raft_record<int>{
+            .disk = 1, .term = 3, .vote = "a", .commit = 4, .entries = {}},
+        ballot_1 + "0400", ballot_2 + "0400");
+    const std::string state = "04020101610000000000000001ff";
+    check(coterie::consensus::raft_snapshot{.disk = 1,
+                                            .term = 3,
+                                            .vote = "a",
+                                            .index = 4,
+                                            .log_term = 2,
+                                            .members = {.voters = {"a"}},
+                                            .state = {std::byte{0xff}}},
+          ballot_1 + state, ballot_2 + state);
 }
 
 TEST_CASE("a lost disk is detected whatever boot is") {
