@@ -31427,6 +31427,9 @@ private:
         return m.kind == raft_kind::append || m.kind == raft_kind::heartbeat ||
                m.kind == raft_kind::snapshot || m.kind == raft_kind::campaign_now;
     }
+    [[nodiscard]] static bool is_introduction(const message& m) noexcept {
+        return m.kind == raft_kind::heartbeat_answer && m.term == 0;
+    }
     void check_invariants() const noexcept;
     result<std::size_t> check_sender(const std::string& from, const message& m, steady_time now,
                                      output& out);
@@ -31613,10 +31616,10 @@ private:
     steady_time promised_until_ = steady_time::min();
     steady_time led_until_ = steady_time::min();
     std::uint64_t verified_ = 0;
-    std::uint64_t lost_until_ =
-        0;
-    std::uint64_t reverted_term_ =
-        ~std::uint64_t{0};
+
+    std::uint64_t lost_until_ = 0;
+
+    std::uint64_t reverted_term_ = ~std::uint64_t{0};
     std::uint64_t skipped_terms_ = 0;
     steady_time report_stranger_at_ = steady_time::min();
     quorum::node_set granted_;
@@ -31639,8 +31642,8 @@ private:
     nanoseconds lease_{};
 
     std::uint64_t handed_over_at_ = 0;
-    unsigned stall_timeouts_ =
-        4;
+
+    unsigned stall_timeouts_ = 4;
     std::string successor_;
     steady_time transfer_ends_at_;
     std::size_t waiting_bytes_ = 0;
@@ -31650,8 +31653,8 @@ private:
 
     std::vector<waiting_read> reads_;
     std::uint64_t last_read_ = 0;
-    std::uint64_t asked_read_ =
-        0;
+
+    std::uint64_t asked_read_ = 0;
     steady_time asked_at_;
     std::uint64_t clock_base_ = 0;
     std::uint64_t fresh_clock_ = 0;
@@ -32251,7 +32254,8 @@ bool basic_raft<C, E, M>::is_own_cluster(const std::string& from, const message&
     if (m.cluster_id == cluster_id_ || last_index() == 0) return true;
 
     if (cluster_id_ == 0)
-        return m.disk != 0 && detail::disk_number(latest_members(), from) == m.disk;
+        return (m.disk != 0 && detail::disk_number(latest_members(), from) == m.disk) ||
+               (is_introduction(m) && m.number == disk_ && latest_members().is_learner(from));
 
     const bool is_empty = is_vote_request(m) && m.index == 0;
     return m.cluster_id == 0 && (is_empty || !is_for_followers(m.kind));
@@ -32304,6 +32308,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::introduce(const std::string& to, steady_time now, output& out) {
     message& m = send(to, raft_kind::heartbeat_answer, out);
     m.term = 0;
+    m.number = detail::disk_number(latest_members(), to);
     m.clock = clock_value(now);
 }
 
@@ -32506,9 +32511,8 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
             return refuse(good.error());
         if (is_from_leader(m) && has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
     }
-    const bool is_introduction = m.kind == raft_kind::heartbeat_answer && m.term == 0;
-    if (is_current || is_introduction) learn_identity(*peer, m, now, out);
-    if (is_introduction) return {};
+    if (is_current || is_introduction(m)) learn_identity(*peer, m, now, out);
+    if (is_introduction(m)) return {};
     if (*peer != nobody && is_vote_request(m)) {
 
         const bool was_hibernating = is_hibernating_;
@@ -32594,8 +32598,16 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_outdated(const std::string& from, std::size_t peer, const message& m,
                                         steady_time now, output& out) -> result<void> {
     switch (m.kind) {
-        case raft_kind::append:
         case raft_kind::heartbeat:
+
+            if (last_index() == 0) {
+                message& answer = send(from, raft_kind::heartbeat_answer, out, ballot_written());
+                answer.index = max_index;
+                answer.number = m.number;
+                return {};
+            }
+            [[fallthrough]];
+        case raft_kind::append:
         case raft_kind::snapshot:
             send(from, raft_kind::append_answer, out, ballot_written()).offset = m.index;
             return {};
@@ -32646,8 +32658,7 @@ void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
         if (is_stalled(now)) {
 
             follow(term_, {}, now, out);
-            election_at_ =
-                saturating_add(election_at_, stall_timeouts_ * options_.election_timeout);
+            election_at_ = saturating_add(election_at_, 4 * options_.election_timeout);
             stall_timeouts_ = std::min(2 * stall_timeouts_, 1'024U);
             return;
         }
@@ -33466,6 +33477,7 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message& m, steady_time now,
                                                 output& out) {
+    if (m.index == max_index) return;
     peer_progress& p = peers_[peer];
 
     if (m.index < p.match && m.number > p.match_round) {
@@ -46659,8 +46671,7 @@ private:
     std::uint64_t commit_ = 0;
     std::uint64_t applied_ = 0;
     bool is_state_lost_ = false;
-    bool is_unreadable_ =
-        false;
+    bool is_unreadable_ = false;
     bool is_length_told_ = false;
     arriving_state arriving_;
 
@@ -48707,6 +48718,7 @@ private:
     void go_on(comparison& c, steady_time now, output& out);
     void on_fetched(const message& m, const fetch_answer<Key, Value>& f, const address& from,
                     steady_time now, output& out);
+    void on_copied(const task& t, std::optional<store_errc> failure, steady_time now, output& out);
     void on_fetch(const message& m, const fetch_request& f, const address& from, output& out);
     void on_looked_up(const task& t, std::vector<stored_entry<Key, Value>>& entries, output& out);
     void end(comparison& c, bool is_good, steady_time now, output& out);
@@ -49742,7 +49754,11 @@ bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
 template <class M>
 void basic_leader_follower<M>::turn_away(const std::string& from, const message& m, steady_time now,
                                          output& out) {
-    if (m.origin.tag != 0) send(from, shipping_kind::other_cluster, out).tag = m.tag;
+
+    if (m.origin.tag != 0)
+        send(from, shipping_kind::other_cluster, out).tag = m.tag;
+    else if (m.kind == shipping_kind::append && m.cluster != identity_.cluster)
+        (void)send(from, shipping_kind::state_answer, out);
     follower* const f = find(from);
     if (f == nullptr) return warn(kind::other_cluster, from, now, out);
     if (m.kind == shipping_kind::other_cluster) {
@@ -49774,8 +49790,8 @@ void basic_leader_follower<M>::take_reverted(follower& f, output& out) {
     tell({.what = kind::log_reverted, .node = f.name}, out);
     f.matched = 0;
     f.ignored_until = sequence_;
-    f.is_admitted = f.is_admitted || f.counts;
-    if (!f.counts || options_.mode != shipping_mode::semi_synchronous) return;
+    const bool was_admitted = std::exchange(f.is_admitted, f.is_admitted || f.counts);
+    if (was_admitted || !f.counts || options_.mode != shipping_mode::semi_synchronous) return;
     f.counts = f.is_admitted = false;
     f.is_doubted = true;
     doubted_at_ = sequence_;
@@ -51244,6 +51260,21 @@ void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
 }
 
 template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_copied(const task& t,
+                                                    std::optional<store_errc> failure,
+                                                    steady_time now, output& out) {
+    const auto c = std::ranges::find(comparisons_, t.request, &comparison::search);
+    if (c == comparisons_.end()) return;
+    --c->in_store;
+    c->is_void = c->is_void || failure.has_value();
+    if (failure.value_or(store_errc::too_large) == store_errc::too_large)
+        go_on(*c, now, out);
+    else
+        end(*c, false, now, out);
+    drop_ended();
+}
+
+template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_fetch(const message& m, const fetch_request& f,
                                                    const address& from, output& out) {
     if (f.tokens.empty() || f.tokens.size() > most_tokens || deliveries_.size() >= 64) return;
@@ -51573,12 +51604,7 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
             std::erase_if(deliveries_, [&](const delivery& d) {
                 return d.request == t.request && d.to == t.from;
             });
-        if (t.what == purpose::copy)
-            std::erase_if(comparisons_, [&](comparison& c) {
-                if (c.search == t.request)
-                    ranges_.failed(c.what, saturating_add(now, options_.compare_retry));
-                return c.search == t.request;
-            });
+        if (t.what == purpose::copy) on_copied(t, failure, now, out);
         return;
     }
     note_change(t.key.first, result.before, result.after);
@@ -51628,15 +51654,7 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         case purpose::page: on_page(result.entries, now, out); break;
         case purpose::forget: break;
         case purpose::mark: on_mark(result.mark, now, out); break;
-        case purpose::copy:
-            for (comparison& c : comparisons_)
-                if (c.search == t.request) {
-                    --c.in_store;
-                    go_on(c, now, out);
-                    break;
-                }
-            drop_ended();
-            break;
+        case purpose::copy: on_copied(t, std::nullopt, now, out); break;
         case purpose::fetch: on_looked_up(t, result.entries, out); break;
         case purpose::question:
         case purpose::other: break;

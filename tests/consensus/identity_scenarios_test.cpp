@@ -122,6 +122,25 @@ TEST_CASE("a cluster sends version 1 until its last member is upgraded, and then
     }
 }
 
+TEST_CASE("an id that only a learner has got becomes that of the cluster") {
+    cluster c({"a", "b", "c"});
+    hide_version(c, "c");
+    REQUIRE(c.elect("a"));
+    c.add("d");
+    change(c, change_kind::add_learner, "d");
+    c.alter({});
+    c.lose([](const cluster::letter& l) { return l.what.cluster_id != 0 && l.to != "d"; });
+    c.run(seconds(1));
+    const std::uint64_t id = c["d"].cluster_id();
+    REQUIRE(id != 0);
+    c.crash("a");
+    c.lose({});
+    c.run(seconds(10));
+    commit(c, c.leader(), {1});
+    CHECK(c["b"].cluster_id() == id);
+    CHECK(c.state("d") == commands{1});
+}
+
 TEST_CASE("a node with entries and no id yet does not join another cluster") {
     cluster c({"a", "b", "c"});
     hide_version(c, "e");
@@ -237,6 +256,19 @@ TEST_CASE("a lost disk is detected whatever boot is") {
         c.run(seconds(1));
         CHECK(c.count("a", raft_event::disk_lost) == 1);
     }
+}
+
+TEST_CASE("a lost disk is detected also if its node has campaigned into a later term") {
+    cluster c({"a", "b", "c"}, {.pre_vote = false});
+    REQUIRE(c.elect("a"));
+    commit(c, "a", {1});
+    c.lose([](const cluster::letter& l) { return l.from == "b" || l.to == "b"; });
+    c.lose_disk("b");
+    c.run(seconds(10));
+    REQUIRE(c["b"].term() > c["a"].term());
+    c.lose([](const cluster::letter& l) { return l.what.kind == raft_kind::vote; });
+    c.run(seconds(1));
+    CHECK(c.count("a", raft_event::disk_lost) == 1);
 }
 
 TEST_CASE("a follower that starts from an older copy of its disk is reported and repaired") {

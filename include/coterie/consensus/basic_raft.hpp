@@ -272,6 +272,9 @@ private:
         return m.kind == raft_kind::append || m.kind == raft_kind::heartbeat ||
                m.kind == raft_kind::snapshot || m.kind == raft_kind::campaign_now;
     }
+    [[nodiscard]] static bool is_introduction(const message& m) noexcept {
+        return m.kind == raft_kind::heartbeat_answer && m.term == 0;
+    }
     void check_invariants() const noexcept;
     result<std::size_t> check_sender(const std::string& from, const message& m, steady_time now,
                                      output& out);
@@ -470,10 +473,10 @@ private:
     steady_time promised_until_ = steady_time::min();  // A leader's lease may rely on it.
     steady_time led_until_ = steady_time::min();       // The leader counts as alive until then.
     std::uint64_t verified_ = 0;  // The log is that of this term's leader up to here.
-    std::uint64_t lost_until_ =
-        0;  // This node has acknowledged and then lost this committed entry.
-    std::uint64_t reverted_term_ =
-        ~std::uint64_t{0};             // Its leader lacks entries that this node has committed.
+    // This node has acknowledged and then lost this committed entry.
+    std::uint64_t lost_until_ = 0;
+    // The leader of this term lacks entries that this node has committed.
+    std::uint64_t reverted_term_ = ~std::uint64_t{0};
     std::uint64_t skipped_terms_ = 0;  // The next election skips so many.
     steady_time report_stranger_at_ = steady_time::min();
     quorum::node_set granted_;
@@ -498,8 +501,8 @@ private:
     nanoseconds lease_{};    // That majority has promised this time.
     // A successor whose log ends here may be elected in spite of promises; 0: there is none in this term.
     std::uint64_t handed_over_at_ = 0;
-    unsigned stall_timeouts_ =
-        4;  // A leader waits so many election timeouts for its appends to arrive.
+    // A leader waits so many election timeouts for its appends to arrive.
+    unsigned stall_timeouts_ = 4;
     std::string successor_;
     steady_time transfer_ends_at_;
     std::size_t waiting_bytes_ = 0;    // of entries that are not committed
@@ -510,8 +513,8 @@ private:
     // Reads, and how fresh this node's state is.
     std::vector<waiting_read> reads_;
     std::uint64_t last_read_ = 0;
-    std::uint64_t asked_read_ =
-        0;  // The request in flight to the leader ends with this read; 0: there is none.
+    // The request in flight to the leader ends with this read; 0: there is none.
+    std::uint64_t asked_read_ = 0;
     steady_time asked_at_;
     std::uint64_t clock_base_ = 0;
     std::uint64_t fresh_clock_ = 0;

@@ -213,9 +213,8 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
             return refuse(good.error());
         if (is_from_leader(m) && has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
     }
-    const bool is_introduction = m.kind == raft_kind::heartbeat_answer && m.term == 0;
-    if (is_current || is_introduction) learn_identity(*peer, m, now, out);
-    if (is_introduction) return {};
+    if (is_current || is_introduction(m)) learn_identity(*peer, m, now, out);
+    if (is_introduction(m)) return {};
     if (*peer != nobody && is_vote_request(m)) {
         // A node that starts again finds the others asleep. First their leader has the chance to say that it is there.
         const bool was_hibernating = is_hibernating_;
@@ -303,8 +302,16 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_outdated(const std::string& from, std::size_t peer, const message& m,
                                         steady_time now, output& out) -> result<void> {
     switch (m.kind) {
-        case raft_kind::append:
         case raft_kind::heartbeat:
+            // If this disk is new, the leader believes that only of a response to its latest heartbeats.
+            if (last_index() == 0) {
+                message& answer = send(from, raft_kind::heartbeat_answer, out, ballot_written());
+                answer.index = max_index;
+                answer.number = m.number;
+                return {};
+            }
+            [[fallthrough]];
+        case raft_kind::append:
         case raft_kind::snapshot:
             send(from, raft_kind::append_answer, out, ballot_written()).offset = m.index;
             return {};
@@ -353,10 +360,9 @@ void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
         if (now >= saturating_add(quorum_at_, options_.election_timeout))
             return follow(term_, {}, now, out);
         if (is_stalled(now)) {
-            // Others go first, since this node has the longest log. If the link is only slow, the next wait is longer.
+            // Others go first, since this node has the longest log. If the link is only slow, it is more patient next time.
             follow(term_, {}, now, out);
-            election_at_ =
-                saturating_add(election_at_, stall_timeouts_ * options_.election_timeout);
+            election_at_ = saturating_add(election_at_, 4 * options_.election_timeout);
             stall_timeouts_ = std::min(2 * stall_timeouts_, 1'024U);
             return;
         }

@@ -73,6 +73,7 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message& m, steady_time now,
                                                 output& out) {
+    if (m.index == max_index) return;  // It is for an earlier term: see `take_outdated`.
     peer_progress& p = peers_[peer];
     // The heartbeat was sent after the acknowledgement came, so the follower has lost entries. Entries of earlier terms
     // it may only have to compare again, after a restart.

@@ -60,9 +60,11 @@ bool basic_raft<C, E, M>::is_own_cluster(const std::string& from, const message&
     if (m.cluster != identity_.cluster) return false;
     // An empty log cannot conflict with any other.
     if (m.cluster_id == cluster_id_ || last_index() == 0) return true;
-    // This node has entries from before the id. It believes the voters that these entries name.
+    // This node has entries from before the id. It believes the voters that these entries name, and a learner whose
+    // entries name this node's disk.
     if (cluster_id_ == 0)
-        return m.disk != 0 && detail::disk_number(latest_members(), from) == m.disk;
+        return (m.disk != 0 && detail::disk_number(latest_members(), from) == m.disk) ||
+               (is_introduction(m) && m.number == disk_ && latest_members().is_learner(from));
     // A node without an id may be new, but must not lead this one or be elected for its log.
     const bool is_empty = is_vote_request(m) && m.index == 0;
     return m.cluster_id == 0 && (is_empty || !is_for_followers(m.kind));
@@ -114,11 +116,12 @@ bool basic_raft<C, E, M>::has_reverted(const std::string& leader, const message&
     return true;
 }
 
-// Tells a node this one's cluster and version. The term 0 makes it ignore the rest.
+// Tells a node this one's cluster and version, and the disk by which it is known here. The term 0 makes it ignore the rest.
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::introduce(const std::string& to, steady_time now, output& out) {
     message& m = send(to, raft_kind::heartbeat_answer, out);
     m.term = 0;
+    m.number = detail::disk_number(latest_members(), to);
     m.clock = clock_value(now);
 }
 
