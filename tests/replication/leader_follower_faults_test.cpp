@@ -14,6 +14,7 @@
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/replication/leader_follower.hpp>
 #include <coterie/replication/leader_follower_event.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
@@ -83,6 +84,23 @@ TEST_CASE("a follower with the log of another cluster is refused and keeps it") 
     c.run(seconds(3));
     CHECK(c.state("c") == c.state("a"));
     CHECK_FALSE(c["a"].status().followers[1].is_other_cluster);
+}
+
+TEST_CASE("a leader is told of another cluster number, also before it sends version 2") {
+    auto c = three_with({"x"});
+    REQUIRE(c.append("a", "y").has_value());
+    shipping_cluster::letter append = in_version_1(c.mail().front());
+    c.mail().clear();
+    replication::leader_follower other({.name = append.to, .cluster = 8, .members = c.members()});
+    replication::leader_follower::output out;
+    CHECK(other.receive("a", append.what, {}, out) ==
+          std::unexpected(leader_follower_errc::other_cluster));
+    REQUIRE(out.messages.size() == 1);
+    std::swap(append.from, append.to);
+    append.what = out.messages[0].message;
+    c.deliver(in_version_1(append));
+    CHECK(c.events("a", kind::other_cluster).size() == 1);
+    CHECK(c.mail().empty());
 }
 
 TEST_CASE("a leader that has lost its disk neither overwrites nor continues the log") {
@@ -219,6 +237,17 @@ TEST_CASE("an admitted follower is in sync only after it has responded") {
     c.run(seconds(1));
     CHECK(c.events("a", kind::in_sync).size() == 1);
     CHECK(c.state("c") == strings{"x"});
+}
+
+TEST_CASE("a follower that is admitted before its lost disk is noticed counts again") {
+    auto c = three_with({"x"});
+    c.crash("c");
+    c.lose_disk("b");
+    REQUIRE(c.follow("b", 1).has_value());
+    REQUIRE(admit(c, "b"));
+    write(c, "a", {"y"});
+    CHECK(c.events("a", kind::in_sync).size() == 1);
+    CHECK(c.state("a") == strings{"x", "y"});
 }
 
 TEST_CASE("commands, batches and parts of a state stay within the limits of the host") {

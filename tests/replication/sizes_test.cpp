@@ -84,6 +84,22 @@ TEST_CASE("keys are copied in messages that the host carries", "[copying]") {
     CHECK(s["b"].status().copies.complete == s["b"].status().copies.ranges);
 }
 
+TEST_CASE("copies that are too large together keep no other key from being copied", "[copying]") {
+    narrow_store<texts> s;
+    s.isolate("a");
+    for (const char* name : {"a", "b"})
+        s.write(name, "large", {.value = std::string(limit * 2 / 3, name[0])}, {.w = 1});
+    for (int i = 0; i < 20; ++i)
+        s.write("b", std::to_string(i), {.value = std::string(limit / 3, 'x')});
+    s.crash("b");
+    s.crash("c");
+    s.start("b");  // It has forgotten its hints.
+    s.heal();
+    s.pass(seconds(300));
+    CHECK(s["a"].status().copies.too_large > 0);
+    CHECK(s.keys("a").size() == 21);
+}
+
 TEST_CASE("a reconciler keeps its messages below the limit of its host", "[range_reconciler]") {
     range_reconciler<8> empty(1, {}), full(2, {});
     empty.run_on({.max_message = limit});

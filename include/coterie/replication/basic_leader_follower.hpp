@@ -273,8 +273,7 @@ private:
     std::uint64_t commit_ = 0;
     std::uint64_t applied_ = 0;
     bool is_state_lost_ = false;  // the state holds entries that were discarded, or was unreadable
-    bool is_unreadable_ =
-        false;  // it was lost because this node's own snapshot could not be loaded
+    bool is_unreadable_ = false;  // This node's own snapshot could not be loaded.
     bool is_length_told_ = false;
     arriving_state arriving_;
 

@@ -316,6 +316,7 @@ private:
     void go_on(comparison& c, steady_time now, output& out);
     void on_fetched(const message& m, const fetch_answer<Key, Value>& f, const address& from,
                     steady_time now, output& out);
+    void on_copied(const task& t, std::optional<store_errc> failure, steady_time now, output& out);
     void on_fetch(const message& m, const fetch_request& f, const address& from, output& out);
     void on_looked_up(const task& t, std::vector<stored_entry<Key, Value>>& entries, output& out);
     void end(comparison& c, bool is_good, steady_time now, output& out);

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -315,6 +316,22 @@ void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
             {.what = purpose::copy, .request = c->search, .key = {token, key}}, out);
     }
     go_on(*c, now, out);
+    drop_ended();
+}
+
+/// The range is not complete without a key that the store refuses. If that key is only too large, the others are still copied.
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_copied(const task& t,
+                                                    std::optional<store_errc> failure,
+                                                    steady_time now, output& out) {
+    const auto c = std::ranges::find(comparisons_, t.request, &comparison::search);
+    if (c == comparisons_.end()) return;
+    --c->in_store;
+    c->is_void = c->is_void || failure.has_value();
+    if (failure.value_or(store_errc::too_large) == store_errc::too_large)
+        go_on(*c, now, out);
+    else
+        end(*c, false, now, out);
     drop_ended();
 }
 

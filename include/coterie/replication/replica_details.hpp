@@ -310,12 +310,7 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
             std::erase_if(deliveries_, [&](const delivery& d) {
                 return d.request == t.request && d.to == t.from;
             });
-        if (t.what == purpose::copy)  // it is not complete without that
-            std::erase_if(comparisons_, [&](comparison& c) {
-                if (c.search == t.request)
-                    ranges_.failed(c.what, saturating_add(now, options_.compare_retry));
-                return c.search == t.request;
-            });
+        if (t.what == purpose::copy) on_copied(t, failure, now, out);
         return;
     }
     note_change(t.key.first, result.before, result.after);
@@ -365,15 +360,7 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         case purpose::page: on_page(result.entries, now, out); break;
         case purpose::forget: break;
         case purpose::mark: on_mark(result.mark, now, out); break;
-        case purpose::copy:
-            for (comparison& c : comparisons_)
-                if (c.search == t.request) {
-                    --c.in_store;
-                    go_on(c, now, out);
-                    break;
-                }
-            drop_ended();
-            break;
+        case purpose::copy: on_copied(t, std::nullopt, now, out); break;
         case purpose::fetch: on_looked_up(t, result.entries, out); break;
         case purpose::question:
         case purpose::other: break;

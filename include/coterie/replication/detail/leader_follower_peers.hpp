@@ -41,7 +41,11 @@ bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
 template <class M>
 void basic_leader_follower<M>::turn_away(const std::string& from, const message& m, steady_time now,
                                          output& out) {
-    if (m.origin.tag != 0) send(from, shipping_kind::other_cluster, out).tag = m.tag;
+    // Version 1 has no `other_cluster`, but any response shows the leader this node's `cluster`.
+    if (m.origin.tag != 0)
+        send(from, shipping_kind::other_cluster, out).tag = m.tag;
+    else if (m.kind == shipping_kind::append && m.cluster != identity_.cluster)
+        (void)send(from, shipping_kind::state_answer, out);
     follower* const f = find(from);
     if (f == nullptr) return warn(kind::other_cluster, from, now, out);
     if (m.kind == shipping_kind::other_cluster) {
@@ -82,8 +86,8 @@ void basic_leader_follower<M>::take_reverted(follower& f, output& out) {
     tell({.what = kind::log_reverted, .node = f.name}, out);
     f.matched = 0;
     f.ignored_until = sequence_;
-    f.is_admitted = f.is_admitted || f.counts;
-    if (!f.counts || options_.mode != shipping_mode::semi_synchronous) return;
+    const bool was_admitted = std::exchange(f.is_admitted, f.is_admitted || f.counts);
+    if (was_admitted || !f.counts || options_.mode != shipping_mode::semi_synchronous) return;
     f.counts = f.is_admitted = false;
     f.is_doubted = true;
     doubted_at_ = sequence_;
