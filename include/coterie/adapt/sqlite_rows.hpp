@@ -258,6 +258,7 @@ inline std::span<const std::byte> sqlite_rows::blob(sqlite3_stmt* s, int column)
 }
 
 inline int sqlite_rows::run(sqlite3_stmt* s) noexcept {
+    errno = 0;  // `code_of` may read it.
     const int result = ::sqlite3_step(s);
     ::sqlite3_reset(s);
     return result == SQLITE_DONE ? SQLITE_OK : result;
@@ -365,7 +366,8 @@ inline void sqlite_rows::roll_back() {
 
 inline replication::store_errc sqlite_rows::code_of(int result) const noexcept {
     using enum replication::store_errc;
-    const int cause = ::sqlite3_system_errno(db_.get());
+    // SQLite does not keep the cause of a write that fails in a commit.
+    const int cause = result == SQLITE_IOERR_WRITE ? errno : ::sqlite3_system_errno(db_.get());
     switch (result & 0xFF) {
         case SQLITE_FULL: return no_space;
         case SQLITE_TOOBIG: return too_large;
