@@ -29,11 +29,13 @@ std::map<std::string, std::string> named_addresses(const node_options& options) 
     return all;
 }
 
-/// Returns the cluster and the addresses of a command line as one word.
+/// Returns the cluster and the addresses of a command line as one word. A node that keeps its own address may change
+/// its seeds: the nodes of its book dial that address anyway.
 std::string describe_setup(const node_options& options,
                            const std::map<std::string, std::string>& named) {
     std::string setup = options.cluster;
     for (const auto& [name, address] : named) setup += ',' + name + '=' + address;
+    if (named.contains(options.name)) return setup;
     for (const std::string& seed : std::set(options.seeds.begin(), options.seeds.end()))
         setup += ',' + seed;
     return setup;
@@ -48,8 +50,9 @@ bool agrees(const std::map<std::string, std::string>& book, const node_options& 
     const auto is_known = [&](const std::string& seed) {
         return std::ranges::any_of(book, [&](const auto& line) { return line.second == seed; });
     };
-    return std::ranges::all_of(named_addresses(options), is_there) &&
-           std::ranges::all_of(options.seeds, is_known);
+    const auto named = named_addresses(options);
+    return std::ranges::all_of(named, is_there) &&
+           (named.contains(options.name) || std::ranges::all_of(options.seeds, is_known));
 }
 
 }  // namespace

@@ -108,7 +108,7 @@ std::string describe_clocks(const std::vector<node_view>& nodes) {
 std::string describe_disks(const std::vector<node_view>& nodes) {
     std::string text;
     for (const node_view& node : nodes)
-        if (has_name(split_names(node.text("full_disks")), node.name))
+        if (node.has_full_disk())
             text += fmt::format("the disk of {} is full, so it stores no writes; make room\n",
                                 node.name);
     return text;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #include "kv/cluster_view.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <cstddef>
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "kv/client.hpp"
+#include "kv/name_list.hpp"
 #include "kv/operation.hpp"
 
 namespace kv {
@@ -47,6 +49,8 @@ std::uint64_t node_view::number(std::string_view field) const {
     return n;
 }
 
+bool node_view::has_full_disk() const { return has_name(split_names(text("full_disks")), name); }
+
 std::expected<answer, std::string> ask_node(const std::string& node, const std::string& password,
                                             const words& command,
                                             std::chrono::milliseconds timeout) {
@@ -63,22 +67,29 @@ std::expected<answer, std::string> ask_node(const std::string& node, const std::
 }
 
 std::expected<std::vector<node_view>, std::string> look_at(const cluster_address& cluster) {
-    std::expected<answer, std::string> members = std::unexpected("expected the address of a node");
-    std::string why;
-    for (const std::string& address : cluster.at) {
-        members = ask_node(address, cluster.password, {"KV", "NODES"}, patience);
-        if (members.has_value()) break;
-        why += (why.empty() ? "" : "; ") + members.error();
-    }
-    if (!members.has_value()) return std::unexpected(why);
-    std::vector<node_view> nodes;
-    for (std::size_t i = 0; i + 2 < members->list.size(); i += 3)
-        nodes.push_back({.name = members->list[i].text,
-                         .state = members->list[i + 1].text,
-                         .clients = members->list[i + 2].text,
-                         .fields = {},
-                         .silence = {}});
+    if (cluster.at.empty()) return std::unexpected("expected the address of a node");
+    // Each address is asked, since a node that has founded a cluster of its own knows no other node.
+    std::vector<std::expected<answer, std::string>> lists(cluster.at.size());
     std::vector<std::jthread> questions;
+    for (std::size_t i = 0; i < lists.size(); ++i)
+        questions.emplace_back([&, i] {
+            lists[i] = ask_node(cluster.at[i], cluster.password, {"KV", "NODES"}, patience);
+        });
+    questions.clear();  // waits for them
+    std::vector<node_view> nodes;
+    std::string why;
+    for (const auto& members : lists) {
+        if (!members.has_value()) why += (why.empty() ? "" : "; ") + members.error();
+        for (std::size_t i = 0; members.has_value() && i + 2 < members->list.size(); i += 3)
+            if (std::ranges::count(nodes, members->list[i].text, &node_view::name) == 0)
+                nodes.push_back({.name = members->list[i].text,
+                                 .state = members->list[i + 1].text,
+                                 .clients = members->list[i + 2].text,
+                                 .fields = {},
+                                 .silence = {}});
+    }
+    if (nodes.empty() && !why.empty()) return std::unexpected(why);
+    std::ranges::sort(nodes, {}, &node_view::name);
     for (node_view& node : nodes)
         questions.emplace_back([&] { ask_for_status(node, cluster.password); });
     questions.clear();  // waits for them

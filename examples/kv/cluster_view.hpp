@@ -27,11 +27,12 @@ struct node_view {
     [[nodiscard]] std::string text(std::string_view field) const;
     /// A field as a number; 0 where there is none.
     [[nodiscard]] std::uint64_t number(std::string_view field) const;
+    [[nodiscard]] bool has_full_disk() const;
 };
 
 /// Nodes of a cluster, and the password for them.
 struct cluster_address {
-    std::vector<std::string> at;  ///< asked in this order, until one answers
+    std::vector<std::string> at;  ///< all are asked; one must answer
     std::string password;
 };
 
@@ -41,7 +42,7 @@ struct cluster_address {
                                                           const words& command,
                                                           std::chrono::milliseconds timeout);
 
-/// Asks one node for all members, and then all of them at once how they stand: it takes two seconds at most, even if nodes are silent.
+/// Asks each address for the members, and then all members how they stand. That takes two seconds at most, even if nodes are silent.
 /// Errors: why nobody has answered.
 [[nodiscard]] std::expected<std::vector<node_view>, std::string> look_at(
     const cluster_address& cluster);

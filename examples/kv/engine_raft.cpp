@@ -373,7 +373,7 @@ std::expected<std::unique_ptr<engine>, coterie::host_error> start_raft_engine(
     coterie::consensus::replicated_options limits;
     limits.raft.election_timeout = options.election_timeout;
     limits.raft.heartbeat_interval = options.election_timeout / 10;
-    const bool founds = options.founding == founding_state::settled;
+    const bool founds = is_founded(options.founding);
     const auto keys = node.add(
         "keys",
         shared_keys({.name = node.name(),

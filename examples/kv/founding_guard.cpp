@@ -40,18 +40,18 @@ founding_guard::founding_guard(coterie::host& node, coterie::hosted<shared_keys>
 
 void founding_guard::look_after() {
     const coterie::steady_time now = node_->now();
-    if (state_ == founding_state::undecided) {
-        if (is_only_member(log().members(), node_->name())) {
-            become(founding_state::settled);
-        } else if (now >= founds_at_ && log().term() > 0) {
-            // A leader of an earlier release sends no claims, but its term has arrived.
+    const bool is_alone = is_only_member(log().members(), node_->name());
+    if (state_ == founding_state::undecided && !is_alone && now >= founds_at_) {
+        // A leader of an earlier release sends no claims, but its term has arrived.
+        if (log().term() > 0)
             become(founding_state::joins);
-        } else if (now >= founds_at_) {
-            if (const auto founded = go_on_alone(*keys_, node_->name()); !founded.has_value())
-                options_->tell(std::string("cannot found a cluster: ") + describe(founded.error()));
-            else
-                become(founding_state::settled);  // A member may be added before the next look.
-        }
+        else if (const auto founded = go_on_alone(*keys_, node_->name()); !founded.has_value())
+            options_->tell(std::string("cannot found a cluster: ") + describe(founded.error()));
+        else
+            become(founding_state::alone);  // A member may be added before the next look.
+    } else if (is_founded(state_) || (state_ == founding_state::undecided && is_alone)) {
+        become(is_alone && options_->first_voters.size() == 1 ? founding_state::alone
+                                                              : founding_state::settled);
     }
     save();
     if (now < claims_at_) return;

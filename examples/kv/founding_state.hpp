@@ -13,7 +13,13 @@ enum class founding_state : std::uint8_t {
     undecided,  ///< the only first voter has an empty disk, and listens for a cluster first
     joins,      ///< a cluster has reached this node, so it founds none
     mistaken,   ///< this node has founded a second cluster, and serves nothing
+    alone,      ///< as settled, but this node has founded the cluster alone and is its only member
 };
+
+/// Returns whether a node in this state takes its first voters for the members until its log names others.
+[[nodiscard]] constexpr bool is_founded(founding_state state) {
+    return state == founding_state::settled || state == founding_state::alone;
+}
 
 /// Returns the orders that make a member with an empty disk count again.
 [[nodiscard]] inline std::string replace_orders(const std::string& name) {

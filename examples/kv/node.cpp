@@ -92,6 +92,13 @@ void share_files(node_options& options) {
     options.max_clients = fit - options.max_coordination_clients;
 }
 
+/// Returns a field of an engine's status, or an empty text.
+std::string field_of(const engine& commands, const std::string& name) {
+    for (const auto& [field, value] : commands.status())
+        if (field == name) return value;
+    return {};
+}
+
 using started_engine = std::expected<std::unique_ptr<engine>, std::string>;
 
 /// `is_store_full` follows the store of the engine dynamo, which the host does not know.
@@ -115,7 +122,12 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
                    .save_founding = save,
                    .tell = tell});
         if (!made.has_value()) return std::unexpected(coterie::to_string(made.error()));
-        if (*founding != founding_state::settled) names.clear();
+        // Both logs are made before either has an entry. Without this one the node would count for keys, but not for locks.
+        const std::string store = options.store + "/coordination-keys";
+        if (std::error_code ignored;
+            field_of(**made, "last") != "0" && !std::filesystem::exists(store, ignored))
+            return std::unexpected(store + " is missing; treat the whole folder as a lost disk");
+        if (!is_founded(*founding)) names.clear();
         return add_coordination(process, *std::move(made),
                                 {.listen = options.coordination,
                                  .max_clients = options.max_coordination_clients,
@@ -172,16 +184,12 @@ started_engine start_guarded_engine(examples::socket_node& process, const node_o
 /// Lets another member lead, if this node does, so that no command is lost with it. Then calls `done`.
 void hand_over(engine& commands, const member_view& members, const std::string& own,
                coterie::callback<void()> done) {
-    const status_fields fields = commands.status();
-    const bool leads = std::ranges::find(fields, std::pair<std::string, std::string>(
-                                                     "role", "leader")) != fields.end();
+    const name_list counted = split_names(field_of(commands, "counted"));
     const std::vector<member> all = members.all();
-    const auto counted = std::ranges::find(fields, "counted", &status_fields::value_type::first);
     const auto next = std::ranges::find_if(all, [&](const member& m) {
-        return leads && m.name != own && m.state == "alive" &&
-               has_name(split_names(counted->second), m.name);
+        return m.name != own && m.state == "alive" && has_name(counted, m.name);
     });
-    if (next == all.end()) return done();
+    if (field_of(commands, "role") != "leader" || next == all.end()) return done();
     commands.administer({"KV", "TRANSFER", next->name},
                         [done = std::move(done)](const std::string&) mutable { done(); });
 }

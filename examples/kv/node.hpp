@@ -33,9 +33,8 @@ struct node_options {
     std::size_t max_clients = 1'000;
     std::size_t max_coordination_clients = 500;
 
-    std::string cluster =
-        default_cluster;         ///< nodes with another name of the cluster are not heard
-    std::string former_cluster;  ///< a folder of this cluster is renamed to `cluster`
+    std::string cluster = default_cluster;  ///< nodes of other clusters are not heard
+    std::string former_cluster;             ///< a folder of this cluster is renamed to `cluster`
 };
 
 /// Runs until Ctrl-C. Returns: the status of the process.

@@ -157,8 +157,7 @@ private:
 
 /// How far a new member is.
 std::string describe_progress(const node_view& node, const node_view& leader) {
-    if (has_name(split_names(node.text("full_disks")), node.name))
-        return "the disk of " + node.name + " is full";
+    if (node.has_full_disk()) return "the disk of " + node.name + " is full";
     if (has_name(split_names(node.text("counted")), node.name))
         return node.name + " gets the coordination store";
     return fmt::format("{} gets the data: {} of {} keys, entry {} of {}", node.name,
@@ -185,14 +184,21 @@ int change_members(const cluster_address& cluster, member_order order, const std
             return fail(fmt::format("{}: expected a member; the voters are {}", name,
                                     leader->text("voters")),
                         examples::bad_input);
+        // Nodes take a moment to notice that one has started or ended.
+        const bool is_early = steady_clock::now() < began + 2s;
+        const bool lacks_node = !removes && (node == nullptr || !node->silence.empty());
+        if (lacks_node && is_early) {
+            std::this_thread::sleep_for(200ms);
+            continue;
+        }
         if (const std::string obstacle = view->find_obstacle(name); !removes && !obstacle.empty())
             return fail(obstacle);
         if (const std::string outcome = outcome_of(order, name, *view); !outcome.empty()) {
             say(outcome);
             return 0;
         }
-        // A node that installs a large snapshot is silent meanwhile.
-        if (!removes && (node == nullptr || !node->silence.empty())) {
+        if (lacks_node) {
+            // A node that installs a large snapshot is silent meanwhile.
             if (is_done && node != nullptr && node->state == "alive") {
                 waits.wait_for(name + " does not answer");
                 continue;
@@ -215,13 +221,18 @@ int change_members(const cluster_address& cluster, member_order order, const std
         }
         if (removes && leader->text("voters") == name)
             return fail(name + " is the only voter; expected another one, by kv members add");
-        // The leader takes a moment to notice that a voter has ended. Then it refuses the removal itself.
+        // Once the leader has noticed that a voter has ended, it refuses the removal itself.
         name_list left = view->counted();
         std::erase(left, name);
-        if (removes && !view->has_majority(left) && steady_clock::now() < began + 2s) {
+        if (removes && !view->has_majority(left) && is_early) {
             waits.wait_for("too few of the other voters answer");
             continue;
         }
+        if (const std::string full = view->find_needed_full_disk(left); removes && !full.empty())
+            return fail(
+                fmt::format("{}: refused, since no majority would store writes afterwards; the "
+                            "disk of {} is full",
+                            name, full));
         const char* const word = order == member_order::add ? "ADD"
                                  : removes                  ? "REMOVE"
                                                             : "TRANSFER";
@@ -231,7 +242,7 @@ int change_members(const cluster_address& cluster, member_order order, const std
             is_done = true;
         else if (removes && said.error().starts_with("ERR this change"))
             waits.wait_for("the cluster has not heard from its newest member yet");
-        else if (said.error().starts_with("ERR"))
+        else if (said.error().starts_with("ERR") && !(is_early && order == member_order::add))
             return fail(said.error().substr(4));
         else
             waits.wait_for(said.error());

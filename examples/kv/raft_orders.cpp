@@ -114,7 +114,10 @@ void raft_orders::hear(const shared_keys::event& e) {
             return finish_orders(e);
         case coterie::consensus::replicated_event_kind::leader_changed:
             // The next leader finds out for itself which disks are lost.
-            if (!e.node.empty()) lost_disks_.clear();
+            if (!e.node.empty()) {
+                lost_disks_.clear();
+                refused_leader_.clear();
+            }
             return finish_orders(e);
         case coterie::consensus::replicated_event_kind::disk_lost:
             if (lost_disks_.insert(e.node).second)
@@ -122,6 +125,11 @@ void raft_orders::hear(const shared_keys::event& e) {
                                " has come back with an empty disk: " + replace_orders(e.node));
             return;
         case coterie::consensus::replicated_event_kind::log_reverted:
+            if (log().role() != coterie::consensus::raft_role::leader) {
+                refused_leader_ = e.node;
+                return options_->tell("the leader " + e.node +
+                                      " lacks committed entries, and is refused; see kv status");
+            }
             reverted_logs_.insert(e.node);
             return options_->tell(e.node +
                                   " has lost entries that it had acknowledged, and gets "
@@ -190,6 +198,7 @@ status_fields raft_orders::status() const {
     for (const auto& [name, until] : other_clusters_) others.push_back(name);
     add("lost_disks", join_names(lost_disks_));
     add("reverted_logs", join_names(reverted_logs_));
+    add("refused_leader", refused_leader_);
     add("other_clusters", join_names(others));
     return fields;
 }

@@ -60,6 +60,7 @@ private:
     std::set<std::string> reachable_;
     std::set<std::string> lost_disks_;
     std::set<std::string> reverted_logs_;
+    std::string refused_leader_;
     std::map<std::string, coterie::steady_time> other_clusters_;  // until when each is named
 };
 

@@ -74,12 +74,32 @@ std::size_t raft_view::count_answering(const name_list& voters) const {
     }));
 }
 
+std::string raft_view::find_needed_full_disk(const name_list& voters) const {
+    name_list storing, full;
+    for (const std::string& name : voters)
+        if (const node_view* const node = find(name))
+            (node->has_full_disk() ? full : storing).push_back(name);
+    return full.empty() || count_answering(storing) > voters.size() / 2 ? "" : full.front();
+}
+
 std::string raft_view::find_obstacle(const std::string& name) const {
     const node_view* const node = find(name);
     if (node != nullptr && node->text("role") == "stopped") return describe_mistake(name);
-    if (is_foreign(name))
-        return name + " belongs to another cluster: start it with an empty folder and --join; " +
-               (is_member(name) ? replace_orders(name) : "kv members add " + name);
+    const std::string replace = "start it with an empty folder and --join; " +
+                                (is_member(name) ? replace_orders(name) : "kv members add " + name);
+    if (is_foreign(name)) {
+        // A cluster with a leader takes writes, and only the operator knows which ones matter.
+        const std::string leader = node == nullptr ? "" : node->text("leader");
+        return name + " belongs to another cluster" +
+               (leader.empty() ? ": "
+                               : ", which " + leader + " leads; if that is the wrong one, ") +
+               replace;
+    }
+    if (node != nullptr && !node->text("refused_leader").empty())
+        return name +
+               " refuses its leader, which lacks committed entries; if the others were restored on "
+               "purpose, " +
+               replace;
     if (has_name(split_names(known_.text("lost_disks")), name))
         return name + " has come back with an empty disk: " + replace_orders(name);
     return {};

@@ -37,6 +37,8 @@ public:
     [[nodiscard]] bool has_majority(const name_list& voters) const {
         return count_answering(voters) > voters.size() / 2;
     }
+    /// Returns a voter with a full disk if the others that answer are no majority of these; else an empty text.
+    [[nodiscard]] std::string find_needed_full_disk(const name_list& voters) const;
     /// Returns why a node cannot become a voter with the folder that it has, and what to do; empty if it can.
     [[nodiscard]] std::string find_obstacle(const std::string& name) const;
 

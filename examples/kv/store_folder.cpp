@@ -28,7 +28,7 @@ namespace kv {
 namespace {
 
 // In the order of founding_state.
-constexpr std::array founding_words{"settled\n", "undecided\n", "joins\n", "mistaken\n"};
+constexpr std::array founding_words{"settled\n", "undecided\n", "joins\n", "mistaken\n", "alone\n"};
 
 bool is_missing(const std::string& path) {
     return ::access(path.c_str(), F_OK) != 0 && errno == ENOENT;
@@ -85,9 +85,14 @@ std::expected<founding_state, std::string> load_founding(const node_options& opt
     if (!word.has_value()) return std::unexpected(word.error());
     const auto* const found = std::ranges::find(founding_words, *word);
     if (found == founding_words.end())
-        return std::unexpected(path + ": expected settled, undecided, joins or mistaken");
+        return std::unexpected(path + ": expected settled, undecided, joins, mistaken or alone");
     auto state = static_cast<founding_state>(found - founding_words.begin());
     const bool is_alone = options.join.empty() && options.seeds.empty();
+    // The node would go on as a cluster of its own, and its clients would take it for the other one.
+    if (!is_alone && state == founding_state::alone)
+        return std::unexpected("--store " + options.store +
+                               ": its data belong to a cluster of this node alone; name another "
+                               "folder to run with other nodes");
     if (!is_alone && state == founding_state::undecided) {
         state = founding_state::settled;
     } else if (is_alone && is_missing(options.store + "/keys")) {

@@ -116,8 +116,8 @@ TEST_CASE("the drawing of a raft cluster counts only votes that count, and names
           "b     alive  127.0.0.1:6379  leader    ####################       0\n"
           "c     alive  127.0.0.1:6379  follower  ####################       0\n"
           "d     alive  127.0.0.1:6379  no vote   ##########..........      10\n"
-          "a belongs to another cluster: start it with an empty folder and --join; kv members "
-          "remove a, then add a\n"
+          "a belongs to another cluster, which a leads; if that is the wrong one, start it with an "
+          "empty folder and --join; kv members remove a, then add a\n"
           "c came back with a shorter log, and was sent the rest; check its disk\n"
           "the disk of d is full, so it stores no writes; make room\n");
 }

@@ -26,6 +26,7 @@ class Site:
         self.engine = engine
         self.first = first
         self.options = options
+        self.seeds = {}  # The other nodes join through the first one.
         self.ports = collections.defaultdict(self.reserve)
         self.running = {}
 
@@ -39,10 +40,10 @@ class Site:
         return ["--at", ",".join(node.clients for node in self.running.values())]
 
     async def launch(self, name, *options):
-        if name in self.first:
+        if name in self.first and name not in self.seeds:
             options += ("--nodes", ",".join(f"{n}={self.address(n)}" for n in self.first))
         else:
-            options += ("--join", self.address(self.first[0]), "--listen", self.address(name))
+            options += ("--join", self.address(self.seeds.get(name, self.first[0])), "--listen", self.address(name))
         if self.engine == "raft":
             options += ("--coordination", "127.0.0.1:0")
         node = await Store.start(name, "--engine", self.engine, "--store", self.folder / name, *options)
@@ -53,6 +54,11 @@ class Site:
         for name in names:
             self.running[name] = await self.launch(name, *self.options, *options)
         await asyncio.gather(*(self.running[name].listens() for name in names))
+
+    async def refuses(self, name, expected, *options):
+        status, said = await (await self.launch(name, *options)).end()
+        self.test.assertEqual(status, 2, said)
+        self.test.assertIn(expected, said)
 
     async def stop(self, names):
         """Returns what the nodes have logged."""
@@ -78,7 +84,6 @@ class Site:
     async def add(self, names):
         for name in names:
             await self.start(name)
-            await self.shows(rf"^{name} +alive")
             await self.members("add", name)
 
     async def status(self, name):
@@ -158,9 +163,7 @@ class Backups(kv_operate_test.OperatorTest):
         await site.answers("a", "SET colour red", "OK")
         await site.stop("b")
         for options in ([], ["--cluster", "test"], ["--cluster", "test", "--rename-from", "other"]):
-            status, said = await (await site.launch("b", *options)).end()
-            self.assertEqual(status, 2, said)
-            self.assertIn("its data belong to the cluster live", said)
+            await site.refuses("b", "its data belong to the cluster live", *options)
 
         await site.start("b", "--cluster", "test", "--rename-from", "live")
         await site.answers("b", "DEL colour", "^-CLUSTERDOWN")
@@ -196,6 +199,49 @@ class LostDisks(kv_operate_test.OperatorTest):
     async def test_the_founder_does_not_found_again(self):
         await self.replace_the_founder(await self.grow_and_lose_the_founder())
 
+    async def test_members_reach_the_founder_after_they_have_joined_through_each_other(self):
+        site = await self.grow_and_lose_the_founder()
+        await site.stop("bc")
+        site.seeds = {"b": "c", "c": "b"}
+        await site.start("bc")
+        await site.answers("b", "EXISTS lock", "^:1")
+        await self.replace_the_founder(site)
+
+    async def test_the_folder_of_a_cluster_of_one_joins_no_other(self):
+        site = Site(self, "site", "raft", "a")
+        await site.start("a")
+        await site.answers("a", "SET colour red", "OK")
+        await site.stop("a")
+        for site.first in ("ab", "b"):  # With --nodes a,b, and with --join.
+            await site.refuses("a", "its data belong to a cluster of this node alone")
+
+        with self.subTest("once it has members, it may name them"):
+            site.first = "a"
+            await site.start("a")
+            await site.add("b")
+            await site.stop("a")
+            site.seeds = {"a": "b"}
+            await site.start("a")
+            await site.answers("a", "EXISTS colour", "^:1")
+
+    async def test_a_folder_without_its_coordination_store_is_refused(self):
+        site = Site(self, "site", "raft", "ab")
+        await site.start("ab")
+        await site.answers("b", "SET colour red", "OK")
+        await site.stop("b")
+        shutil.rmtree(site.folder / "b" / "coordination-keys")
+        for _ in range(2):
+            await site.refuses("b", "coordination-keys is missing")
+
+    async def test_status_asks_each_address(self):
+        site, lone = Site(self, "site", "raft", "ab"), Site(self, "lone", "raft", "c")
+        await site.start("ab")
+        await lone.start("c")
+        for cluster, name in ((site, "a"), (lone, "c")):
+            await cluster.answers(name, "SET colour red", "OK")
+        site.running = lone.running | site.running
+        await site.shows("2 of 2 voters answer", "c belongs to another cluster, which c leads")
+
     async def test_a_second_cluster_stops_when_the_first_reaches_it(self):
         site = await self.grow_and_lose_the_founder()
         for name in "bc":
@@ -219,6 +265,25 @@ class LostDisks(kv_operate_test.OperatorTest):
         await site.start("bc")
         await site.answers("b", "EXISTS lock", "^:1")
         await self.replace_the_founder(site)
+
+    async def test_a_majority_that_went_back_in_time_is_named(self):
+        site = Site(self, "site", "raft", "abc")
+        await site.start("abc")
+        await site.answers("a", "SET colour red", "OK")
+        await site.stop("abc")
+        backup = shutil.copytree(site.folder, self.folder / "backup")
+        await site.start("abc")
+        for _ in range(2):  # A record holds the commit index of the one before.
+            await site.answers("c", "SET colour blue", "OK")
+        await site.lose("ab")
+        await site.stop("c")
+        for name in "ab":
+            (backup / name).rename(site.folder / name)
+        await site.start("ab")
+        await site.answers("a", "SET colour green", "OK")
+        await site.start("c")
+        await site.shows("^c refuses its leader")
+        self.assertNotIn("gets them again", await site.stop("c"))
 
     async def test_a_folder_that_went_back_in_time_is_named(self):
         site = Site(self, "site", "raft", "abc")
@@ -292,6 +357,26 @@ class FullDisks(kv_operate_test.OperatorTest):
         await site.answers("a", "SET colour green", "OK")
         await site.reports("b", "full_disks", "^$")
         self.assertRegex(await site.stop("b"), "the disk is full(.|\n)*stores writes again")
+
+    async def test_dynamo_names_a_full_disk(self):
+        site = Site(self, "site", "dynamo", "ab")
+        await site.start("ab")
+        await site.answers("a", "SET colour red", "OK")
+        with site.running["b"].limited(resource.RLIMIT_FSIZE, 1):
+            await site.answers("a", "SET colour blue", "^-TIMEOUT .*the disk of b is full")
+        await site.answers("a", "SET colour green", "OK")
+
+    async def test_a_node_is_not_removed_beside_a_full_one(self):
+        site = Site(self, "site", "raft", "abc")
+        await site.start("abc")
+        leader = await site.leader()
+        full, healthy = "abc".replace(leader, "")
+        await site.answers(full, "SET colour red", "OK")
+        with site.running[full].limited(resource.RLIMIT_FSIZE, 1):
+            await site.answers(leader, "SET colour blue", "OK")
+            await site.shows(f"^the disk of {full} is full")
+            self.assertIn(f"the disk of {full} is full", await site.members("remove", healthy, status=1))
+            await site.members("remove", full)
 
 
 if __name__ == "__main__":
