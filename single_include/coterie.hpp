@@ -29845,6 +29845,7 @@ struct peer_progress {
     steady_time retry_at = heard_at;
     steady_time report_at = steady_time::min();
     bool reads_version_2 = false;
+    steady_time stored_at = heard_at;
 
     void probe() noexcept { begin(progress_state::probe); }
 
@@ -32513,11 +32514,11 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
     }
     if (is_current || is_introduction(m)) learn_identity(*peer, m, now, out);
     if (is_introduction(m)) return {};
-    if (*peer != nobody && is_vote_request(m)) {
+    if (is_vote_request(m) && (*peer != nobody || is_hibernating_)) {
 
         const bool was_hibernating = is_hibernating_;
         wake(now, out);
-        if (was_hibernating && m.kind == raft_kind::pre_vote) return {};
+        if (was_hibernating && (m.kind == raft_kind::pre_vote || *peer == nobody)) return {};
     }
     if (!is_current) return take_outdated(from, *peer, m, now, out);
     if (m.term > term_) {
@@ -32793,6 +32794,7 @@ void basic_raft<C, E, M>::persisted(persist_token token, steady_time now, output
         return count_vote(self_, true, now, out);
     if (role_ != raft_role::leader || durable_ <= acknowledged_[self_]) return;
     acknowledge(self_, durable_);
+    peers_[self_].stored_at = now;
     if (try_commit(now, out)) send_appends(now, out);
 }
 
@@ -33154,7 +33156,7 @@ void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, ste
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::wake(steady_time now, output& out) {
-    active_at_ = now;
+    active_at_ = std::max(active_at_, now);
     offered_in_ = 0;
     if (!is_hibernating_) return;
     is_hibernating_ = false;
@@ -33304,6 +33306,8 @@ auto basic_raft<C, E, M>::check_responding(const configuration& next, steady_tim
             const bool is_replaced = !is_new && detail::disk_number(next, name) == 0;
             if (!is_replaced || p->new_disk != 0) kept.insert(i);
             if (is_replaced || (!is_new && is_down(name, now))) continue;
+
+            if (!is_new && now >= saturating_add(p->stored_at, options_.election_timeout)) continue;
             up.insert(i);
             if (is_new || name == identity_.name ||
                 (p->was_heard && now - p->heard_at <= 3 * options_.heartbeat_interval))
@@ -33347,8 +33351,11 @@ auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes,
             all.push_back({change_kind::add_voter, c.node});
     auto next = change(latest_members(), all, path);
     if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
-    if (const auto safe = check_responding(*next, now); !safe.has_value())
+    if (const auto safe = check_responding(*next, now); !safe.has_value()) {
+
+        active_at_ = saturating_add(now, std::chrono::minutes(1));
         return std::unexpected(safe.error());
+    }
     return append_members(*std::move(next), now, out);
 }
 
@@ -33437,6 +33444,8 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
     COTERIE_ASSERT(role_ == raft_role::leader && !is_hibernating_);
     ++round_;
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
+    for (peer_progress& p : peers_)
+        if (p.match == last_index()) p.stored_at = now;
     if (!may_hibernate(now)) {
         offered_in_ = 0;
     } else if (offered_in_ == 0) {
@@ -33879,6 +33888,7 @@ auto basic_raft<C, E, M>::take_append_answer(std::size_t peer, const message& m,
     peer_progress& p = peers_[peer];
     if (m.index < p.match || (m.index == p.match && p.state != progress_state::probe)) return {};
     acknowledge(peer, m.index);
+    p.stored_at = now;
     switch (p.state) {
         case progress_state::probe: p.replicate(); break;
         case progress_state::replicate: p.window.answered(m.index); break;

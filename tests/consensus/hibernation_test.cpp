@@ -181,3 +181,30 @@ TEST_CASE("a leader does not hibernate by agreements from before a command") {
     c.run(1s);
     CHECK(c.state("b") == std::vector<std::int64_t>{1});
 }
+
+TEST_CASE("a removed node that goes on running does not depose a hibernating leader") {
+    for (const bool pre_vote : {true, false}) {
+        small_cluster c({"a", "b", "c"}, {.hibernate_after = 2s, .pre_vote = pre_vote});
+        REQUIRE(c.elect("a"));
+        c.run(1s);
+        // The node has the entry that removes it, and never hears that it is committed.
+        const std::uint64_t committed = c["a"].committed();
+        c.lose([&](const auto& l) { return l.to == "c" && l.what.commit > committed; });
+        REQUIRE(c.change("a", {{change_kind::remove, "c"}}).has_value());
+        const std::uint64_t term = c["a"].term();
+        c.run(60s);
+        CHECK(c["c"].status().elections > 5);
+        CHECK(c["a"].term() == term);
+    }
+}
+
+TEST_CASE("a leader that cannot tell yet who responds stays awake for the next attempt") {
+    sleeping_cluster c;
+    CHECK(c.change("a", {{change_kind::remove, "c"}}) ==
+          std::unexpected(raft_errc::change_pending));
+    c.run(30s);
+    CHECK(c.change("a", {{change_kind::remove, "c"}}).has_value());
+    c.crash("c");
+    c.run(60s);
+    CHECK(c["a"].is_hibernating());
+}

@@ -386,6 +386,18 @@ TEST_CASE(
     CHECK(c.state("b") == commands{1});
 }
 
+TEST_CASE("a healthy voter is not removed beside one that responds but stores nothing") {
+    for (const char* full : {"a", "b"}) {
+        cluster c({"a", "b", "c"});
+        REQUIRE(c.elect("a"));
+        c.run(seconds(5));
+        c.set_writing(full, false);
+        for (int i = 0; i < 4; ++i) commit(c, "a", {i});
+        CHECK(c.change("a", {{change_kind::remove, "c"}}) == std::unexpected(raft_errc::no_quorum));
+        change(c, change_kind::remove, full);
+    }
+}
+
 TEST_CASE("a healthy voter is not removed beside a dead one") {
     for (const int hibernate_after : {0, 2}) {
         cluster c({"a", "b", "c"}, raft_options{.hibernate_after = seconds(hibernate_after)});

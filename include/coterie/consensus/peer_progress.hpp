@@ -102,6 +102,7 @@ struct peer_progress {
     steady_time retry_at = heard_at;  ///< when an append without an answer may be sent again
     steady_time report_at = steady_time::min();  ///< when it may be reported as another cluster's
     bool reads_version_2 = false;                ///< whether it reads messages with a cluster id
+    steady_time stored_at = heard_at;  ///< when it last had all entries on disk, or stored more
     // NOLINTEND(readability-redundant-member-init)
 
     /// Sends one message at a time from now on.

@@ -215,11 +215,11 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
     }
     if (is_current || is_introduction(m)) learn_identity(*peer, m, now, out);
     if (is_introduction(m)) return {};
-    if (*peer != nobody && is_vote_request(m)) {
-        // A node that starts again finds the others asleep. First their leader has the chance to say that it is there.
+    if (is_vote_request(m) && (*peer != nobody || is_hibernating_)) {
+        // A restarted or removed node finds the others asleep. First their leader has the chance to say that it is there.
         const bool was_hibernating = is_hibernating_;
         wake(now, out);
-        if (was_hibernating && m.kind == raft_kind::pre_vote) return {};
+        if (was_hibernating && (m.kind == raft_kind::pre_vote || *peer == nobody)) return {};
     }
     if (!is_current) return take_outdated(from, *peer, m, now, out);
     if (m.term > term_) {
@@ -502,6 +502,7 @@ void basic_raft<C, E, M>::persisted(persist_token token, steady_time now, output
         return count_vote(self_, true, now, out);
     if (role_ != raft_role::leader || durable_ <= acknowledged_[self_]) return;
     acknowledge(self_, durable_);
+    peers_[self_].stored_at = now;
     if (try_commit(now, out)) send_appends(now, out);
 }
 

@@ -67,7 +67,7 @@ enum class raft_errc : std::uint8_t {
     /// No correct node sends such a message. To do: look for a faulty node.
     contradiction,
     // Of an application too.
-    /// After this change too few voters would respond. To do: remove the voters that are down first, or start them.
+    /// After this change too few voters would respond and store entries. To do: remove or repair the others first.
     no_quorum,
     /// A codec does not decode a command that it has encoded, or the stored state. To do: correct the value or the codec.
     unreadable,

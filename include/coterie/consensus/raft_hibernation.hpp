@@ -47,7 +47,7 @@ void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, ste
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::wake(steady_time now, output& out) {
-    active_at_ = now;
+    active_at_ = std::max(active_at_, now);
     offered_in_ = 0;  // Agreements in flight are from before this request.
     if (!is_hibernating_) return;
     is_hibernating_ = false;

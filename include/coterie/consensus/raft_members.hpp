@@ -8,6 +8,7 @@
 // configurations are at most one step apart, and their majorities share a voter.
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -157,6 +158,8 @@ auto basic_raft<C, E, M>::check_responding(const configuration& next, steady_tim
             const bool is_replaced = !is_new && detail::disk_number(next, name) == 0;
             if (!is_replaced || p->new_disk != 0) kept.insert(i);
             if (is_replaced || (!is_new && is_down(name, now))) continue;
+            // A voter with a full disk still responds to heartbeats.
+            if (!is_new && now >= saturating_add(p->stored_at, options_.election_timeout)) continue;
             up.insert(i);
             if (is_new || name == identity_.name ||
                 (p->was_heard && now - p->heard_at <= 3 * options_.heartbeat_interval))
@@ -200,8 +203,11 @@ auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes,
             all.push_back({change_kind::add_voter, c.node});
     auto next = change(latest_members(), all, path);
     if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
-    if (const auto safe = check_responding(*next, now); !safe.has_value())
+    if (const auto safe = check_responding(*next, now); !safe.has_value()) {
+        // A leader that hibernated again before the next attempt could never tell who responds.
+        active_at_ = saturating_add(now, std::chrono::minutes(1));
         return std::unexpected(safe.error());
+    }
     return append_members(*std::move(next), now, out);
 }
 

@@ -33,6 +33,8 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
     COTERIE_ASSERT(role_ == raft_role::leader && !is_hibernating_);
     ++round_;
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
+    for (peer_progress& p : peers_)
+        if (p.match == last_index()) p.stored_at = now;
     if (!may_hibernate(now)) {
         offered_in_ = 0;
     } else if (offered_in_ == 0) {

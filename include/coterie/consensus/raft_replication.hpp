@@ -201,6 +201,7 @@ auto basic_raft<C, E, M>::take_append_answer(std::size_t peer, const message& m,
     peer_progress& p = peers_[peer];
     if (m.index < p.match || (m.index == p.match && p.state != progress_state::probe)) return {};
     acknowledge(peer, m.index);
+    p.stored_at = now;
     switch (p.state) {
         case progress_state::probe: p.replicate(); break;
         case progress_state::replicate: p.window.answered(m.index); break;
