@@ -928,7 +928,7 @@ std::vector<planted> all_mistakes() {
         in_raft("a new cluster elects without all its voters", first_leader_by_majority, 40),
         in_raft("a snapshot replaces a log that is further", old_snapshot_installed, 75),
         in_raft("a snapshot has no configuration", snapshot_without_members, 4),
-        in_raft("parts of two snapshots are put together", parts_mixed, 295),
+        in_raft("parts of two snapshots are put together", parts_mixed, 2169),
         in_raft("the entries after a snapshot from elsewhere stay, whatever their terms",
                 snapshot_keeps_log, 18),
         in_raft("a leader reads without asking whether it still leads", read_without_quorum, 39),
