@@ -32659,7 +32659,8 @@ void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
         if (is_stalled(now)) {
 
             follow(term_, {}, now, out);
-            election_at_ = saturating_add(election_at_, 4 * options_.election_timeout);
+            election_at_ =
+                saturating_add(election_at_, stall_timeouts_ * options_.election_timeout);
             stall_timeouts_ = std::min(2 * stall_timeouts_, 1'024U);
             return;
         }

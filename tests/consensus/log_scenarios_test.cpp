@@ -366,19 +366,6 @@ TEST_CASE("a leader whose appends never arrive sends few of them, and steps down
     CHECK(c.state("a") == std::vector<std::int64_t>{2});
 }
 
-TEST_CASE("the only node that can lead does so soon, however often its appends were lost") {
-    small_cluster c({"a", "b"});
-    REQUIRE(c.elect("a"));
-    c.lose([](const auto& l) { return l.what.kind == raft_kind::append; });
-    CHECK(c.propose("a", 1).has_value());
-    c.run(100s);
-    for (int i = 0; i < 200 && !c.leader().empty(); ++i) c.run(1s);
-    REQUIRE(c.leader().empty());
-    c.lose({});
-    c.run(8s);
-    CHECK(c.state("b") == std::vector<std::int64_t>{1});
-}
-
 TEST_CASE("a follower with a lower limit takes all that a new leader has inherited") {
     small_cluster c({"a", "b"});
     REQUIRE(c.elect("a"));

@@ -360,9 +360,10 @@ void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
         if (now >= saturating_add(quorum_at_, options_.election_timeout))
             return follow(term_, {}, now, out);
         if (is_stalled(now)) {
-            // Others go first, since this node has the longest log. If the link is only slow, it is more patient next time.
+            // Others go first, since this node has the longest log. Both waits grow, in case their timeouts or the link are slow.
             follow(term_, {}, now, out);
-            election_at_ = saturating_add(election_at_, 4 * options_.election_timeout);
+            election_at_ =
+                saturating_add(election_at_, stall_timeouts_ * options_.election_timeout);
             stall_timeouts_ = std::min(2 * stall_timeouts_, 1'024U);
             return;
         }
