@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <vector>
@@ -30,7 +31,7 @@ public:
     [[nodiscard]] const char* check(nodes all, std::size_t called, steady_time now) {
         const node& n = *all[called];
         if (n.violation != nullptr) return n.violation;
-        if (n.leads() && !agrees(slot(leaders_, n.raft().term()), called + 1))
+        if (n.leads() && !agrees(leaders_[n.raft().term()], called + 1))
             return "election safety: a term has two leaders";
         for (const auto& other : all)
             if (other.get() != &n && !logs_match(n, *other))
@@ -51,7 +52,7 @@ public:
 
     [[nodiscard]] std::uint64_t fingerprint() const {
         std::uint64_t hash = 0;
-        for (const std::uint64_t leader : leaders_) hash = hash_of(hash, leader);
+        for (const auto& [term, leader] : leaders_) hash = hash_of(hash, term, leader);
         for (const commit& c : committed_) hash = hash_of(hash ^ c.entry, c.in_term);
         return hash;
     }
@@ -67,11 +68,6 @@ private:
     static bool agrees(std::uint64_t& known, std::uint64_t seen) {
         if (known == 0) known = seen;
         return known == seen;
-    }
-
-    static std::uint64_t& slot(std::vector<std::uint64_t>& list, std::uint64_t at) {
-        if (at >= list.size()) list.resize(at + 1);
-        return list[at];
     }
 
     bool note_commits(const node& n) {
@@ -105,7 +101,7 @@ private:
         return true;
     }
 
-    std::vector<std::uint64_t> leaders_;                      // by term; the node's number plus 1
+    std::map<std::uint64_t, std::uint64_t> leaders_;          // by term; the node's number plus 1
     std::vector<commit> committed_ = std::vector<commit>(1);  // by index
 };
 
