@@ -17,6 +17,7 @@
 #include <utility>
 
 #include <coterie/consensus/basic_raft.hpp>
+#include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
