@@ -255,8 +255,15 @@ class LostDisks(kv_operate_test.OperatorTest):
         await site.shows("[bc] leads", "2 of 3 voters answer", f"a has {mistake}")
         await site.answers("b", "EXISTS lock other", "^:1")
         self.assertIn(mistake, await site.members("add", "a", status=1))
-        with self.assertRaises(ConnectionRefusedError):
-            await asyncio.open_connection(*(await site.status("a"))["coordination"].split(":"))
+        address = (await site.status("a"))["coordination"].split(":")
+
+        async def connect():  # The coordination store follows the keys ten times a second.
+            try:
+                (await asyncio.open_connection(*address))[1].close()
+            except ConnectionRefusedError:
+                return "refused"
+            return "accepted"
+        await self.until(connect, ["refused"])
         self.assertIn(mistake, await site.stop("abc"))
 
         await site.start("a")
