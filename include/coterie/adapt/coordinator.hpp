@@ -79,6 +79,10 @@ public:
     }
     /// Returns the lease of a worker id, for id/snowflake_generator.hpp. It is extended as long as this object lives.
     [[nodiscard]] const id::renewable_lease& worker() const noexcept { return state_->worker; }
+    /// Returns the event that ended it, with `error` and `reason`, or null. It shows why a `keep` has failed.
+    [[nodiscard]] const coordination::client_event* ended() const noexcept {
+        return state_->lost.stop_requested() ? &state_->ended : nullptr;
+    }
     /// Gives it back, and waits until others may have it. Errors: no_lease if it was lost or given back before;
     /// in_handler if a handler of the coordinator calls it: then it is given back without waiting.
     std::expected<void, coordination::store_errc> release();
@@ -89,6 +93,7 @@ private:
     struct state {
         std::uint64_t number = 0;
         coordination::client_event acquired;
+        coordination::client_event ended;  // Other threads read it only after `lost`.
         std::stop_source lost;
         id::renewable_lease worker{id::worker_lease{.expires = wall_time::min()}};
     };
@@ -159,6 +164,9 @@ public:
     /// the key, it stays away.
     [[nodiscard]] holding keep(std::string key, std::string value);
 
+    /// Returns the text of the server or the link for the last error that this thread got from any coordinator, such
+    /// as "etcdserver: permission denied". It may be empty.
+    [[nodiscard]] static std::string reason() { return last_reason(); }
     /// Returns counters and state of the client.
     [[nodiscard]] coordination::client_status status() {
         return thread_->call([](client& c, steady_time, output&) { return c.status(); });
@@ -211,7 +219,15 @@ private:
     void take(const event& e);
     static void note(state& s, const event& e);
     static result<std::uint64_t> revision_of(const event& e);
-    [[nodiscard]] static errc error_of(const event& e) noexcept;
+    [[nodiscard]] static errc error_of(const event& e);
+    [[nodiscard]] static std::unexpected<errc> fail(errc error) {
+        last_reason().clear();
+        return std::unexpected(error);
+    }
+    static std::string& last_reason() {
+        thread_local std::string text;
+        return text;
+    }
     [[nodiscard]] static std::uint64_t random_seed();
 
     std::unique_ptr<store_link> link_;
@@ -243,10 +259,10 @@ inline steady_time holding::held_until() const noexcept {
 
 inline std::expected<void, coordination::store_errc> holding::release() {
     coordinator* const in = leave();
-    if (in == nullptr) return std::unexpected(coordination::store_errc::no_lease);
+    if (in == nullptr) return coordinator::fail(coordination::store_errc::no_lease);
     if (in->thread_->is_here()) {
         in->end(state_->number);
-        return std::unexpected(coordination::store_errc::in_handler);
+        return coordinator::fail(coordination::store_errc::in_handler);
     }
     const coordination::client_event e = in->end_and_wait(state_->number);
     if (e.what == coordination::client_event::released) return {};
@@ -366,7 +382,8 @@ inline auto coordinator::end_and_wait(std::uint64_t number) -> event {
     return ended->wait();
 }
 
-inline auto coordinator::error_of(const event& e) noexcept -> errc {
+inline auto coordinator::error_of(const event& e) -> errc {
+    last_reason() = e.reason;
     switch (e.what) {
         case event::lost: return errc::no_lease;
         case event::timed_out: return errc::timed_out;
@@ -389,13 +406,14 @@ inline void coordinator::note(state& s, const event& e) {
     }
     if (e.what == event::extended) s.worker.renew(e.until);
     if (!e.is_last) return;
+    s.ended = e;
     s.worker.renew(wall_time::min());
     s.lost.request_stop();
 }
 
 template <class Begin>
 auto coordinator::acquire(Begin&& f, const std::stop_token& stop) -> result<holding> {
-    if (thread_->is_here()) return std::unexpected(errc::in_handler);
+    if (thread_->is_here()) return fail(errc::in_handler);
     const auto told = std::make_shared<waiter>();
     auto held = std::make_shared<state>();
     held->number = begin(std::forward<Begin>(f), [told, held](const event& e) {
@@ -448,7 +466,7 @@ inline auto coordinator::commit(coordination::transaction t) -> result<std::uint
 
 inline auto coordinator::commit_while(const holding& lock, coordination::transaction t)
     -> result<std::uint64_t> {
-    if (lock.in_ == nullptr) return std::unexpected(errc::refused);  // given back, or moved away
+    if (lock.in_ == nullptr) return fail(errc::refused);  // given back, or moved away
     return revision_of(ask([&](client& c, steady_time now, output& out) {
         return c.guarded(lock.state_->number, std::move(t), now, out);
     }));

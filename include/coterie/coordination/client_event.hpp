@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -65,7 +66,10 @@ struct client_event {
     wall_time from{};   ///< of acquired: the first time that ids of this worker may have
     wall_time until{};  ///< of acquired and extended: the end of the time that ids may have
     std::vector<key_value> keys{};
+    std::string reason{};  ///< of failed and lost: the text of the server or the client, if any
     // NOLINTEND(readability-redundant-member-init)
+    /// Of listed and acquired: the store was restored from a backup, so revisions and tokens have gone back.
+    bool is_restored = false;
 
     friend bool operator==(const client_event&, const client_event&) = default;
 };

@@ -61,6 +61,7 @@ struct request {
     std::chrono::nanoseconds ttl{};
     std::uint64_t revision = 0;
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
+    /// For grant and renew it has client_options::marks, where a link may read and write. The codec leaves that out.
     key_range keys{};
     transaction changes{};
     // NOLINTEND(readability-redundant-member-init)
@@ -100,6 +101,8 @@ enum class store_errc : std::uint8_t {
     cancelled,
     /// A handler has called a function that waits. To do: call it on another thread.
     in_handler,
+    /// The address, the TLS files or an option do not fit the store; nothing was done. To do: see the reason.
+    misconfigured,
 };
 
 [[nodiscard]] constexpr const char* describe(store_errc code) noexcept {
@@ -115,6 +118,7 @@ enum class store_errc : std::uint8_t {
         case store_errc::timed_out: return "not to be had in time";
         case store_errc::cancelled: return "given up by the caller";
         case store_errc::in_handler: return "a handler must not wait for the store";
+        case store_errc::misconfigured: return "the options do not fit the store";
     }
     return "unknown error of a store";
 }
@@ -129,8 +133,13 @@ struct reply {
     std::chrono::nanoseconds ttl{};  ///< of grant and renew: how long the lease lasts
     /// Of poll: `keys` has all keys, because the store does not have the single changes.
     bool is_whole = false;
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
+    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::vector<key_value> keys{};
+    /// The text of the server or the link for `error`, if there is one. The codec leaves it out.
+    std::string reason{};
+    // NOLINTEND(readability-redundant-member-init)
+    /// Whether the store may be beyond `revision`, which is then only that of the keys. The codec leaves it out.
+    bool is_lower_bound = false;
 
     friend bool operator==(const reply&, const reply&) = default;
 };
