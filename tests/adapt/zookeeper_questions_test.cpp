@@ -210,7 +210,7 @@ TEST_CASE("ZooKeeper answers each question as every store does", "[concurrent]")
         asker a({.servers = servers.names(), .poll_time = std::chrono::milliseconds(50)});
         const std::uint64_t now = a.commit({.then = {put("still", "1")}}).revision;
         const reply r = a.ask({.what = request::poll, .revision = now, .keys = {.key = "still"}});
-        CHECK(r == reply{.revision = now});
+        CHECK(r == reply{.revision = now, .is_lower_bound = true});
     }
     {
         INFO("what was read is not watched for ever");

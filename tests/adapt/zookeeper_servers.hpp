@@ -24,6 +24,14 @@
 
 namespace coterie::test {
 
+/// What a test adds to the setup of each server.
+struct zookeeper_setup {
+    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
+    std::string config{};              ///< lines of zoo.cfg, which override the usual ones
+    std::vector<std::string> flags{};  ///< flags of the JVM, which override the usual ones
+    // NOLINTEND(readability-redundant-member-init)
+};
+
 /// A cluster on free ports of this machine.
 class zookeeper_servers {
 public:
@@ -34,7 +42,8 @@ public:
         return false;
     }
 
-    explicit zookeeper_servers(std::size_t n) {
+    explicit zookeeper_servers(std::size_t n, const zookeeper_setup& setup = {})
+        : flags_(setup.flags) {
         struct ports {
             std::uint16_t client, quorum, election;
         };
@@ -54,6 +63,8 @@ public:
             for (std::size_t k = 0; n > 1 && k < n; ++k)
                 config << "server." << k + 1 << "=127.0.0.1:" << all[k].quorum << ':'
                        << all[k].election << '\n';
+            config << setup.config << '\n';
+            config.close();
             clients_.push_back(all[i].client);
             running_.push_back(start(i));
         }
@@ -89,6 +100,18 @@ public:
         FAIL("No server leads");
         return 0;
     }
+    /// Runs commands of zkCli, one a line, and returns what it has printed. Each call starts a JVM.
+    std::string cli(const std::string& commands) const {
+        const std::filesystem::path in = folder_.path() / "commands";
+        const std::filesystem::path out = folder_.path() / "printed";
+        std::ofstream(in) << commands << "\nquit\n";
+        std::filesystem::remove(out);
+        std::vector<std::string> words = java({"-Dfile.encoding=UTF-8"}, "ZooKeeperMain");
+        words.insert(words.begin(), {"sh", "-c", R"(exec "$@" < "$0")", in.string()});
+        words.insert(words.end(), {"-server", names()});
+        child_process(words, out.string()).wait();
+        return text_of(out);
+    }
 
 private:
     static constexpr const char* library = "/usr/share/java/zookeeper.jar";
@@ -96,14 +119,21 @@ private:
     [[nodiscard]] std::filesystem::path folder(std::size_t i) const {
         return folder_.path() / std::to_string(i);
     }
-    [[nodiscard]] child_process start(std::size_t i) const {
+    [[nodiscard]] static std::vector<std::string> java(const std::vector<std::string>& flags,
+                                                       const std::string& main) {
         // One compiler thread and one collector: it starts in half the time, and others need the processor.
-        return child_process(
+        std::vector<std::string> words(
             {"java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
              "-Dzookeeper.fsync.warningthresholdms=10000", "-Dzookeeper.forceSync=no",
-             "-Dznode.container.checkIntervalMs=200", "-cp", library,
-             "org.apache.zookeeper.server.quorum.QuorumPeerMain", (folder(i) / "zoo.cfg").string()},
-            (folder(i) / "log").string());
+             "-Dznode.container.checkIntervalMs=200", "-cp", library});
+        words.insert(words.end(), flags.begin(), flags.end());
+        words.push_back("org.apache.zookeeper." + main);
+        return words;
+    }
+    [[nodiscard]] child_process start(std::size_t i) const {
+        std::vector<std::string> words = java(flags_, "server.quorum.QuorumPeerMain");
+        words.push_back((folder(i) / "zoo.cfg").string());
+        return child_process(words, (folder(i) / "log").string());
     }
     /// "standalone", "leader" or "follower"; nothing where it does not serve.
     [[nodiscard]] std::string mode(std::size_t i) const {
@@ -128,6 +158,7 @@ private:
         return answer.substr(from + 6, answer.find('\n', from) - from - 6);
     }
 
+    std::vector<std::string> flags_;
     temporary_folder folder_;
     std::vector<std::uint16_t> clients_;
     std::vector<child_process> running_;  // end before their folder

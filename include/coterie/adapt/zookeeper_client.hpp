@@ -7,7 +7,6 @@
 #include <zookeeper/zookeeper.jute.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -20,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/detail/zookeeper_session.hpp>
 #include <coterie/adapt/zookeeper_connection.hpp>
 #include <coterie/adapt/zookeeper_path.hpp>
 #include <coterie/adapt/zookeeper_transaction.hpp>
@@ -34,7 +34,7 @@
 
 namespace coterie::inline v0::adapt::detail {
 
-/// One session at a time, and the questions without an answer. Thread safety: none.
+/// The reads and transactions without a response. Thread safety: none.
 class zookeeper_client {
 public:
     using message = coordination::store_message;
@@ -44,16 +44,15 @@ public:
 
     /// `run(job)` has the thread of this object call it, by `act`.
     zookeeper_client(zookeeper_options options, callback<void(job&&)> run)
-        : options_(std::move(options)), run_(std::move(run)) {
+        : options_(std::move(options)),
+          session_(options_, {.run = std::move(run),
+                              .on_watch = [this](const zookeeper_event& e) { take(e); },
+                              .on_reset = [this](const reply& why) { reset(why); }}) {
         COTERIE_DETAIL_REQUIRE_VALID(options_);
     }
 
     /// The servers, where the options name none. Before the first question.
-    void know(const std::vector<std::string>& servers) {
-        if (!options_.servers.empty()) return;
-        for (const std::string& s : servers)
-            options_.servers += (options_.servers.empty() ? "" : ",") + s;
-    }
+    void know(const std::vector<std::string>& servers) { session_.know(servers); }
     /// A question.
     void receive(message&& m, steady_time now);
     /// What a connection wants to be done.
@@ -61,9 +60,9 @@ public:
     void tick(steady_time now);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     /// What is to be told; the caller takes it.
-    [[nodiscard]] std::vector<message>& answers() noexcept { return answers_; }
+    [[nodiscard]] std::vector<message>& answers() noexcept { return session_.responses(); }
     /// Ends the session.
-    void close() { end_session(store_errc::unavailable); }
+    void close() { session_.close(); }
 
 private:
     using store_errc = coordination::store_errc;
@@ -73,7 +72,6 @@ private:
     struct task {
         std::uint64_t number = 0;
         request asked;
-        steady_time asked_at;
         steady_time until;
         std::size_t requests = 0;  // to ZooKeeper, under way
         // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
@@ -98,14 +96,10 @@ private:
 
     static constexpr std::uint64_t never = ~std::uint64_t{0};
     static constexpr int max_rounds = 30;
-    // Of a session without a lease. libzookeeper gives a server up after as long.
-    static constexpr std::chrono::nanoseconds reader_ttl = std::chrono::seconds(4);
 
-    // --- sessions
-    bool begin_session(std::uint64_t asked, std::chrono::nanoseconds ttl);
-    void end_session(store_errc why);
+    // --- calls from the session
+    void reset(const reply& why);
     void take(const zookeeper_event& e);
-    [[nodiscard]] std::chrono::nanoseconds ttl() const { return timeout_ * 2 / 3; }
 
     // --- tasks
     void advance();
@@ -122,9 +116,7 @@ private:
             f(at->second, std::move(a));
         };
     }
-    [[nodiscard]] static store_errc error_of(int code, bool may_be_done) noexcept;
 
-    void renew(std::uint64_t id, const task& t);
     void sync(std::uint64_t id);
     void list(std::uint64_t id, task& t);
     void list_one(std::uint64_t id, const std::string& key);
@@ -150,120 +142,57 @@ private:
     void learn(const std::string& key, zookeeper_node n);
 
     zookeeper_options options_;
-    callback<void(job&&)> run_;
-    std::shared_ptr<zookeeper_connection> connection_;
+    zookeeper_session session_;
     std::unique_ptr<zookeeper_view> view_;
-    bool is_connected_ = false;
-    std::uint64_t session_ = 0;  // 0: it has none yet
-    std::uint64_t asked_lease_ = 0;
-    std::chrono::nanoseconds timeout_{};
-    steady_time lease_until_ = steady_time::max();
-    steady_time now_;
 
     std::map<std::uint64_t, task> tasks_;
     std::uint64_t next_ = 1;
-    zookeeper_nodes known_;       // so that most transactions are one request
-    std::uint64_t revision_ = 0;  // the latest that was seen
-    std::vector<message> answers_;
+    zookeeper_nodes known_;  // so that most transactions are one request
 };
 
 // --- details: sessions -----------------------------------------------------------------------------
 
-inline bool zookeeper_client::begin_session(std::uint64_t asked, std::chrono::nanoseconds ttl) {
-    end_session(store_errc::unavailable);
-    connection_ = std::make_shared<zookeeper_connection>([this](job&& f) { run_(std::move(f)); },
-                                                         [this](zookeeper_event&& e) { take(e); });
-    view_ = std::make_unique<zookeeper_view>(*connection_, options_.max_keys);
-    asked_lease_ = asked;
-    lease_until_ = asked == 0 ? steady_time::max()
-                              : saturating_add(saturating_add(now_, ttl), options_.patience);
-    if (connection_->open(options_,
-                          std::chrono::duration_cast<std::chrono::milliseconds>(ttl + ttl / 2)))
-        return true;
-    end_session(store_errc::unavailable);
-    return false;
-}
-
-inline void zookeeper_client::end_session(store_errc why) {
-    connection_.reset();
+inline void zookeeper_client::reset(const reply& why) {
     view_.reset();
-    is_connected_ = false;
-    session_ = asked_lease_ = 0;
-    lease_until_ = steady_time::max();
     known_.clear();
     for (const auto& [id, t] : std::exchange(tasks_, {}))
-        answers_.push_back(
-            {.number = t.number,
-             .is_answer = true,
-             .asked = {},
-             .answer = {.error = t.is_sent && t.requests != 0 ? store_errc::no_answer : why}});
+        session_.respond(t.number,
+                         {.error = t.is_sent && t.requests != 0 ? store_errc::no_answer : why.error,
+                          .reason = why.reason});
 }
 
 inline void zookeeper_client::take(const zookeeper_event& e) {
-    if (e.type != ZOO_SESSION_EVENT) {
-        view_->forget(e);
-        for (auto& [id, t] : tasks_)
-            if (t.ready_at == never && e.path.starts_with(t.base)) t.ready_at = 0;
-        return;
-    }
-    is_connected_ = e.state == ZOO_CONNECTED_STATE;
-    if (is_connected_) {
-        session_ = e.session;
-        timeout_ = e.timeout;
-    }
-    if (e.state == ZOO_EXPIRED_SESSION_STATE) end_session(store_errc::unavailable);
-    if (e.state == ZOO_AUTH_FAILED_STATE) end_session(store_errc::denied);
+    if (view_) view_->forget(e);
+    for (auto& [id, t] : tasks_)
+        if (t.ready_at == never && e.path.starts_with(t.base)) t.ready_at = 0;
 }
 
 // --- details: tasks --------------------------------------------------------------------------------
 
 inline void zookeeper_client::receive(message&& m, steady_time now) {
-    now_ = now;
+    if (!session_.admit(m, now)) return;
     const request& q = m.asked;
-    const auto refuse = [&](store_errc why) {
-        answers_.push_back(
-            {.number = m.number, .is_answer = true, .asked = {}, .answer = {.error = why}});
-    };
-    if (tasks_.size() >= options_.max_waiting) return refuse(store_errc::unavailable);
-    switch (q.what) {
-        case request::grant:
-            if (q.lease == 0 || q.ttl.count() <= 0) return refuse(store_errc::invalid);
-            if (asked_lease_ != q.lease && !begin_session(q.lease, q.ttl))
-                return refuse(store_errc::unavailable);
-            break;
-        case request::renew:
-            if (session_ == 0 || q.lease != session_) return refuse(store_errc::no_lease);
-            break;
-        case request::revoke:
-            if (session_ == 0 || q.lease != session_) return refuse(store_errc::no_lease);
-            end_session(store_errc::unavailable);
-            return refuse(store_errc::none);
-        case request::commit:
-            if (const store_errc bad = judge(q.changes); bad != store_errc::none)
-                return refuse(bad);
-            break;
-        case request::expire: return refuse(store_errc::invalid);
-        default: break;
-    }
-    if (!connection_ && !begin_session(0, reader_ttl)) return refuse(store_errc::unavailable);
+    if (tasks_.size() >= options_.max_waiting)
+        return session_.respond(m.number, {.error = store_errc::unavailable,
+                                           .reason = "more than max_waiting requests wait"});
+    if (q.what == request::commit)
+        if (const store_errc bad = judge(q.changes); bad != store_errc::none)
+            return session_.respond(m.number, {.error = bad});
     const auto wait = q.what == request::poll ? options_.poll_time : options_.patience;
-    tasks_.emplace(next_++, task{.number = m.number,
-                                 .asked = std::move(m.asked),
-                                 .asked_at = now,
-                                 .until = saturating_add(now, wait)});
+    tasks_.emplace(
+        next_++,
+        task{.number = m.number, .asked = std::move(m.asked), .until = saturating_add(now, wait)});
     advance();
 }
 
 inline void zookeeper_client::act(job& f, steady_time now) {
-    now_ = now;
     f();
+    session_.tick(now);
     advance();
 }
 
-/// libzookeeper keeps a session alive though nobody uses it. So a lease that is not renewed is ended here.
 inline void zookeeper_client::tick(steady_time now) {
-    now_ = now;
-    if (now >= lease_until_) end_session(store_errc::unavailable);
+    session_.tick(now);
     for (auto at = tasks_.begin(); at != tasks_.end();) {
         auto& [id, t] = *at++;
         if (now < t.until) continue;
@@ -273,28 +202,28 @@ inline void zookeeper_client::tick(steady_time now) {
         } else if (t.is_sent) {
             t.until = steady_time::max();  // libzookeeper answers when it gives the server up
         } else {
-            finish(id, {.error = store_errc::unavailable});
+            finish(id, session_.overdue());
         }
     }
     advance();
 }
 
 inline std::optional<steady_time> zookeeper_client::next_deadline() const {
-    steady_time next = lease_until_;
+    steady_time next = session_.next_deadline();
     for (const auto& [id, t] : tasks_) next = std::min(next, t.until);
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
 inline void zookeeper_client::finish(std::uint64_t id, reply a) {
     const auto at = tasks_.find(id);
-    revision_ = std::max(revision_, a.revision);
-    answers_.push_back(
-        {.number = at->second.number, .is_answer = true, .asked = {}, .answer = std::move(a)});
+    session_.respond(at->second.number, std::move(a));
     tasks_.erase(at);
 }
 
 inline void zookeeper_client::advance() {
-    for (auto at = tasks_.begin(); is_connected_ && at != tasks_.end();) {
+    if (!session_.is_ready()) return;
+    if (!view_) view_ = std::make_unique<zookeeper_view>(session_.connection(), options_.max_keys);
+    for (auto at = tasks_.begin(); at != tasks_.end();) {
         auto& [id, t] = *at++;
         if (t.requests == 0) advance(id, t);
     }
@@ -302,40 +231,11 @@ inline void zookeeper_client::advance() {
 
 inline void zookeeper_client::advance(std::uint64_t id, task& t) {
     switch (t.asked.what) {
-        case request::grant:
-        case request::renew: return renew(id, t);
         case request::commit: return commit(id, t);
         case request::list: return list(id, t);
         case request::preceding: return look_before(id, t);
         default: return poll(id, t);
     }
-}
-
-inline auto zookeeper_client::error_of(int code, bool may_be_done) noexcept -> store_errc {
-    switch (code) {
-        case ZOK: return store_errc::none;
-        case ZSESSIONEXPIRED: return store_errc::no_lease;
-        case ZNOAUTH:
-        case ZAUTHFAILED:
-        case ZINVALIDACL: return store_errc::denied;
-        case ZNOTEMPTY:
-        case ZNOCHILDRENFOREPHEMERALS:
-        case ZBADARGUMENTS: return store_errc::invalid;
-        case ZSESSIONMOVED:  // it came by the way to the server before
-        case ZINVALIDSTATE: return store_errc::unavailable;
-        default: return may_be_done ? store_errc::no_answer : store_errc::unavailable;
-    }
-}
-
-/// A server that is cut off from the others answers, though they may end the session. It cannot answer a `sync`. What
-/// it has told the others before that is a third of the session's time old at most, since libzookeeper says something
-/// so often.
-inline void zookeeper_client::renew(std::uint64_t id, const task& /*t*/) {
-    connection_->sync(for_task(id, [this, id](const task& t, const answer& a) {
-        if (a.code != ZOK) return finish(id, {.error = error_of(a.code, false)});
-        lease_until_ = saturating_add(t.asked_at, ttl());
-        finish(id, {.revision = revision_, .lease = session_, .ttl = ttl()});
-    }));
 }
 
 // --- details: reads --------------------------------------------------------------------------------
@@ -371,19 +271,20 @@ inline auto zookeeper_client::look(task& t) -> std::optional<zookeeper_view::pic
 
 /// Has the server catch up with the others before it does what comes next.
 inline void zookeeper_client::sync(std::uint64_t id) {
-    connection_->sync(for_task(id, [this, id](const task&, const answer& a) {
-        if (a.code != ZOK) finish(id, {.error = error_of(a.code, false)});
+    session_.connection().sync(for_task(id, [this, id](const task&, const answer& a) {
+        if (a.code != ZOK) finish(id, zookeeper_session::failure(a.code, false));
     }));
 }
 
 /// One key is read without a watch, unless it is not there: the view tells since when.
 inline void zookeeper_client::list_one(std::uint64_t id, const std::string& key) {
     sync(id);
-    connection_->get(
+    session_.connection().get(
         zookeeper_path(key), false, for_task(id, [this, id, key](const task&, answer&& a) {
             if (a.code == ZNONODE) return;
-            if (a.code != ZOK) return finish(id, {.error = error_of(a.code, false)});
-            reply one{.revision = std::max(revision_, static_cast<std::uint64_t>(a.stat.mzxid))};
+            if (a.code != ZOK) return finish(id, zookeeper_session::failure(a.code, false));
+            reply one{.revision =
+                          std::max(session_.revision(), static_cast<std::uint64_t>(a.stat.mzxid))};
             if (a.data) {
                 learn(key, node_of(zookeeper_path(key), a.stat, true));
                 one.keys.push_back(key_of(key, a.stat, a.data));
@@ -415,7 +316,7 @@ inline void zookeeper_client::list(std::uint64_t id, task& t) {
     if (!found) return;
     std::ranges::sort(found->keys, {}, &coordination::key_value::key);
     finish(id, {.error = found->error,
-                .revision = std::max(revision_, found->revision),
+                .revision = std::max(session_.revision(), found->revision),
                 .keys = std::move(found->keys)});
     trim();
 }
@@ -445,8 +346,9 @@ inline void zookeeper_client::poll(std::uint64_t id, task& t) {
         return;
     }
     // That nothing has changed is worth something only from a server that is there.
-    connection_->sync(for_task(id, [this, id, after](const task&, const answer& a) {
-        finish(id, {.error = error_of(a.code, false), .revision = after});
+    session_.connection().sync(for_task(id, [this, id, after](const task&, const answer& a) {
+        finish(id, a.code == ZOK ? reply{.revision = after}
+                                 : zookeeper_session::failure(a.code, false));
         trim();
     }));
 }
@@ -455,7 +357,7 @@ inline void zookeeper_client::poll(std::uint64_t id, task& t) {
 inline void zookeeper_client::look_before(std::uint64_t id, task& t) {
     if (t.before.empty()) {
         const std::string folder = zookeeper_folder(zookeeper_path(t.asked.keys.key));
-        return connection_->children(
+        return session_.connection().children(
             folder, false,
             for_task(id, [this, id](task& own, const answer& a) { choose_before(id, own, a); }));
     }
@@ -510,7 +412,7 @@ inline auto zookeeper_client::judge(const coordination::transaction& t) const ->
     std::set<std::string_view> changed;
     for (const coordination::change& c : t.then) {
         if (c.key.empty() || !changed.insert(c.key).second) return store_errc::invalid;
-        if (c.lease != 0 && c.lease != session_) return store_errc::no_lease;
+        if (c.lease != 0 && c.lease != session_.id()) return store_errc::no_lease;
     }
     const bool is_named = std::ranges::none_of(t.when, [](const auto& c) { return c.key.empty(); });
     return is_named ? store_errc::none : store_errc::invalid;
@@ -555,14 +457,14 @@ inline void zookeeper_client::read(std::uint64_t id, task& t, const std::set<std
             // Its name has a number that only its folder tells.
             const std::string path = zookeeper_path(key) + std::string(zookeeper_sequence_mark);
             const std::string folder = zookeeper_folder(path);
-            connection_->children(
+            session_.connection().children(
                 folder, false,
                 for_task(id, [this, id, key, folder, path](task& own, const answer& a) {
                     for (const std::string& name : a.names)
                         if (zookeeper_child(folder, name).starts_with(path))
                             return read_node(id, key, zookeeper_child(folder, name));
                     if (a.code != ZOK && a.code != ZNONODE)
-                        return finish(id, {.error = error_of(a.code, false)});
+                        return finish(id, zookeeper_session::failure(a.code, false));
                     own.nodes[key] = {.path = zookeeper_path(key), .is_read = true};
                 }));
         }
@@ -571,26 +473,28 @@ inline void zookeeper_client::read(std::uint64_t id, task& t, const std::set<std
 
 inline void zookeeper_client::read_node(std::uint64_t id, const std::string& key,
                                         const std::string& path) {
-    connection_->get(path, false, for_task(id, [this, id, key, path](task& t, answer&& a) {
-                         if (a.code != ZOK && a.code != ZNONODE)
-                             return finish(id, {.error = error_of(a.code, false)});
-                         zookeeper_node n{.path = path};
-                         if (a.code == ZOK) n = node_of(path, a.stat, a.data.has_value());
-                         n.is_read = true;
-                         n.value = std::move(a.data).value_or(std::string());
-                         t.nodes.insert_or_assign(key, std::move(n));
-                         if (a.code == ZOK && a.stat.numChildren > 0) find_keeper(id, key, path);
-                     }));
+    session_.connection().get(path, false, for_task(id, [this, id, key, path](task& t, answer&& a) {
+                                  if (a.code != ZOK && a.code != ZNONODE)
+                                      return finish(id, zookeeper_session::failure(a.code, false));
+                                  zookeeper_node n{.path = path};
+                                  if (a.code == ZOK) n = node_of(path, a.stat, a.data.has_value());
+                                  n.is_read = true;
+                                  n.value = std::move(a.data).value_or(std::string());
+                                  t.nodes.insert_or_assign(key, std::move(n));
+                                  if (a.code == ZOK && a.stat.numChildren > 0)
+                                      find_keeper(id, key, path);
+                              }));
 }
 
 inline void zookeeper_client::find_keeper(std::uint64_t id, const std::string& key,
                                           const std::string& path) {
-    connection_->exists(zookeeper_child(path, zookeeper_keeper), false,
-                        for_task(id, [this, id, key](task& t, const answer& a) {
-                            if (a.code != ZOK && a.code != ZNONODE)
-                                return finish(id, {.error = error_of(a.code, false)});
-                            t.nodes.at(key).has_keeper = a.code == ZOK;
-                        }));
+    session_.connection().exists(zookeeper_child(path, zookeeper_keeper), false,
+                                 for_task(id, [this, id, key](task& t, const answer& a) {
+                                     if (a.code != ZOK && a.code != ZNONODE)
+                                         return finish(id,
+                                                       zookeeper_session::failure(a.code, false));
+                                     t.nodes.at(key).has_keeper = a.code == ZOK;
+                                 }));
 }
 
 inline void zookeeper_client::commit(std::uint64_t id, task& t) {
@@ -598,16 +502,16 @@ inline void zookeeper_client::commit(std::uint64_t id, task& t) {
     const coordination::transaction& all = t.asked.changes;
     if (!std::ranges::all_of(
             all.when, [&](const auto& c) { return t.nodes.at(c.key).revision() == c.modified; })) {
-        reply refusal{.error = store_errc::refused, .revision = revision_};
+        reply refusal{.error = store_errc::refused, .revision = session_.revision()};
         for (const auto& c : all.when) refusal.keys.push_back(t.nodes.at(c.key).key(c.key));
         return finish(id, std::move(refusal));
     }
-    t.plan = zookeeper_plan(all, t.nodes, session_);
-    if (t.plan.changes().empty()) return finish(id, {.revision = revision_});
+    t.plan = zookeeper_plan(all, t.nodes, session_.id());
+    if (t.plan.changes().empty()) return finish(id, {.revision = session_.revision()});
     t.is_sent = true;
-    connection_->commit(t.plan.changes(), for_task(id, [this, id](task& own, answer&& a) {
-                            committed(id, own, std::move(a));
-                        }));
+    session_.connection().commit(t.plan.changes(), for_task(id, [this, id](task& own, answer&& a) {
+                                     committed(id, own, std::move(a));
+                                 }));
 }
 
 inline void zookeeper_client::committed(std::uint64_t id, task& t, answer&& a) {
@@ -619,7 +523,8 @@ inline void zookeeper_client::committed(std::uint64_t id, task& t, answer&& a) {
     // A node that was not read may have a keeper, which goes with it.
     const bool is_old = a.code == ZNONODE || a.code == ZNODEEXISTS || a.code == ZBADVERSION ||
                         (a.code == ZNOTEMPTY && !t.must_read);
-    if (!is_old || ++t.rounds > max_rounds) return finish(id, {.error = error_of(a.code, !is_old)});
+    if (!is_old || ++t.rounds > max_rounds)
+        return finish(id, zookeeper_session::failure(a.code, !is_old));
     if (a.code == ZNONODE) make_folders(id, t);
     for (const auto& [key, n] : t.nodes)
         if (!coordination::is_place(key)) known_.erase(key);
@@ -639,7 +544,8 @@ inline void zookeeper_client::make_folders(std::uint64_t id, const task& t) {
                 folders[path] = stays ? ZOO_PERSISTENT : ZOO_CONTAINER;
     }
     for (const auto& [path, mode] : folders)
-        connection_->make_folder(path, mode, for_task(id, [](const task&, const answer&) {}));
+        session_.connection().make_folder(path, mode,
+                                          for_task(id, [](const task&, const answer&) {}));
 }
 
 /// Nothing in the answer tells the revision. A node that was created does, or else a folder that has changed.
@@ -648,7 +554,7 @@ inline void zookeeper_client::find_revision(std::uint64_t id, const task& t,
     const auto created = std::ranges::find_if_not(paths, &std::string::empty);
     const bool is_new = created != paths.end();
     const std::string path = is_new ? *created : zookeeper_folder(t.plan.changes().back().path);
-    connection_->exists(
+    session_.connection().exists(
         path, false,
         for_task(id, [this, id, is_new, paths = std::move(paths)](const task& own,
                                                                   const answer& a) {

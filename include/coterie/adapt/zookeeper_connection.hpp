@@ -24,6 +24,13 @@
 
 namespace coterie::inline v0::adapt {
 
+/// The lock recipe of other programs that shall exclude this library's locks, and be excluded by them.
+enum class zookeeper_locks : std::uint8_t {
+    own,      ///< only clients of this library take the locks
+    curator,  ///< also Apache Curator's InterProcessMutex
+    kazoo,    ///< also kazoo's Lock
+};
+
 /// Where ZooKeeper is, which user asks, and limits.
 struct zookeeper_options {
     /// "host:port,host:port". A "/folder" after it puts all keys below that folder, whose parent must exist. Empty: the
@@ -40,6 +47,8 @@ struct zookeeper_options {
     std::size_t max_waiting = 10'000;  ///< requests without an answer
     /// ZooKeeper's jute.maxbuffer, in bytes. ZooKeeper closes the connection if a request is larger.
     std::size_t max_request_bytes = 1'000'000;
+    /// Which other programs take the same locks.
+    zookeeper_locks locks = zookeeper_locks::own;
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
