@@ -205,4 +205,63 @@ inline void check_transactions(coordination_bench& b) {
     CHECK(copy.keys().size() == 1);
 }
 
+/// Another program that writes to the same store, such as etcdctl or zkCli.
+struct foreign_client {
+    callback<void(const std::string& key, const std::string& value)> put;
+    callback<void(const std::string& prefix)> erase_below;
+};
+
+/// Keys of another program are read and watched under their names, and a condition on one fails once it was replaced.
+inline void check_foreign_writer(coordination_bench& b, foreign_client& other) {
+    using enum coordination::client_event_kind;
+    b.add("a");
+    const auto watch = b.begin("a", [](auto& c, steady_time now, auto& out) {
+        return c.watch(coordination::all_below("limits/"), 0, now, out);
+    });
+    b.wait_for("a", watch, listed);
+    const std::vector<std::string> names{"limits/plain", "limits/max size", "limits/größe",
+                                         "limits/50%"};
+    for (const std::string& name : names) other.put(name, "1");
+    REQUIRE(b.run_until([&] { return b.watched("a", watch).keys().size() == names.size(); }));
+    const coordination::configuration before = b.watched("a", watch);
+    const auto swap = [&](const std::string& name) {
+        REQUIRE(before.find(name) != nullptr);
+        return b.commit(
+            "a", {.when = {unchanged(*before.find(name))}, .then = {coordination::put(name, "2")}});
+    };
+    b.wait_for("a", swap("limits/max size"), committed);
+    b.wait_for("a", swap("limits/größe"), committed);
+    other.erase_below("limits/");
+    other.put("limits/plain", "again");
+    CHECK(b.wait_for("a", swap("limits/plain"), refused).keys.at(0).value == "again");
+    REQUIRE(b.run_until([&] {
+        const coordination::configuration now = b.watched("a", watch);
+        return now.keys().size() == 1 && now.keys().begin()->second.value == "again";
+    }));
+}
+
+/// When an operator removes their keys, the holder and the waiters of a lock or a worker id lose it, and nothing else.
+inline void check_removed_keys(coordination_bench& b, foreign_client& other) {
+    using enum coordination::client_event_kind;
+    for (const char* name : {"a", "b", "c"}) b.add(name);
+    const auto held = b.lock("a", "door");
+    const auto untouched = b.lock("a", "window");
+    const auto worker = b.begin(
+        "a", [](auto& c, steady_time now, auto& out) { return c.claim_worker({}, {}, now, out); });
+    for (const auto number : {held, untouched, worker}) b.wait_for("a", number, acquired);
+    const auto second = b.lock("b", "door");
+    b.wait_for_queue("a", "door", 2);
+    const auto third = b.lock("c", "door");
+    b.wait_for_queue("a", "door", 3);
+    other.erase_below("door/");
+    other.erase_below("workers/");
+    CHECK(b.wait_for("a", held, lost).reason.contains("door/~"));
+    CHECK(b.wait_for("a", worker, lost).reason.contains(".holder"));
+    b.wait_for("b", second, lost);
+    b.wait_for("c", third, lost);
+    CHECK_FALSE(b.holds("a", held));
+    CHECK(b.holds("a", untouched));
+    b.wait_for("b", b.lock("b", "door"), acquired);
+}
+
 }  // namespace coterie::test
