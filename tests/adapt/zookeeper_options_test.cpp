@@ -45,6 +45,10 @@ TEST_CASE("options of a link to ZooKeeper") {
     SET_ALONE(good, max_waiting) = test::no_size_limit;
     SET_ALONE(good, max_request_bytes) = 1'000;
     SET_ALONE(good, max_request_bytes) = test::no_size_limit;
+    SET_ALONE(good, locks) = adapt::zookeeper_locks::curator;
+    SET_ALONE(good, locks) = adapt::zookeeper_locks::kazoo;
+    SET_ALONE(good, natural_names) = true;
+    SET_ALONE(good, keep_erased) = test::no_time_limit;
     test::check_good(good, [&](const zookeeper_options& o) {
         std::promise<coordination::store_errc> error;
         auto answered = error.get_future();
@@ -63,5 +67,6 @@ TEST_CASE("options of a link to ZooKeeper") {
     SET_ALONE(bad, max_keys) = 0;
     SET_ALONE(bad, max_waiting) = 0;
     SET_ALONE(bad, max_request_bytes) = 0;
+    SET_ALONE(bad, keep_erased) = seconds(0);
     test::check_aborts(bad, [](const zookeeper_options& o) { (void)adapt::zookeeper_link(o); });
 }

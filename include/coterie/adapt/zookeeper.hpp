@@ -6,8 +6,8 @@
 //   coordinator c(std::make_unique<zookeeper_link>(), {.servers = {"a:2181", "b:2181", "c:2181"}});
 //   auto lock = c.lock("jobs/nightly");
 //
-// Needs libzookeeper_mt: `coterie::zookeeper` in CMake, libzookeeper-mt-dev on Debian. If a server fails, that library
-// finds another one.
+// Needs libzookeeper_mt: `coterie::zookeeper` in CMake, libzookeeper-mt-dev on Debian. If a server fails or hangs,
+// the session moves to another one.
 //
 // Source: Hunt et al., "ZooKeeper: Wait-free coordination for Internet-scale systems", 2010.
 
@@ -38,7 +38,8 @@ namespace coterie::inline v0::adapt {
 /// of a key that was removed and put again is that of the first time. A key with a lease can have no keys below it:
 /// `invalid`.
 ///
-/// Thread safety: any number of threads. It has one thread of its own, and libzookeeper has two.
+/// Thread safety: any number of threads. It has one thread of its own, and libzookeeper has two. A session
+/// is closed on a further thread.
 class zookeeper_link final : public store_link {
 public:
     explicit zookeeper_link(zookeeper_options options = {});

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The socket and the pipe of a handle of libzookeeper. The library opens both without close-on-exec, waits for a hung
+// server longer than a lease lasts, and has no function that changes either.
+
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <zookeeper/zookeeper.h>
+#include <zookeeper/zookeeper_version.h>
+
+#include <array>
+#include <atomic>
+
+namespace coterie::inline v0::adapt::detail {
+
+/// Returns the socket of a handle, or -1. The library's thread may replace it at any time.
+[[nodiscard]] inline int socket_of(zhandle_t* handle) noexcept {
+    // The handle is opaque. Its first member is the socket in 3.5, and points to the socket from 3.6 to 3.9.
+#ifdef ZOO_VERSION
+    int& socket = (*reinterpret_cast<zsock_t**>(handle))->sock;
+#else
+    int& socket = *reinterpret_cast<int*>(handle);
+#endif
+    return std::atomic_ref(socket).load();
+}
+
+/// Breaks the connection of a handle, so that the library tries another server with the same session.
+/// Returns: whether a server had accepted the connection.
+inline bool break_connection(zhandle_t* handle) noexcept {
+    // If the library closes the socket meanwhile, its number may go to another one. The copy stays what it is.
+    const int socket = socket_of(handle);
+    const int copy = ::fcntl(socket, F_DUPFD_CLOEXEC, 0);
+    if (copy < 0) return false;
+    sockaddr_storage peer{};
+    socklen_t size = sizeof peer;
+    const bool is_accepted = ::getpeername(copy, reinterpret_cast<sockaddr*>(&peer), &size) == 0;
+    if (socket_of(handle) == socket) ::shutdown(copy, SHUT_RDWR);
+    ::close(copy);
+    return is_accepted;
+}
+
+/// Keeps programs that this process starts from inheriting the present socket of a handle.
+inline void close_socket_on_exec(zhandle_t* handle) noexcept {
+    ::fcntl(socket_of(handle), F_SETFD, FD_CLOEXEC);
+}
+
+/// Returns the descriptors that the next pipe gets, unless another thread opens or closes a file first.
+[[nodiscard]] inline std::array<int, 2> next_pipe() noexcept {
+    std::array ends{-1, -1};
+    if (::pipe2(ends.data(), O_CLOEXEC) == 0)
+        for (const int end : ends) ::close(end);
+    return ends;
+}
+
+/// Sets close-on-exec if the descriptors are the non-blocking ends of one pipe, as the library's are.
+inline void close_pipe_on_exec(const std::array<int, 2>& ends) noexcept {
+    struct stat in{};
+    struct stat out{};
+    if (::fstat(ends[0], &in) != 0 || ::fstat(ends[1], &out) != 0 || !S_ISFIFO(in.st_mode) ||
+        in.st_ino != out.st_ino ||
+        (::fcntl(ends[0], F_GETFL) & ::fcntl(ends[1], F_GETFL) & O_NONBLOCK) == 0)
+        return;
+    for (const int end : ends) ::fcntl(end, F_SETFD, FD_CLOEXEC);
+}
+
+}  // namespace coterie::inline v0::adapt::detail
