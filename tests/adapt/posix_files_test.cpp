@@ -211,6 +211,10 @@ TEST_CASE("a directory belongs to one") {
         file_log l = opened(files, directory);
         posix_files others;
         CHECK(others.take_directory(directory) == in_use);
+        // A backup opens and closes the directory, which would end a lock of fcntl(2).
+        std::filesystem::copy(directory, folder.path() / "backup");
+        std::filesystem::create_directory_symlink(directory, folder.path() / "link");
+        CHECK(others.take_directory((folder.path() / "link").string()) == in_use);
         const auto refused = file_log::open(others, directory);
         CHECK(to_string(refused.error()) == directory + ": another process uses the directory");
         const auto child = test::in_child([&](int report_to) {

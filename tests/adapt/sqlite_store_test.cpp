@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/adapt/sqlite_store.hpp>
 
+#include <signal.h>
 #include <sqlite3.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -9,6 +12,8 @@
 #include <expected>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,6 +25,7 @@
 #include <coterie/replication/store_operation.hpp>
 
 #include "adapt/sqlite_disk.hpp"
+#include "core/child.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 #include "support/store_suite.hpp"
@@ -59,12 +65,42 @@ sqlite_options on(const sqlite_disk& disk) {
     return {.recent_bytes = 1000, .log_bytes = 0, .vfs = disk.name()};
 }
 
-void run(const std::string& file, const char* sql) {
+/// Runs statements as the shell `sqlite3` would, and returns the result code.
+int try_sql(const std::string& file, const char* sql) {
     sqlite3* db = nullptr;
-    REQUIRE(::sqlite3_open(file.c_str(), &db) == SQLITE_OK);
-    REQUIRE(::sqlite3_exec(db, sql, nullptr, nullptr, nullptr) == SQLITE_OK);
+    int result = ::sqlite3_open(file.c_str(), &db);
+    if (result == SQLITE_OK) result = ::sqlite3_exec(db, sql, nullptr, nullptr, nullptr);
     ::sqlite3_close(db);
+    return result;
 }
+
+void run(const std::string& file, const char* sql) { REQUIRE(try_sql(file, sql) == SQLITE_OK); }
+
+std::string bytes_in(const std::string& file) {
+    std::ifstream in(file, std::ios::binary);
+    return {std::istreambuf_iterator<char>(in), {}};
+}
+
+bool is_in_use(const std::string& file) {
+    const auto made = store::open(file);
+    return !made.has_value() && made.error().code == sqlite_errc::in_use;
+}
+
+void write_and_sync(store& s, store_writer& changes) {
+    for (int i = 0; i < 20; ++i) {
+        REQUIRE(changes.write(s).has_value());
+        REQUIRE(s.sync().has_value());
+    }
+}
+
+/// Copies an open database and its write-ahead log, as a backup or a crash leaves them.
+void copy_with_log(const std::string& from, const std::string& to) {
+    for (const char* const suffix : {"", "-wal"}) fs::copy_file(from + suffix, to + suffix);
+}
+
+// The output of `.dump` has the tables and their rows, but neither of these two numbers.
+const std::string as_restored_dump =
+    "PRAGMA application_id = 0; PRAGMA user_version = 0; PRAGMA journal_mode = DELETE;";
 
 }  // namespace
 
@@ -268,4 +304,152 @@ TEST_CASE("an SQLite store says why it takes a file not", "[sqlite_store]") {
     disk.content(in_disk).clear();
     disk.write(in_disk + "-wal", {std::byte{1}});
     CHECK(why(on_disk, on(disk)) == sqlite_errc::damaged);
+}
+
+TEST_CASE("an SQLite store keeps its lock while its process copies the file", "[sqlite_store]") {
+    const test::temporary_folder folder;
+    const std::string file = file_in(folder);
+    fs::create_symlink(file, file_in(folder, "symbolic"));
+    // The other process is forked first, so that it inherits nothing that SQLite knows of the file.
+    int go[2] = {};
+    REQUIRE(::pipe(go) == 0);
+    const auto other = ::fork();
+    REQUIRE(other >= 0);
+    if (other == 0) {
+        ::close(go[1]);
+        char unused = 0;
+        const bool is_told = ::read(go[0], &unused, 1) == 0;
+        // The release ec43dc4 locks the file by the last two statements.
+        const bool is_out =
+            is_in_use(file) && try_sql(file, "SELECT * FROM mark") == SQLITE_BUSY &&
+            try_sql(file, "PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE") == SQLITE_BUSY;
+        ::_exit(is_told && is_out ? 0 : 1);
+    }
+    store s = opened(file);
+    fs::create_hard_link(file, file_in(folder, "hard"));
+    store_writer changes(1);
+    write_and_sync(s, changes);
+    copy_with_log(file, file_in(folder, "first"));
+    for (const char* const name : {"copies.sqlite", "symbolic", "hard"})
+        CHECK(is_in_use(file_in(folder, name)));
+    CHECK(try_sql(file, "SELECT * FROM mark") == SQLITE_BUSY);
+    for (const int end : go) ::close(end);
+    int status = -1;
+    REQUIRE(::waitpid(other, &status, 0) == other);
+    CHECK(status == 0);
+
+    write_and_sync(s, changes);
+    copy_with_log(file, file_in(folder, "second"));
+    store backup = opened(file_in(folder, "second"));
+    CHECK(content_of(backup) == changes.content);
+}
+
+TEST_CASE("an SQLite store leaves another connection its lock", "[sqlite_store]") {
+    const test::temporary_folder folder;
+    const std::string file = file_in(folder);
+    (void)opened(file);
+    sqlite3* db = nullptr;
+    REQUIRE(::sqlite3_open(file.c_str(), &db) == SQLITE_OK);
+    const char* const sql =
+        GENERATE("SELECT * FROM mark", "PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE; COMMIT");
+    CHECK(::sqlite3_exec(db, sql, nullptr, nullptr, nullptr) == SQLITE_OK);
+    CHECK(is_in_use(file));
+    CHECK(is_in_use(file));
+    ::sqlite3_close(db);
+    CHECK(store::open(file).has_value());
+}
+
+TEST_CASE("a forked child that closes an SQLite store leaves its log and its lock",
+          "[sqlite_store]") {
+    const test::temporary_folder folder;
+    std::optional<store> s = opened(file_in(folder));
+    store_writer changes(2);
+    write_and_sync(*s, changes);
+    REQUIRE(test::in_child([&](int) { s.reset(); }).exited_with(0));
+    CHECK(is_in_use(file_in(folder)));
+    write_and_sync(*s, changes);
+    copy_with_log(file_in(folder), file_in(folder, "crashed"));
+    store crashed = opened(file_in(folder, "crashed"));
+    CHECK(content_of(crashed) == changes.content);
+}
+
+TEST_CASE("an SQLite store that is closed or replaced frees its file, though a child lives",
+          "[sqlite_store]") {
+    const test::temporary_folder folder;
+    store s = opened(file_in(folder));
+    const auto child = ::fork();
+    REQUIRE(child >= 0);
+    if (child == 0) ::_exit(::sleep(60) == 0 ? 0 : 1);
+    store other = opened(file_in(folder, "other"));
+    s = std::move(other);
+    CHECK(store::open(file_in(folder)).has_value());
+    CHECK(is_in_use(file_in(folder, "other")));
+    ::kill(child, SIGKILL);
+    ::waitpid(child, nullptr, 0);
+}
+
+TEST_CASE("an SQLite store opens whole after an operator's maintenance", "[sqlite_store]") {
+    const test::temporary_folder folder;
+    std::string file = file_in(folder);
+    store_writer changes(4);
+    {
+        store s = opened(file, {.recent_bytes = 100});
+        write_and_sync(s, changes);
+    }
+    SECTION("statistics") { run(file, "ANALYZE; PRAGMA optimize; REINDEX; VACUUM"); }
+    SECTION("larger pages") {
+        run(file, "PRAGMA journal_mode = DELETE; PRAGMA page_size = 8192; VACUUM");
+    }
+    SECTION("an index") { run(file, "CREATE INDEX by_size ON copies (length(value)); ANALYZE"); }
+    SECTION("an index that lacks the rows") {
+        run(file,
+            "CREATE INDEX i ON copies (token, key, value) WHERE 0; PRAGMA writable_schema = ON;"
+            "UPDATE sqlite_schema SET sql = replace(sql, 'WHERE 0', '') WHERE name = 'i'");
+    }
+    SECTION("a copy") {
+        run(file, ("VACUUM INTO '" + file + ".copy'").c_str());
+        file += ".copy";
+    }
+    SECTION("a dump") { run(file, as_restored_dump.c_str()); }
+    for (int life = 0; life < 2; ++life) {
+        store s = opened(file);
+        CHECK(content_of(s) == changes.content);
+        write_and_sync(s, changes);
+    }
+    CHECK(bytes_in(file).substr(68, 4) == "cote");  // the application id
+}
+
+TEST_CASE("an SQLite store does not change a file that it refuses", "[sqlite_store]") {
+    const test::temporary_folder folder;
+    const std::string source = file_in(folder, "source");
+    (void)opened(source);
+    const auto [sql, why] = GENERATE(table<std::string, sqlite_errc>(
+        {{"PRAGMA application_id = 7", sqlite_errc::foreign},
+         {as_restored_dump + "CREATE TABLE prices (a)", sqlite_errc::foreign},
+         {as_restored_dump + "DROP TABLE recent", sqlite_errc::foreign},
+         {as_restored_dump + "INSERT INTO copies VALUES (1, x'01', x'0102030405')",
+          sqlite_errc::damaged},
+         {as_restored_dump + "INSERT INTO recent VALUES (1, x'0102030405')", sqlite_errc::damaged},
+         // With this index, a new row would replace the rows of other keys.
+         {"CREATE UNIQUE INDEX one ON copies (token)", sqlite_errc::damaged},
+         {"ALTER TABLE copies ADD COLUMN more", sqlite_errc::damaged}}));
+    CAPTURE(sql);
+    run(source, sql.c_str());
+    sqlite3* db = nullptr;
+    REQUIRE(::sqlite3_open(source.c_str(), &db) == SQLITE_OK);
+    const char* const logged = "PRAGMA journal_mode = WAL; VACUUM";
+    const std::string closed = file_in(folder, "closed"), crashed = file_in(folder, "crashed");
+    fs::copy_file(source, closed);
+    CHECK(::sqlite3_exec(db, logged, nullptr, nullptr, nullptr) == SQLITE_OK);
+    copy_with_log(source, crashed);
+    ::sqlite3_close(db);
+    for (const std::string& file : {closed, crashed}) {
+        const std::string before = bytes_in(file) + bytes_in(file + "-wal");
+        fs::create_symlink(file, file + ".link");
+        const auto made = store::open(file + ".link");
+        REQUIRE(!made.has_value());
+        CHECK(made.error().code == why);
+        CHECK((bytes_in(file) + bytes_in(file + "-wal") == before));
+        CHECK(fs::exists(file + "-wal") == (file == crashed));
+    }
 }

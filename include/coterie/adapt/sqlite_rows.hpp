@@ -23,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/detail/sqlite_connection.hpp>
 #include <coterie/core/bits.hpp>
 #include <coterie/core/crc32c.hpp>
 #include <coterie/replication/store_operation.hpp>
@@ -120,11 +121,22 @@ public:
     using version_check = bool (*)(const sqlite_options& options, std::span<const std::byte> key,
                                    std::span<const std::byte> value);
 
-    /// Opens a file or creates one. No other process can open it meanwhile. A file of a later version, or with a row for
-    /// which `is_newer` is true, is refused and not changed. Complexity: linear in the file.
+    /// Opens a file or creates one. Nobody else can open it meanwhile, in this process or another. A refused file is not
+    /// changed. That includes one of a later version, or with a row for which `is_newer` is true. Complexity: linear in
+    /// the file.
     static std::expected<sqlite_rows, sqlite_error> open(const std::string& path,
                                                          const sqlite_options& options,
                                                          version_check is_newer = nullptr);
+
+    sqlite_rows(sqlite_rows&&) noexcept = default;
+    sqlite_rows& operator=(sqlite_rows&& other) noexcept {
+        if (this == &other) return *this;
+        // Member by member, the connection would be closed before its statements, which SQLite refuses.
+        std::destroy_at(this);
+        std::construct_at(this, std::move(other));
+        return *this;
+    }
+    ~sqlite_rows() = default;
 
     /// Finds a row. Returns: SQLITE_ROW, and `value()` is valid until the next call; or SQLITE_DONE.
     int find(std::uint64_t number, std::span<const std::byte> key);
@@ -164,9 +176,7 @@ public:
     }
     /// Returns an error that says that a later program has written the file. Closing the file then leaves it as it is.
     [[nodiscard]] std::unexpected<sqlite_error> unsupported(std::string detail) {
-        // SQLite would copy the log into the file and remove it. A log that this process has made is empty, and must go.
-        (void)::sqlite3_db_config(db_.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, had_log_ ? 1 : 0,
-                                  nullptr);
+        db_->keep_log(had_log_);
         return fail(sqlite_errc::unsupported_version, std::move(detail));
     }
     /// Returns the error of a store for a result code of SQLite.
@@ -174,7 +184,6 @@ public:
 
 private:
     struct closer {
-        void operator()(sqlite3* db) const noexcept { ::sqlite3_close(db); }
         void operator()(sqlite3_stmt* s) const noexcept { ::sqlite3_finalize(s); }
     };
     using statement = std::unique_ptr<sqlite3_stmt, closer>;
@@ -205,7 +214,7 @@ private:
 
     static int run(sqlite3_stmt* s) noexcept;
     int run(const char* sql) noexcept {
-        return ::sqlite3_exec(db_.get(), sql, nullptr, nullptr, nullptr);
+        return ::sqlite3_exec(db_->get(), sql, nullptr, nullptr, nullptr);
     }
     int step_to_row(sqlite3_stmt* s);
     statement prepare(const char* sql);
@@ -213,9 +222,10 @@ private:
 
     [[nodiscard]] static bool has_log(const std::string& path, const char* vfs);
     [[nodiscard]] bool is_empty() const;
-    std::expected<void, sqlite_error> take(const sqlite_options& options, bool& is_new);
-    std::expected<void, sqlite_error> make_tables();
-    std::expected<void, sqlite_error> check_tables();
+    std::expected<void, sqlite_error> take(const sqlite_options& options, version_check is_newer);
+    std::expected<void, sqlite_error> check_or_create(const sqlite_options& options,
+                                                      version_check is_newer);
+    std::expected<void, sqlite_error> check_tables(sqlite_errc if_others);
     std::expected<void, sqlite_error> check_rows(const sqlite_options& options,
                                                  version_check is_newer);
     [[nodiscard]] std::unexpected<sqlite_error> fail(int result) const;
@@ -223,7 +233,7 @@ private:
         return std::unexpected(sqlite_error{code, file_, std::move(detail)});
     }
 
-    std::unique_ptr<sqlite3, closer> db_;
+    std::unique_ptr<detail::sqlite_connection> db_ = std::make_unique<detail::sqlite_connection>();
     std::string file_;
     statement find_, scan_, begin_, put_, erase_, mark_put_, recent_put_, recent_drop_, commit_,
         roll_back_;
@@ -344,7 +354,7 @@ inline int sqlite_rows::drop_recent(std::uint64_t last) {
 
 template <class Visit>
 int sqlite_rows::each_recent(Visit visit) {
-    const statement all = prepare("SELECT id, value FROM recent ORDER BY id");
+    const statement all = prepare("SELECT id, value FROM recent NOT INDEXED ORDER BY id");
     int result = ::sqlite3_step(all.get());
     std::uint64_t expected = 0;
     for (; result == SQLITE_ROW; result = ::sqlite3_step(all.get())) {
@@ -361,13 +371,13 @@ int sqlite_rows::each_recent(Visit visit) {
 
 // Some errors have rolled back already.
 inline void sqlite_rows::roll_back() {
-    if (::sqlite3_get_autocommit(db_.get()) == 0) (void)run(roll_back_.get());
+    if (::sqlite3_get_autocommit(db_->get()) == 0) (void)run(roll_back_.get());
 }
 
 inline replication::store_errc sqlite_rows::code_of(int result) const noexcept {
     using enum replication::store_errc;
     // SQLite does not keep the cause of a write that fails in a commit.
-    const int cause = result == SQLITE_IOERR_WRITE ? errno : ::sqlite3_system_errno(db_.get());
+    const int cause = result == SQLITE_IOERR_WRITE ? errno : ::sqlite3_system_errno(db_->get());
     switch (result & 0xFF) {
         case SQLITE_FULL: return no_space;
         case SQLITE_TOOBIG: return too_large;
@@ -381,7 +391,8 @@ inline replication::store_errc sqlite_rows::code_of(int result) const noexcept {
 // --- details: opening --------------------------------------------------------------------------------
 
 inline std::unexpected<sqlite_error> sqlite_rows::fail(int result) const {
-    const char* const why = ::sqlite3_errmsg(db_.get());
+    const bool has_message = ::sqlite3_errcode(db_->get()) != SQLITE_OK;
+    const char* const why = has_message ? ::sqlite3_errmsg(db_->get()) : ::sqlite3_errstr(result);
     switch (result & 0xFF) {
         case SQLITE_CANTOPEN:
         case SQLITE_PERM: return fail(sqlite_errc::cannot_open, why);
@@ -398,7 +409,7 @@ inline std::unexpected<sqlite_error> sqlite_rows::fail(int result) const {
 
 inline sqlite_rows::statement sqlite_rows::prepare(const char* sql) {
     sqlite3_stmt* made = nullptr;
-    (void)::sqlite3_prepare_v3(db_.get(), sql, -1, SQLITE_PREPARE_PERSISTENT, &made, nullptr);
+    (void)::sqlite3_prepare_v3(db_->get(), sql, -1, SQLITE_PREPARE_PERSISTENT, &made, nullptr);
     return statement(made);
 }
 
@@ -418,10 +429,8 @@ inline bool sqlite_rows::has_log(const std::string& path, const char* vfs) {
 }
 
 inline bool sqlite_rows::is_empty() const {
-    sqlite3_file* file = nullptr;
+    sqlite3_file* const file = db_->file();
     sqlite3_int64 size = 0;
-    (void)::sqlite3_file_control(db_.get(), "main", SQLITE_FCNTL_FILE_POINTER,
-                                 static_cast<void*>(&file));
     if (file == nullptr || file->pMethods == nullptr) return false;
     return file->pMethods->xFileSize(file, &size) == SQLITE_OK && size == 0;
 }
@@ -435,24 +444,24 @@ inline std::expected<sqlite_rows, sqlite_error> sqlite_rows::open(const std::str
     rows.file_ = path;
     // Else some names would have a meaning of their own.
     const std::string name = path.starts_with('/') ? path : "./" + path;
-    sqlite3* db = nullptr;
-    const int opened = ::sqlite3_open_v2(
-        name.c_str(), &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX,
-        options.vfs);
-    rows.db_.reset(db);
+    const int opened = rows.db_->open(name, options.vfs);
+    if (opened == SQLITE_READONLY) return rows.fail(sqlite_errc::read_only, "");
     if (opened != SQLITE_OK) return rows.fail(opened);
-    if (::sqlite3_db_readonly(db, "main") != 0) return rows.fail(sqlite_errc::read_only, "");
-    rows.had_log_ = has_log(name, options.vfs);
+    sqlite3* const db = rows.db_->get();
+    // The log is beside the target of a symbolic link.
+    rows.had_log_ = has_log(::sqlite3_db_filename(db, "main"), options.vfs);
+    // A refused file keeps its log. A log that this process has made is empty, and must go.
+    rows.db_->keep_log(rows.had_log_);
     // SQLite would remove the log of an empty file.
     if (rows.had_log_ && rows.is_empty())
         return rows.fail(sqlite_errc::damaged, "it is empty, and its log is not");
-    bool is_new = false;
-    if (const auto taken = rows.take(options, is_new); !taken.has_value())
+    if (const auto taken = rows.take(options, is_newer); !taken.has_value())
         return std::unexpected(taken.error());
     rows.find_ = rows.prepare("SELECT token, key, value FROM copies WHERE token = ? AND key = ?");
+    // SQLite might prefer an index that an operator has added, whose content `open` does not check.
     rows.scan_ = rows.prepare(
-        "SELECT token, key, value FROM copies WHERE (token, key) >= (?, ?) AND token <= ? "
-        "ORDER BY token, key");
+        "SELECT token, key, value FROM copies INDEXED BY sqlite_autoindex_copies_1 "
+        "WHERE (token, key) >= (?, ?) AND token <= ? ORDER BY token, key");
     rows.begin_ = rows.prepare("BEGIN IMMEDIATE");
     rows.put_ = rows.prepare("INSERT OR REPLACE INTO copies VALUES (?, ?, ?)");
     rows.erase_ = rows.prepare("DELETE FROM copies WHERE token = ? AND key = ?");
@@ -465,21 +474,18 @@ inline std::expected<sqlite_rows, sqlite_error> sqlite_rows::open(const std::str
          {&rows.find_, &rows.scan_, &rows.begin_, &rows.put_, &rows.erase_, &rows.mark_put_,
           &rows.recent_put_, &rows.recent_drop_, &rows.commit_, &rows.roll_back_})
         if (*s == nullptr) return rows.fail(::sqlite3_errcode(db));
-    if (!is_new) {
-        if (const auto good = rows.check_rows(options, is_newer); !good.has_value())
-            return std::unexpected(good.error());
-    }
+    rows.db_->keep_log(false);
     return rows;
 }
 
 /// Locks the file, and sees whose it is before it changes anything.
 inline std::expected<void, sqlite_error> sqlite_rows::take(const sqlite_options& options,
-                                                           bool& is_new) {
-    (void)::sqlite3_extended_result_codes(db_.get(), 1);
-    (void)::sqlite3_db_config(db_.get(), SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
-    (void)::sqlite3_db_config(db_.get(), SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, nullptr);
-    (void)::sqlite3_db_config(db_.get(), SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, nullptr);
-    (void)::sqlite3_db_config(db_.get(), SQLITE_DBCONFIG_ENABLE_VIEW, 0, nullptr);
+                                                           version_check is_newer) {
+    (void)::sqlite3_extended_result_codes(db_->get(), 1);
+    (void)::sqlite3_db_config(db_->get(), SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
+    (void)::sqlite3_db_config(db_->get(), SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, nullptr);
+    (void)::sqlite3_db_config(db_->get(), SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, nullptr);
+    (void)::sqlite3_db_config(db_->get(), SQLITE_DBCONFIG_ENABLE_VIEW, 0, nullptr);
     const std::string cache =
         "PRAGMA cache_size = -" + std::to_string(options.cache_bytes / 1024 + 1);
     // EXTRA is FULL, and the end of a journal's name is durable as well: it must not come back. Without mmap a file
@@ -488,15 +494,7 @@ inline std::expected<void, sqlite_error> sqlite_rows::take(const sqlite_options&
          {"PRAGMA locking_mode = EXCLUSIVE", "PRAGMA synchronous = EXTRA", "PRAGMA mmap_size = 0",
           "PRAGMA cell_size_check = ON", cache.c_str(), "BEGIN EXCLUSIVE"})
         if (const int done = run(sql); done != SQLITE_OK) return fail(done);
-    const std::int64_t owner = ask("PRAGMA application_id");
-    const std::int64_t found = ask("PRAGMA user_version");
-    const std::int64_t names = ask("SELECT count(*) FROM sqlite_schema");
-    if (names < 0) return fail(::sqlite3_errcode(db_.get()));
-    is_new = owner == 0 && found == 0 && names == 0;
-    if (!is_new && owner != application)
-        return fail(sqlite_errc::foreign, "a database of something else");
-    if (found > version) return unsupported("version " + std::to_string(found));
-    if (const auto good = is_new ? make_tables() : check_tables(); !good.has_value()) return good;
+    if (const auto good = check_or_create(options, is_newer); !good.has_value()) return good;
     if (const int done = run("COMMIT"); done != SQLITE_OK) return fail(done);
 
     const statement log = prepare("PRAGMA journal_mode = WAL");
@@ -507,33 +505,55 @@ inline std::expected<void, sqlite_error> sqlite_rows::take(const sqlite_options&
         return fail(sqlite_errc::failed, "its file system takes no log");
     answer = ::sqlite3_step(log.get());  // this writes it
     if (answer != SQLITE_DONE) return fail(answer);
-    (void)::sqlite3_wal_autocheckpoint(db_.get(), static_cast<int>(options.log_bytes / 4096 + 1));
+    (void)::sqlite3_wal_autocheckpoint(db_->get(), static_cast<int>(options.log_bytes / 4096 + 1));
     return {};
 }
 
-inline std::expected<void, sqlite_error> sqlite_rows::make_tables() {
-    for (const char* const table : tables)
-        if (const int done = run(table); done != SQLITE_OK) return fail(done);
-    const std::string names = "PRAGMA application_id = " + std::to_string(application) +
-                              "; PRAGMA user_version = " + std::to_string(version);
-    if (const int done = run(names.c_str()); done != SQLITE_OK) return fail(done);
-    return {};
-}
-
-inline std::expected<void, sqlite_error> sqlite_rows::check_tables() {
-    const statement all = prepare("SELECT sql FROM sqlite_schema ORDER BY rowid");
-    int result = SQLITE_ROW;
-    for (const char* const table : tables) {
-        result = ::sqlite3_step(all.get());
-        if (result != SQLITE_ROW) break;
-        const auto* const text = reinterpret_cast<const char*>(::sqlite3_column_text(all.get(), 0));
-        if (text == nullptr || std::string_view(text) != table)
-            return fail(sqlite_errc::damaged, "other tables than expected");
+inline std::expected<void, sqlite_error> sqlite_rows::check_or_create(const sqlite_options& options,
+                                                                      version_check is_newer) {
+    const std::int64_t owner = ask("PRAGMA application_id");
+    const std::int64_t found = ask("PRAGMA user_version");
+    const std::int64_t names = ask("SELECT count(*) FROM sqlite_schema");
+    if (names < 0) return fail(::sqlite3_errcode(db_->get()));
+    // A new file has neither number, and neither has one that was restored from the output of `.dump`.
+    const bool is_unmarked = owner == 0 && found == 0;
+    if (!is_unmarked && owner != application)
+        return fail(sqlite_errc::foreign, "a database of something else");
+    if (found > version) return unsupported("version " + std::to_string(found));
+    if (is_unmarked && names == 0) {
+        for (const char* const table : tables)
+            if (const int done = run(table); done != SQLITE_OK) return fail(done);
+    } else {
+        auto good = check_tables(is_unmarked ? sqlite_errc::foreign : sqlite_errc::damaged);
+        if (good.has_value()) good = check_rows(options, is_newer);
+        if (!good.has_value() || !is_unmarked) return good;
+        if (each_recent([](auto, auto) { return true; }) != SQLITE_DONE)
+            return damaged("a change that does not match its checksum");
     }
-    if (result == SQLITE_ROW) result = ::sqlite3_step(all.get());
-    if (result == SQLITE_DONE) return {};
-    return result == SQLITE_ROW ? fail(sqlite_errc::damaged, "other tables than expected")
-                                : fail(result);
+    const std::string marks = "PRAGMA application_id = " + std::to_string(application) +
+                              "; PRAGMA user_version = " + std::to_string(version);
+    if (const int done = run(marks.c_str()); done != SQLITE_OK) return fail(done);
+    return {};
+}
+
+// SQLite's own tables, such as those of ANALYZE, change no row, and neither does an index that allows duplicates. SQLite
+// stores the first words of a definition in capitals.
+inline std::expected<void, sqlite_error> sqlite_rows::check_tables(sqlite_errc if_others) {
+    const statement all = prepare(
+        "SELECT name, sql FROM sqlite_schema "
+        "WHERE NOT (type = 'table' AND name GLOB 'sqlite_*') AND sql NOT GLOB 'CREATE INDEX *'");
+    const auto text = [&](int column) {
+        const auto bytes = blob(all.get(), column);
+        return std::string_view(reinterpret_cast<const char*>(bytes.data()), bytes.size());
+    };
+    std::size_t count = 0;
+    int result = ::sqlite3_step(all.get());
+    for (; result == SQLITE_ROW; result = ::sqlite3_step(all.get()), ++count)
+        if (std::find(tables.begin(), tables.end(), text(1)) == tables.end())
+            return fail(if_others, "other tables than expected: " + std::string(text(0)));
+    if (result != SQLITE_DONE) return fail(result);
+    if (count != tables.size()) return fail(if_others, "a table is missing");
+    return {};
 }
 
 // A page that nothing leads to any more is found by SQLite, and a row that has changed by its sum.
@@ -548,7 +568,9 @@ inline std::expected<void, sqlite_error> sqlite_rows::check_rows(const sqlite_op
         if (text == nullptr || std::string_view(text) != "ok")
             return fail(sqlite_errc::damaged, text == nullptr ? "" : text);
     }
-    const statement all = prepare("SELECT token, key, value FROM copies ORDER BY token, key");
+    const statement all = prepare(
+        "SELECT token, key, value FROM copies INDEXED BY sqlite_autoindex_copies_1 "
+        "ORDER BY token, key");
     std::uint64_t number = 0;
     std::vector<std::byte> key;
     int result = step_to_row(all.get());
@@ -569,7 +591,7 @@ inline std::expected<void, sqlite_error> sqlite_rows::check_rows(const sqlite_op
         return fail(sqlite_errc::damaged, "a row that does not match its checksum");
     if (result != SQLITE_DONE) return fail(result);
 
-    const statement mark = prepare("SELECT value FROM mark");
+    const statement mark = prepare("SELECT value FROM mark NOT INDEXED");
     result = ::sqlite3_step(mark.get());
     if (result == SQLITE_DONE) return {};
     if (result != SQLITE_ROW) return fail(result);
