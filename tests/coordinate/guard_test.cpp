@@ -136,6 +136,35 @@ TEST_CASE("What a command leaves in its group is ended with it") {
     CHECK_FALSE(end.was_stopped);
 }
 
+TEST_CASE("A command that ends by itself may leave a daemon, but no other process group") {
+    const life_line line;
+    const life_line daemon;
+    // The daemon lives until its pipe has no reader.
+    auto command = shell(line,
+                         "timeout 1000 sh -c 'echo >&3; exec sleep 1000' & "
+                         "setsid sh -c 'exec >$DAEMON; while echo; do sleep 0.01; done' 3>&- & "
+                         "trap 'exit 0' USR1; say; wait",
+                         long_time);
+    command.variables["DAEMON"] = daemon.path();
+    guard g(command);
+    g.start(1, later());
+    line.hear();
+    line.hear();
+    daemon.hear();
+    g.pass_on(SIGUSR1);
+    CHECK(end_of(g).status == 0);
+    CHECK(line.is_over());
+    CHECK_FALSE(daemon.is_over());
+}
+
+TEST_CASE("A command whose time is over does not start") {
+    guard g({.words = {"false"}, .variables = {}, .number_variable = "N"});
+    g.start(1, boottime_clock::now());
+    const command_end end = end_of(g);
+    CHECK(end.was_stopped);
+    CHECK(end.status == 0);
+}
+
 TEST_CASE("A command does not outlive the process that has started its guard") {
     const life_line line;
     const pid_t process = ::fork();
