@@ -20,6 +20,7 @@
 #include <nlohmann/json.hpp>
 
 #include <coterie/coordination/client_event.hpp>
+#include <coterie/coordination/configuration.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
@@ -114,6 +115,21 @@ int change_key(const config_request& asked, const std::optional<std::string>& va
                 not_had);
 }
 
+/// Returns the changes that lead from a copy to a new list of all keys. A removal has the revision of the list.
+std::vector<key_value> changes_to(const client_event& list, const configuration& copy) {
+    std::vector<key_value> changes;
+    auto removed = copy.keys();
+    for (const key_value& k : list.keys) {
+        const key_value* const old = copy.find(k.key);
+        if (old == nullptr || old->modified != k.modified || old->value != k.value)
+            changes.push_back(k);
+        removed.erase(k.key);
+    }
+    for (const auto& [key, old] : removed)
+        changes.push_back({.key = key, .modified = list.revision});
+    return changes;
+}
+
 int watch(const config_request& asked, const store_address& store) {
     const runner signals(std::nullopt);
     const auto client = connection::open(store);
@@ -121,11 +137,16 @@ int watch(const config_request& asked, const store_address& store) {
     // A store that is not there is said at once; one that goes away may come again.
     if (const auto found = client->read(range_of(asked.key)); !found.has_value())
         return fail(found.error());
-    const auto watched = (*client)->watch(
-        range_of(asked.key), [&](const client_event& e) { print(e.keys, asked.json); });
+    configuration copy;
+    const auto watched = (*client)->watch(range_of(asked.key), [&](const client_event& e) {
+        if (e.is_restored) note_restored();
+        print(e.what == client_event::listed ? changes_to(e, copy) : e.keys, asked.json);
+        copy.take(e, {});
+    });
     signals.wait(watched);
-    return signals.stopped().stop_requested() ? signals.status()
-                                              : fail(asked.key + ": the store tells no more of it");
+    return signals.stopped().stop_requested()
+               ? signals.status()
+               : fail(asked.key + ": the store tells no more of it" + why_ended(watched));
 }
 
 using action = std::function<int(const config_request&, const store_address&)>;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 #include "coordinate/connection.hpp"
 
-#include <chrono>
 #include <cstdio>
 #include <expected>
 #include <memory>
@@ -14,6 +13,7 @@
 #include <fmt/core.h>
 
 #include <coterie/adapt/coordinator.hpp>
+#include <coterie/coordination/client_event.hpp>
 #include <coterie/coordination/client_options.hpp>
 #include <coterie/coordination/lease.hpp>
 #include <coterie/coordination/request.hpp>
@@ -26,10 +26,7 @@ namespace coordinate {
 
 namespace {
 
-using namespace std::chrono_literals;
 using namespace coterie::coordination;
-
-constexpr auto patience = 5s;
 
 }  // namespace
 
@@ -39,12 +36,24 @@ int fail(const std::string& why, int status) {
 }
 
 void note(const std::string& line) {
-    fmt::print(stderr, "coordinate: {}\n", examples::for_terminal(line));
+    // fmt::print would throw after the terminal is closed, and the exit status would be lost.
+    std::fprintf(stderr, "coordinate: %s\n", examples::for_terminal(line).c_str());
+}
+
+void note_restored() {
+    note("the store was restored from a backup; revisions and fencing tokens have gone back");
+}
+
+std::string why_ended(const coterie::adapt::holding& held) {
+    const client_event* const end = held.ended();
+    if (end == nullptr) return "";
+    return (end->what == client_event::failed ? std::string("; ") + describe(end->error) : "") +
+           (end->reason.empty() ? "" : "; " + end->reason);
 }
 
 std::expected<connection, std::string> connection::open(const store_address& at,
                                                         const lease_options& lease) {
-    client_options options{.lease = lease, .timeout = patience};
+    client_options options{.lease = lease, .timeout = store_timeout};
     auto link = connect(at, options);
     if (!link.has_value()) return std::unexpected(std::move(link.error()));
     return connection(at.text(), std::make_unique<coterie::adapt::coordinator>(*std::move(link),
@@ -58,15 +67,18 @@ std::expected<std::vector<key_value>, std::string> connection::read(key_range ke
 }
 
 std::string connection::explain(store_errc error) const {
+    std::string reason = coterie::adapt::coordinator::reason();
+    if (!reason.empty()) reason = " (" + reason + ')';
     if (error == store_errc::unavailable)
-        return fmt::format("{}: no answer for {} s; expected a store that runs there", address_,
-                           patience.count());
+        return fmt::format("{}: no answer in time{}; expected a store that runs there", address_,
+                           reason);
     if (error == store_errc::denied)
-        return fmt::format("{}: the store does not allow it; expected {}", address_,
+        return fmt::format("{}: the store does not allow it{}; expected {}", address_, reason,
                            address_.starts_with("--raft")
                                ? "--key with the file that its nodes have"
-                               : "--user and --password of one who may");
-    return fmt::format("{}: {}", address_, describe(error));
+                               : "--user and --password of one who may, and --marks with a prefix "
+                                 "where that user may write");
+    return fmt::format("{}: {}{}", address_, describe(error), reason);
 }
 
 std::string own_name() {

@@ -3,9 +3,11 @@
 
 // A client of the store that the command line names, and what it says when something goes wrong.
 
+#include <chrono>
 #include <expected>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <coterie/adapt/coordinator.hpp>
@@ -25,10 +27,18 @@ enum exit_status : int {
     was_lost = 76,  ///< it was lost, and the command was stopped
 };
 
+/// After this time without a response a request fails.
+inline constexpr std::chrono::seconds store_timeout(5);
+
 /// Prints "coordinate: WHY" to standard error. Returns: `status`.
 int fail(const std::string& why, int status = failed);
 /// Prints a line to standard error that is no error.
 void note(const std::string& line);
+
+/// Says on standard error that revisions have gone back.
+void note_restored();
+/// Returns "; " and the reason why something has ended, or nothing if there is none.
+[[nodiscard]] std::string why_ended(const coterie::adapt::holding& held);
 
 /// An open way to a store. Thread safety: as adapt::coordinator.
 class connection {
@@ -41,7 +51,7 @@ public:
     /// Reads keys. Errors: a line for the user; no answer within five seconds is one.
     [[nodiscard]] std::expected<std::vector<coterie::coordination::key_value>, std::string> read(
         coterie::coordination::key_range keys) const;
-    /// A line for the user.
+    /// Returns a line for the user, with the reason of the last error of this thread.
     [[nodiscard]] std::string explain(coterie::coordination::store_errc error) const;
 
 private:

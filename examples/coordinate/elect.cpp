@@ -2,12 +2,11 @@
 
 // `coordinate elect`: one of many leads, and runs a command as long as it does. Others can watch who that is.
 
-#include <algorithm>
-#include <cstdint>
 #include <cstdio>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <fmt/core.h>
@@ -18,11 +17,11 @@
 #include <coterie/coordination/configuration.hpp>
 #include <coterie/coordination/election.hpp>
 #include <coterie/coordination/lock.hpp>
-#include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
 #include "common/program.hpp"
 #include "common/text_input.hpp"
+#include "coordinate/acquire.hpp"
 #include "coordinate/connection.hpp"
 #include "coordinate/guard.hpp"
 #include "coordinate/runner.hpp"
@@ -59,20 +58,21 @@ int watch(const election_request& asked, const store_address& store) {
     if (const auto queue = client->read(queue_of(asked.name)); !queue.has_value())
         return fail(queue.error());
     configuration candidates;
-    std::optional<std::uint64_t> term;
+    std::string told;
     const auto watch = (*client)->watch(queue_of(asked.name), [&](const client_event& e) {
         if (!candidates.take(e, coterie::adapt::boottime_clock::now())) return;
         const key_value* const leader = leader_of(candidates);
-        const std::uint64_t now = leader == nullptr ? 0 : leader->created;
-        if (term == now) return;
-        term = now;
-        say(leader == nullptr ? "nobody leads"
-                              : fmt::format("{} leads in term {}", leader->value, now));
+        if (e.is_restored) note_restored();
+        const std::string line = leader == nullptr ? "nobody leads"
+                                                   : fmt::format("{} leads in term {}",
+                                                                 name_in(*leader), leader->created);
+        if (std::exchange(told, line) != line) say(line);
     });
     signals.wait(watch);
     return signals.stopped().stop_requested()
                ? signals.status()
-               : fail(fmt::format("{}: the store tells no more of it", asked.name));
+               : fail(fmt::format("{}: the store tells no more of it{}", asked.name,
+                                  why_ended(watch)));
 }
 
 /// Wants to lead until a signal comes, or until the command has ended by itself.
@@ -89,34 +89,19 @@ int campaign(const election_request& asked, const common_arguments& common,
     if (!client.has_value()) return fail(client.error());
     const std::string name = asked.value.empty() ? own_name() : asked.value;
     const auto tell = [&](const std::string& line) { command ? note(line) : say(line); };
-    bool has_heard = false;
-    std::string told;
+    wanted office = wanted_lock(asked.name, name, *client, run);
+    office.announce = [&](const wanted::keys& queue) { tell(first_in(queue) + " leads; waits"); };
     while (!run.stopped().stop_requested()) {
-        const auto queue = client->read(queue_of(asked.name));
-        if (!queue.has_value()) {
-            // Who wants to lead outlives its store, but not a wrong address.
-            if (!has_heard) return fail(queue.error());
-            if (told != queue.error()) note(queue.error());
-            told = queue.error();
-            continue;
-        }
-        has_heard = true;
-        told.clear();
-        if (!queue->empty())
-            tell(std::ranges::min_element(*queue, {}, &key_value::created)->value +
-                 " leads; waits");
-        const auto held = (*client)->lock(asked.name, {.value = name}, run.stopped());
-        if (!held.has_value()) {
-            if (held.error() == store_errc::no_lease || held.error() == store_errc::cancelled)
-                continue;
-            return fail(client->explain(held.error()));
-        }
+        const auto held = acquire(office, times, *client, run);
+        if (!held.has_value()) return held.error();
+        office.was_held = true;
         tell(fmt::format("{} leads in term {}", name, held->token().value));
         if (!command) {
             run.wait(*held);
         } else {
             const auto end = run.run(*held, held->token().value);
-            if (end.has_value() && !end->was_stopped) return end->status;
+            if (end.has_value() && (!end->was_stopped || end->is_guard_gone))
+                return status_after(*end, *held, "");
         }
         if (!run.stopped().stop_requested()) tell(name + " leads no longer");
     }

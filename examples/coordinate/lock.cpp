@@ -2,10 +2,7 @@
 
 // `coordinate lock`: runs a command while it has a lock.
 
-#include <algorithm>
-#include <chrono>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,12 +10,10 @@
 #include <CLI/CLI.hpp>
 
 #include <coterie/coordination/lock.hpp>
-#include <coterie/coordination/request.hpp>
-#include <coterie/coordination/transaction.hpp>
-#include <coterie/core/clock.hpp>
 
 #include "common/arguments.hpp"
 #include "common/program.hpp"
+#include "coordinate/acquire.hpp"
 #include "coordinate/connection.hpp"
 #include "coordinate/guard.hpp"
 #include "coordinate/runner.hpp"
@@ -30,23 +25,14 @@ namespace coordinate {
 
 namespace {
 
-using namespace std::chrono_literals;
 using namespace coterie::coordination;
 using examples::bad_input;
 
 struct lock_request {
     std::string name;
-    std::string wait;  // empty: without end
-    bool tries = false;
     lease_arguments lease;
     std::vector<std::string> stray;
 };
-
-/// "nightly: web-1:4711 has it"
-std::string holder_of(const std::string& name, const std::vector<key_value>& queue) {
-    const key_value& first = *std::ranges::min_element(queue, {}, &key_value::created);
-    return fmt::format("{}: {} has it", name, first.value.empty() ? "another" : first.value);
-}
 
 int lock(const lock_request& asked, const common_arguments& common) {
     if (!asked.stray.empty())
@@ -62,12 +48,6 @@ int lock(const lock_request& asked, const common_arguments& common) {
                                 "and ~ at the beginning of a part",
                                 asked.name.empty() ? "\"\"" : asked.name),
                     bad_input);
-    const auto wait = asked.wait.empty() ? std::nullopt : parse_time(asked.wait);
-    if (!asked.wait.empty() && !wait.has_value())
-        return fail(fmt::format("--wait {}: expected a time, as 500ms, 10s or 1min", asked.wait),
-                    bad_input);
-    if (asked.tries && wait.has_value())
-        return fail(fmt::format("--wait {}: expected no --try beside it", asked.wait), bad_input);
     const auto times = read_lease_arguments(asked.lease);
     if (!times.has_value()) return fail(times.error(), bad_input);
     const auto store = read_store_arguments(common.store);
@@ -79,52 +59,21 @@ int lock(const lock_request& asked, const common_arguments& common) {
                                .grace = times->grace});
     const auto client = connection::open(*store, times->lease);
     if (!client.has_value()) return fail(client.error());
-    const auto until = coterie::saturating_add(coterie::steady_clock::now(),
-                                               wait.value_or(std::chrono::milliseconds::max()));
-    for (bool was_there = false;; was_there = true) {
-        const auto queue = client->read(queue_of(asked.name));
-        if (!queue.has_value()) {
-            // A store that was there may come again.
-            if (run.stopped().stop_requested()) return run.status();
-            if (!was_there || coterie::steady_clock::now() >= until) return fail(queue.error());
-            continue;
-        }
-        if (!queue->empty()) {
-            const std::string holder = holder_of(asked.name, *queue);
-            if (asked.tries) return fail(holder, not_had);
-            note(holder + "; waits for it");
-        }
-        const std::chrono::nanoseconds rest = std::max<std::chrono::nanoseconds>(
-            until - coterie::steady_clock::now(), std::chrono::nanoseconds(1));
-        const auto held = (*client)->lock(
-            asked.name, {.value = own_name(), .wait = asked.tries ? 0ns : rest}, run.stopped());
-        if (held.has_value()) {
-            const auto end = run.run(*held, held->token().value);
-            if (!end.has_value()) return run.status();
-            if (end->was_stopped)
-                return fail(asked.name + ": the lock was lost, and the command was stopped",
-                            was_lost);
-            return end->status;
-        }
-        switch (held.error()) {
-            case store_errc::cancelled: return run.status();
-            case store_errc::no_lease:
-            case store_errc::unavailable:
-                note(asked.name + ": the place in the queue was lost; waits again");
-                break;
-            case store_errc::timed_out:
-                return fail(asked.tries ? asked.name + ": another has it"
-                                        : fmt::format("{}: not to be had within {}", asked.name,
-                                                      text_of(*wait)),
-                            not_had);
-            default: return fail(client->explain(held.error()));
-        }
-    }
+    const auto held =
+        acquire(wanted_lock(asked.name, own_name(), *client, run), *times, *client, run);
+    if (!held.has_value()) return held.error();
+    const auto end = run.run(*held, held->token().value);
+    return end.has_value() ? status_after(*end, *held, asked.name + ": the lock was lost")
+                           : run.status();
 }
 
 }  // namespace
 
 void add_lease_arguments(CLI::App& command, lease_arguments& into) {
+    command.add_option("--wait", into.wait, "give up after this time; default never")
+        ->type_name("TIME")
+        ->check(examples::not_empty());
+    command.add_flag("--try", into.tries, "do not wait");
     command
         .add_option("--grace", into.grace,
                     "if the lock is lost, the program has so long to\n"
@@ -145,10 +94,6 @@ void add_lock(CLI::App& app, const common_arguments& common, tool& chosen) {
     const auto asked = std::make_shared<lock_request>();
     command->add_option("NAME", asked->name, "the lock, as jobs/nightly")->required();
     command->add_option("STRAY", asked->stray)->group("");
-    command->add_option("--wait", asked->wait, "give up after this time; default never")
-        ->type_name("TIME")
-        ->check(examples::not_empty());
-    command->add_flag("--try", asked->tries, "do not wait");
     add_lease_arguments(*command, asked->lease);
     command->footer(
         "  coordinate lock jobs/nightly -- ./backup.sh --all\n"
@@ -156,7 +101,7 @@ void add_lock(CLI::App& app, const common_arguments& common, tool& chosen) {
         "the\n"
         "name in COORDINATE_LOCK. The exit status is that of the program, or 75: another has the "
         "lock;\n"
-        "76: the lock was lost, and the program was stopped; 1: the store does not answer.\n");
+        "76: the lock was lost, and the program was stopped; 1: the store refuses or is silent.\n");
     command->callback(
         [&chosen, &common, asked] { chosen = [&common, asked] { return lock(*asked, common); }; });
 }

@@ -6,12 +6,12 @@
 //   coordinate lock nightly -- ./backup.sh
 
 #include <algorithm>
-#include <cstdlib>
+#include <cstddef>
 #include <iterator>
-#include <sstream>
 #include <string>
-#include <utility>
-#include <vector>
+#include <string_view>
+
+#include <unistd.h>
 
 #include <fmt/core.h>
 #include <CLI/CLI.hpp>
@@ -27,8 +27,9 @@ constexpr const char* examples_text =
     "One machine at a time, which is not the one that runs the others:\n"
     "  coordinate lock nightly --etcd 127.0.0.1:2379 -- ./backup.sh\n"
     "Instead of --etcd, --zookeeper or --raft, the environment can have COORDINATE_ETCD,\n"
-    "COORDINATE_ZOOKEEPER or COORDINATE_RAFT. `coordinate lock --help` shows what a command "
-    "takes.\n";
+    "COORDINATE_ZOOKEEPER or COORDINATE_RAFT. For etcd it can also have ETCDCTL_ENDPOINTS,\n"
+    "ETCDCTL_CACERT, ETCDCTL_CERT, ETCDCTL_KEY, ETCDCTL_USER and ETCDCTL_PASSWORD.\n"
+    "`coordinate lock --help` shows what a command takes.\n";
 
 void add_store_arguments(CLI::App& app, coordinate::store_arguments& into) {
     const auto add = [&](const char* name, auto& value, const char* type, const char* what) {
@@ -37,34 +38,31 @@ void add_store_arguments(CLI::App& app, coordinate::store_arguments& into) {
             ->type_name(type)
             ->check(examples::not_empty());
     };
-    add("--etcd", into.etcd, "HOST:PORT", "servers of etcd")
-        ->check(examples::no_octal_address())
-        ->delimiter(',')
-        ->allow_extra_args(false);
-    add("--zookeeper", into.zookeeper, "HOST:PORT", "servers of ZooKeeper")
-        ->check(examples::no_octal_address())
-        ->delimiter(',')
-        ->allow_extra_args(false);
-    add("--raft", into.raft, "HOST:PORT", "nodes of kv --engine raft --coordination")
-        ->check(examples::no_octal_address())
-        ->delimiter(',')
-        ->allow_extra_args(false);
-    add("--user", into.user, "NAME", "who asks, where the store has users");
+    const auto add_servers = [&](const char* name, auto& value, const char* what) {
+        add(name, value, "HOST:PORT", what)->allow_extra_args(false);
+    };
+    add_servers("--etcd,--endpoints", into.etcd, "servers of etcd, also with http:// or https://");
+    add_servers("--zookeeper", into.zookeeper, "servers of ZooKeeper, and a chroot: a:2181,b/app");
+    add_servers("--raft", into.raft, "nodes of kv --engine raft --coordination");
+    add("--user", into.user, "NAME", "who asks, where the store has users;\nalso NAME:PASSWORD");
     add("--password", into.password_file, "FILE", "the password of --user");
-    add("--key", into.key_file, "FILE", "the key of the cluster, with --raft");
+    add("--cacert", into.cacert_file, "FILE", "the CA that has signed the certificates of etcd");
+    add("--cert", into.cert_file, "FILE", "the certificate of this client, with --etcd");
+    add("--key", into.key_file, "FILE", "the key of --cert; with --raft, that of the cluster");
+    add("--marks", into.marks, "PREFIX",
+        "where this client writes its own keys; default\nCOORDINATE_MARKS, or coterie/clients/");
+    add("--locks", into.locks, "RECIPE",
+        "curator or kazoo: also exclude its locks, with\n--zookeeper")
+        ->check(examples::one_of({"own", "curator", "kazoo"}));
+    app.add_flag("--insecure-skip-tls-verify", into.skips_verification)->group("");
     app.add_flag("--memory", into.in_memory)->group("");  // for tests
 }
 
-/// Where the command line names no store, the environment may.
 void read_environment(coordinate::store_arguments& into) {
-    if (!into.etcd.empty() || !into.zookeeper.empty() || !into.raft.empty() || into.in_memory)
-        return;
-    for (const auto& [name, servers] : {std::pair("COORDINATE_ETCD", &into.etcd),
-                                        {"COORDINATE_ZOOKEEPER", &into.zookeeper},
-                                        {"COORDINATE_RAFT", &into.raft}}) {
-        const char* const value = std::getenv(name);
-        std::istringstream all(value == nullptr ? "" : value);
-        for (std::string server; std::getline(all, server, ',');) servers->push_back(server);
+    for (char** entry = environ; *entry != nullptr; ++entry) {
+        const std::string_view text = *entry;
+        if (const std::size_t equals = text.find('='); equals != text.npos)
+            into.environment.emplace(text.substr(0, equals), text.substr(equals + 1));
     }
 }
 

@@ -2,16 +2,19 @@
 #include "coordinate/runner.hpp"
 
 #include <chrono>
+#include <condition_variable>
 #include <csignal>
 #include <cstdint>
 #include <mutex>
 #include <optional>
 #include <semaphore>
 #include <stop_token>
+#include <string>
 
 #include <coterie/adapt/coordinator.hpp>
 #include <coterie/core/clock.hpp>
 
+#include "coordinate/connection.hpp"
 #include "coordinate/guard.hpp"
 #include "coordinate/signals.hpp"
 
@@ -58,6 +61,19 @@ void runner::wait(const coterie::adapt::holding& held) const {
     const std::stop_callback at_loss(held.lost(), [&] { wake.release(); });
     const std::stop_callback at_signal(stopped(), [&] { wake.release(); });
     wake.acquire();
+}
+
+void runner::pause(std::chrono::nanoseconds time) const {
+    std::unique_lock lock(mutex_);
+    std::condition_variable_any().wait_for(lock, stopped(), time, [] { return false; });
+}
+
+int status_after(const command_end& end, const coterie::adapt::holding& held,
+                 const std::string& loss) {
+    if (!end.was_stopped) return end.status;
+    return fail((end.is_guard_gone ? "the guard was killed" : loss) +
+                    ", and the command was stopped" + why_ended(held),
+                was_lost);
 }
 
 }  // namespace coordinate

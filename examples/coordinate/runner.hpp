@@ -3,10 +3,12 @@
 
 // What a process does while it holds something in a store: it runs a command (coordinate/guard.hpp), or it waits.
 
+#include <chrono>
 #include <cstdint>
 #include <mutex>
 #include <optional>
 #include <stop_token>
+#include <string>
 
 #include <coterie/adapt/coordinator.hpp>
 
@@ -31,6 +33,8 @@ public:
     std::optional<command_end> run(const coterie::adapt::holding& held, std::uint64_t number);
     /// Waits until `held` is lost, or stop is requested.
     void wait(const coterie::adapt::holding& held) const;
+    /// Waits so long, or until stop is requested.
+    void pause(std::chrono::nanoseconds time) const;
 
 private:
     void take(int signal);
@@ -42,5 +46,9 @@ private:
     std::stop_source stopped_;
     std::optional<signal_thread> signals_;  // last: it calls `take`
 };
+
+/// Returns the exit status after a command has ended. If it was stopped, it says why; `loss` is as "the lock was lost".
+[[nodiscard]] int status_after(const command_end& end, const coterie::adapt::holding& held,
+                               const std::string& loss);
 
 }  // namespace coordinate

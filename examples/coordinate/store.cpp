@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
 #include "coordinate/store.hpp"
 
-#include <algorithm>
-#include <cctype>
-#include <charconv>
-#include <cstddef>
-#include <cstdint>
-#include <cstdlib>
 #include <expected>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -20,6 +13,8 @@
 #include <coterie/coordination/client_options.hpp>
 
 #include "common/secret.hpp"
+#include "coordinate/credentials.hpp"
+#include "coordinate/endpoints.hpp"
 
 namespace coordinate {
 
@@ -30,19 +25,44 @@ auto refusal(fmt::format_string<Args...> text, Args&&... args) {
     return std::unexpected(fmt::format(text, std::forward<Args>(args)...));
 }
 
-/// HOST:PORT, with https:// before it where the kind of store knows that; the host of IPv6 stands in brackets.
-bool is_address(std::string_view kind, std::string_view text) {
-    constexpr std::string_view secure = "https://";
-    if (kind == "etcd" && text.starts_with(secure)) text.remove_prefix(secure.size());
-    const std::size_t colon = text.rfind(':');
-    if (colon == text.npos || colon == 0) return false;
-    const std::string_view host = text.substr(0, colon);
-    const bool is_v6 = host.front() == '[' && host.back() == ']' && host.size() > 2;
-    if (!is_v6 && host.find_first_of(":/[] \t") != host.npos) return false;
-    std::uint16_t port = 0;
-    const char* const end = text.data() + text.size();
-    const auto [rest, error] = std::from_chars(text.data() + colon + 1, end, port);
-    return error == std::errc() && rest == end && port != 0;
+/// A list of servers, and the option or the variable that gives it.
+struct named_store {
+    std::string kind, source, list;
+};
+
+/// Options come before COORDINATE_*, and those before the variable of etcdctl.
+std::vector<named_store> named_stores(const store_arguments& a) {
+    std::vector<named_store> named;
+    if (a.in_memory) named.push_back({"memory", "--memory", ""});
+    for (const auto& [kind, servers] :
+         {std::pair("etcd", &a.etcd), {"zookeeper", &a.zookeeper}, {"raft", &a.raft}})
+        if (!servers->empty())
+            named.push_back(
+                {kind, fmt::format("--{}", kind), fmt::to_string(fmt::join(*servers, ","))});
+    if (!named.empty()) return named;
+    const auto add = [&](const char* kind, const char* variable) {
+        if (!a.variable(variable).empty()) named.push_back({kind, variable, a.variable(variable)});
+    };
+    add("etcd", "COORDINATE_ETCD");
+    add("zookeeper", "COORDINATE_ZOOKEEPER");
+    add("raft", "COORDINATE_RAFT");
+    if (named.empty()) add("etcd", "ETCDCTL_ENDPOINTS");
+    return named;
+}
+
+/// Refuses an option that this kind of store would ignore.
+std::expected<void, std::string> check_options(const store_arguments& a, const std::string& kind) {
+    if (a.skips_verification) return refusal("--insecure-skip-tls-verify{}", always_verifies);
+    if (!a.key_file.empty() && kind != "raft" && kind != "etcd")
+        return refusal("--key {}: expected --etcd or --raft beside it", a.key_file);
+    for (const auto& [option, file] :
+         {std::pair("--cacert", &a.cacert_file), {"--cert", &a.cert_file}})
+        if (!file->empty() && kind != "etcd")
+            return refusal("{} {}: expected --etcd beside it; no other store is reached by TLS",
+                           option, *file);
+    if (!a.locks.empty() && kind != "zookeeper")
+        return refusal("--locks {}: expected --zookeeper beside it", a.locks);
+    return {};
 }
 
 [[maybe_unused]] link_or_error missing(const store_address& at, std::string_view library) {
@@ -52,38 +72,38 @@ bool is_address(std::string_view kind, std::string_view text) {
 
 }  // namespace
 
+std::string store_arguments::variable(const std::string& name) const {
+    const auto at = environment.find(name);
+    return at == environment.end() ? "" : at->second;
+}
+
 std::string store_address::text() const {
-    return servers.empty() ? "--" + kind : fmt::format("--{} {}", kind, fmt::join(servers, ","));
+    return servers.empty() ? "--" + kind
+                           : fmt::format("--{} {}{}", kind, fmt::join(servers, ","), chroot);
 }
 
 std::expected<store_address, std::string> read_store_arguments(const store_arguments& a) {
-    store_address at;
-    if (a.in_memory) at.kind = "memory";
-    for (const auto& [kind, servers] :
-         {std::pair("etcd", &a.etcd), {"zookeeper", &a.zookeeper}, {"raft", &a.raft}}) {
-        if (servers->empty()) continue;
-        if (!at.kind.empty())
-            return refusal("--{}: expected one store, not --{} too", kind, at.kind);
-        at.kind = kind;
-        at.servers = *servers;
-        for (const std::string& server : at.servers)
-            if (!is_address(kind, server))
-                return refusal("--{} {}: expected HOST:PORT, as 127.0.0.1:2379", kind, server);
-    }
-    if (at.kind.empty())
+    const std::vector<named_store> named = named_stores(a);
+    if (named.empty())
         return refusal("expected a store: --etcd, --zookeeper or --raft HOST:PORT,...");
-    if (a.user.empty() != a.password_file.empty())
-        return refusal("--{}: expected --{} too", a.user.empty() ? "password" : "user",
-                       a.user.empty() ? "user" : "password");
-    if (!a.user.empty() && at.kind == "raft")
-        return refusal("--user {}: expected --key FILE instead, with --raft", a.user);
-    if (!a.key_file.empty() && at.kind != "raft")
-        return refusal("--key {}: expected --raft beside it", a.key_file);
-    at.user = a.user;
-    auto password = examples::read_password(a.password_file);
-    if (!password.has_value()) return std::unexpected(std::move(password.error()));
-    at.password = *std::move(password);
-    if (!a.key_file.empty()) {
+    if (named.size() > 1)
+        return refusal("{}: expected one store, not {} too", named[1].source, named[0].source);
+    store_address at;
+    at.kind = named[0].kind;
+    if (!a.in_memory) {
+        auto found = parse_endpoints(at.kind, named[0].list);
+        if (!found.has_value()) return refusal("{} {}", named[0].source, found.error());
+        at.servers = std::move(found->servers);
+        at.chroot = std::move(found->chroot);
+    }
+    at.locks = a.locks;
+    at.marks = a.marks.empty() ? a.variable("COORDINATE_MARKS") : a.marks;
+    if (!at.marks.empty() && !at.marks.ends_with('/')) at.marks += '/';
+    auto checked = check_options(a, at.kind);
+    if (checked.has_value()) checked = read_user(a, at);
+    if (checked.has_value() && at.kind == "etcd") checked = read_tls(a, at);
+    if (!checked.has_value()) return std::unexpected(std::move(checked.error()));
+    if (!a.key_file.empty() && at.kind == "raft") {
         auto key = examples::read_secret("--key", a.key_file);
         if (!key.has_value()) return std::unexpected(std::move(key.error()));
         at.key = *std::move(key);
@@ -93,6 +113,7 @@ std::expected<store_address, std::string> read_store_arguments(const store_argum
 
 link_or_error connect(const store_address& at, coterie::coordination::client_options& options) {
     options.servers = at.servers;
+    if (!at.marks.empty()) options.marks = at.marks;
     if (at.kind == "memory") return connect_memory(at);
     if (at.kind == "etcd") return connect_etcd(at);
     if (at.kind == "zookeeper") return connect_zookeeper(at);

@@ -5,31 +5,50 @@
 
 #include <chrono>
 #include <expected>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include <coterie/adapt/http_transport.hpp>
 #include <coterie/adapt/store_link.hpp>
 #include <coterie/coordination/client_options.hpp>
 
 namespace coordinate {
 
-/// What the command line says of the store.
+/// What the command line and the environment say of the store.
 struct store_arguments {
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
-    std::vector<std::string> etcd{}, zookeeper{}, raft{};  ///< HOST:PORT
-    std::string user{};
+    std::vector<std::string> etcd{}, zookeeper{}, raft{};  ///< see coordinate/endpoints.hpp
+    std::string user{};                                    ///< NAME or NAME:PASSWORD
     std::string password_file{};
     std::string key_file{};
+    std::string cacert_file{};
+    std::string cert_file{};
+    std::string marks{};
+    std::string locks{};  ///< "own", "curator" or "kazoo"
+    std::map<std::string, std::string> environment{};
     // NOLINTEND(readability-redundant-member-init)
-    bool in_memory = false;  ///< of this process, for tests
+    bool in_memory = false;           ///< of this process, for tests
+    bool skips_verification = false;  ///< etcdctl's option, which is refused
+
+    /// Returns a variable of the environment. It is empty if it is not set.
+    [[nodiscard]] std::string variable(const std::string& name) const;
 };
+
+/// The end of the error for an option or a variable that turns the verification of certificates off.
+inline constexpr const char* always_verifies =
+    ": not supported; the certificate of a server is always verified. Give its CA by --cacert";
 
 /// A store that may be called.
 struct store_address {
     std::string kind;  ///< as the option names it: "etcd"
     std::vector<std::string> servers;
+    std::string chroot;
     std::string user, password, key;
+    coterie::adapt::http_security tls;
+    std::string marks;  ///< empty: the library's default
+    std::string locks;
 
     /// "--etcd 127.0.0.1:2379"
     [[nodiscard]] std::string text() const;

@@ -5,6 +5,9 @@
 #include <memory>
 #include <utility>
 
+#include <fmt/core.h>
+#include <fmt/ranges.h>
+
 #include <coterie/adapt/zookeeper.hpp>
 
 #include "coordinate/store.hpp"
@@ -13,6 +16,9 @@ namespace coordinate {
 
 link_or_error connect_zookeeper(const store_address& at) {
     coterie::adapt::zookeeper_options options;
+    options.servers = fmt::format("{}{}", fmt::join(at.servers, ","), at.chroot);
+    if (at.locks == "curator") options.locks = coterie::adapt::zookeeper_locks::curator;
+    if (at.locks == "kazoo") options.locks = coterie::adapt::zookeeper_locks::kazoo;
     if (!at.user.empty()) options.login = at.user + ':' + at.password;
     return std::make_unique<coterie::adapt::zookeeper_link>(std::move(options));
 }

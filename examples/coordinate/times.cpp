@@ -48,6 +48,12 @@ std::string text_of(milliseconds time) {
 }
 
 std::expected<lease_times, std::string> read_lease_arguments(const lease_arguments& a) {
+    const auto wait = a.tries ? 0ms : parse_time(a.wait);
+    if (!a.wait.empty() && !wait.has_value())
+        return std::unexpected(
+            fmt::format("--wait {}: expected a time, as 500ms, 10s or 1min", a.wait));
+    if (!a.wait.empty() && a.tries)
+        return std::unexpected(fmt::format("--wait {}: expected no --try beside it", a.wait));
     const auto grace = parse_time(a.grace);
     if (!grace.has_value() || *grace > 1h)
         return std::unexpected(
@@ -63,7 +69,8 @@ std::expected<lease_times, std::string> read_lease_arguments(const lease_argumen
             fmt::format("--ttl {}: expected {} or more, so that a command with --grace {} has "
                         "stopped before the lease ends",
                         a.ttl, text_of(needed), text_of(*grace)));
-    return lease_times{.lease = {.ttl = *ttl, .stop_time = *grace + stop_margin}, .grace = *grace};
+    return lease_times{
+        .lease = {.ttl = *ttl, .stop_time = *grace + stop_margin}, .grace = *grace, .wait = wait};
 }
 
 }  // namespace coordinate

@@ -22,15 +22,19 @@ namespace coordinate {
 struct lease_arguments {
     std::string ttl;  ///< empty: as `grace` needs it, but not below 10 s
     std::string grace = "2s";
+    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
+    std::string wait{};  ///< empty: without end
+    bool tries = false;
 };
 
 /// What a command needs to be gone, besides its grace: until the guard wakes up, and until the kernel has ended all processes.
 inline constexpr std::chrono::milliseconds stop_margin{1000};
 
-/// The lease, and the grace. Errors: a line that names the argument, and what was expected.
+/// The lease, the grace and the wait. Errors: a line that names the argument, and what was expected.
 struct lease_times {
     coterie::coordination::lease_options lease;
     std::chrono::milliseconds grace{};
+    std::optional<std::chrono::milliseconds> wait;  ///< nothing: without end
 };
 [[nodiscard]] std::expected<lease_times, std::string> read_lease_arguments(
     const lease_arguments& a);

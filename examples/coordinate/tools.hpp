@@ -24,7 +24,7 @@ struct common_arguments {
     bool has_command = false;          ///< there was a --
 };
 
-/// Adds --grace and --ttl.
+/// Adds --wait, --try, --grace and --ttl.
 void add_lease_arguments(CLI::App& command, lease_arguments& into);
 
 /// Each adds a command. `chosen` becomes what it does, if it was called. `common` must outlive that.

@@ -3,16 +3,21 @@
 // `coordinate worker-id`: a number that no other process has, for makers of Snowflakes.
 
 #include <algorithm>
+#include <charconv>
+#include <chrono>
 #include <cstdint>
 #include <cstdio>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <fmt/core.h>
 #include <CLI/CLI.hpp>
 
+#include <coterie/adapt/coordinator.hpp>
 #include <coterie/coordination/lock.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
@@ -20,6 +25,7 @@
 
 #include "common/arguments.hpp"
 #include "common/program.hpp"
+#include "coordinate/acquire.hpp"
 #include "coordinate/connection.hpp"
 #include "coordinate/guard.hpp"
 #include "coordinate/runner.hpp"
@@ -41,10 +47,63 @@ struct worker_request {
     std::vector<std::string> stray;
 };
 
-/// How many of the ids are taken.
-std::uint64_t count_taken(const std::vector<key_value>& keys) {
-    return static_cast<std::uint64_t>(
-        std::ranges::count_if(keys, [](const key_value& k) { return k.key.ends_with(".holder"); }));
+/// Returns whether every id below --count has a holder.
+bool are_all_taken(const worker_request& asked, const std::vector<key_value>& keys) {
+    const auto taken = std::ranges::count_if(keys, [&](const key_value& k) {
+        const char* const begin = k.key.data() + std::min(k.key.size(), asked.folder.size() + 1);
+        std::uint64_t worker = 0;
+        const char* const rest = std::from_chars(begin, k.key.data() + k.key.size(), worker).ptr;
+        return rest != begin && std::string_view(rest) == ".holder" && worker < asked.count;
+    });
+    return static_cast<std::uint64_t>(taken) >= asked.count;
+}
+
+/// Waits for a worker id. Errors: the exit status.
+std::expected<coterie::adapt::holding, int> acquire_id(const worker_request& asked,
+                                                       const lease_times& times,
+                                                       const connection& client,
+                                                       const runner& run) {
+    const std::string all_taken = fmt::format("all {} ids are taken", asked.count);
+    std::vector<key_value> before;
+    const wanted id{
+        .name = asked.folder,
+        .range = all_below(asked.folder + '/'),
+        .find_holder =
+            [&](const wanted::keys& keys) {
+                before = keys;
+                return are_all_taken(asked, keys) ? std::optional(all_taken) : std::nullopt;
+            },
+        .announce =
+            [&](const wanted::keys&) {
+                note(fmt::format("{}: {}; waits for one", asked.folder, all_taken));
+            },
+        .take =
+            [&](std::chrono::nanoseconds wait) {
+                worker_options options{.folder = asked.folder,
+                                       .count = asked.count,
+                                       .value = own_name(),
+                                       .wait = wait};
+                auto held = client->claim_worker(options, run.stopped());
+                if (held.has_value() || held.error() != store_errc::timed_out || wait.count() > 0)
+                    return held;
+                // An id that was just given back rests for the clock error, although nobody has it.
+                const auto keys = client->read(all_below(asked.folder + '/'));
+                if (!keys.has_value()) return wanted::attempt(std::unexpected(keys.error()));
+                if (are_all_taken(asked, *keys)) return held;
+                options.wait = 2 * options.max_clock_error;
+                return client->claim_worker(options, run.stopped());
+            }};
+    auto held = acquire(id, times, client, run);
+    if (!held.has_value()) return held;
+    // The record of an id keeps the next holder away from the last one. If somebody has removed the record during the
+    // wait, the last holder's command needs time to stop.
+    const std::string record = fmt::format("{}/{}", asked.folder, held->acquired().worker);
+    if (const auto old = std::ranges::find(before, record, &key_value::key); old != before.end()) {
+        const auto found = client.read({.key = record});
+        if (!found.has_value() || found->empty() || found->front().created != old->created)
+            run.pause(times.lease.stop_time);
+    }
+    return held;
 }
 
 int claim(const worker_request& asked, const common_arguments& common) {
@@ -70,29 +129,18 @@ int claim(const worker_request& asked, const common_arguments& common) {
     runner run(command);
     const auto client = connection::open(*store, times->lease);
     if (!client.has_value()) return fail(client.error());
-    const auto known = client->read(all_below(asked.folder + '/'));
-    if (!known.has_value()) return fail(known.error());
-    if (count_taken(*known) >= asked.count)
-        note(fmt::format("{}: all {} ids are taken; waits for one", asked.folder, asked.count));
-    const auto held = (*client)->claim_worker(
-        {.folder = asked.folder, .count = asked.count, .value = own_name()}, run.stopped());
-    if (!held.has_value())
-        return held.error() == store_errc::cancelled ? run.status()
-                                                     : fail(client->explain(held.error()));
+    const auto held = acquire_id(asked, *times, *client, run);
+    if (!held.has_value()) return held.error();
     const std::uint64_t worker = held->acquired().worker;
+    const std::string loss = fmt::format("worker id {} was lost", worker);
     if (command) {
         const auto end = run.run(*held, worker);
-        if (!end.has_value()) return run.status();
-        if (!end->was_stopped) return end->status;
-        return fail(fmt::format("worker id {} was lost, and the command was stopped", worker),
-                    was_lost);
+        return end.has_value() ? status_after(*end, *held, loss) : run.status();
     }
     fmt::print("{}\n", worker);
     std::fflush(stdout);
     run.wait(*held);
-    return run.stopped().stop_requested()
-               ? run.status()
-               : fail(fmt::format("worker id {} was lost", worker), was_lost);
+    return run.stopped().stop_requested() ? run.status() : fail(loss + why_ended(*held), was_lost);
 }
 
 }  // namespace

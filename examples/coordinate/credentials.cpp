@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: BSL-1.0
+#include "coordinate/credentials.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <expected>
+#include <filesystem>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include "common/file.hpp"
+#include "common/secret.hpp"
+#include "coordinate/store.hpp"
+
+namespace coordinate {
+
+namespace {
+
+/// A value, and the name of the option or the variable that it comes from.
+struct setting {
+    std::string source;
+    std::string value;
+};
+
+setting option_or_variable(const store_arguments& a, const char* option, const std::string& value,
+                           const char* variable) {
+    if (!value.empty() || a.variable(variable).empty()) return {option, value};
+    return {variable, a.variable(variable)};
+}
+
+/// With etcdctl, --password is the password itself. So an error repeats it only if it looks like a path.
+std::expected<std::string, std::string> read_password_file(const std::string& path) {
+    std::error_code error;
+    const bool is_path = path.starts_with('/') || std::filesystem::exists(path, error) ||
+                         std::filesystem::exists(std::filesystem::path(path).parent_path(), error);
+    if (is_path) return examples::read_password(path);
+    return std::unexpected(
+        "--password: no such file; expected a file that has the password, or --user NAME:PASSWORD");
+}
+
+/// Reads a variable as etcdctl reads a boolean. Errors: it is neither true nor false.
+std::expected<bool, std::string> read_switch(const store_arguments& a, const std::string& variable,
+                                             bool usual) {
+    using words = std::set<std::string_view>;
+    const std::string value = a.variable(variable);
+    if (value.empty()) return usual;
+    if (words{"1", "t", "T", "true", "True", "TRUE"}.contains(value)) return true;
+    if (words{"0", "f", "F", "false", "False", "FALSE"}.contains(value)) return false;
+    return std::unexpected(variable + ' ' + value + ": expected true or false");
+}
+
+/// Returns what is wrong with a PEM file that must have a block of this kind, or nothing.
+std::optional<std::string> find_bad_pem(const setting& file, const std::string& block) {
+    if (file.value.empty()) return std::nullopt;
+    const std::string name = file.source + ' ' + file.value;
+    // Each new connection reads the file again, so a pipe does not do.
+    std::error_code error;
+    const auto text = std::filesystem::is_regular_file(file.value, error)
+                          ? examples::read_file(file.value)
+                          : std::nullopt;
+    if (!text.has_value()) return name + ": expected a file that can be read";
+    if (!text->contains(block + "-----"))
+        return name + ": expected a PEM file in ASCII or UTF-8, with a " + block;
+    if (block == "PRIVATE KEY" &&
+        (text->contains("ENCRYPTED PRIVATE KEY") || text->contains("4,ENCRYPTED")))
+        return name + ": expected a key without a passphrase";
+    return std::nullopt;
+}
+
+}  // namespace
+
+std::expected<void, std::string> read_user(const store_arguments& a, store_address& at) {
+    const bool is_etcd = at.kind == "etcd";
+    const setting user = is_etcd ? option_or_variable(a, "--user", a.user, "ETCDCTL_USER")
+                                 : setting{"--user", a.user};
+    if (user.value.empty()) {
+        if (a.password_file.empty()) return {};
+        return std::unexpected("--password: expected --user too");
+    }
+    const std::size_t colon = user.value.find(':');
+    if (at.kind == "raft")
+        return std::unexpected("--user " + user.value.substr(0, colon) +
+                               ": expected --key FILE instead, with --raft");
+    // As with etcdctl, a name may have a colon if the password is given beside it, by the same means.
+    const std::string variable = is_etcd ? a.variable("ETCDCTL_PASSWORD") : "";
+    const bool is_whole = a.user.empty() ? !variable.empty() : !a.password_file.empty();
+    at.user = is_whole ? user.value : user.value.substr(0, colon);
+    at.password = is_whole || colon == std::string::npos ? variable : user.value.substr(colon + 1);
+    if (!a.password_file.empty()) {
+        auto password = read_password_file(a.password_file);
+        if (!password.has_value()) return std::unexpected(std::move(password.error()));
+        at.password = *std::move(password);
+    }
+    if (at.user.empty()) return std::unexpected(user.source + ": expected a name before the colon");
+    if (at.password.empty())
+        return std::unexpected(user.source + (a.user.empty() ? ": expected ETCDCTL_PASSWORD too"
+                                                             : ": expected --password too"));
+    return {};
+}
+
+std::expected<void, std::string> read_tls(const store_arguments& a, store_address& at) {
+    const auto is_plain = [](const std::string& server) { return server.starts_with("http://"); };
+    const bool has_options = !a.cacert_file.empty() || !a.cert_file.empty() || !a.key_file.empty();
+    // With etcdctl, http:// also overrides the variables.
+    if (!has_options && std::ranges::all_of(at.servers, is_plain)) return {};
+
+    const setting authorities = option_or_variable(a, "--cacert", a.cacert_file, "ETCDCTL_CACERT");
+    const setting certificate = option_or_variable(a, "--cert", a.cert_file, "ETCDCTL_CERT");
+    const setting key = option_or_variable(a, "--key", a.key_file, "ETCDCTL_KEY");
+    if (certificate.value.empty() != key.value.empty()) {
+        const setting& given = key.value.empty() ? certificate : key;
+        return std::unexpected(
+            given.source + ' ' + given.value +
+            (key.value.empty() ? ": expected --key too" : ": expected --cert too"));
+    }
+    for (const auto& bad :
+         {find_bad_pem(authorities, "CERTIFICATE"), find_bad_pem(certificate, "CERTIFICATE"),
+          find_bad_pem(key, "PRIVATE KEY")})
+        if (bad.has_value()) return std::unexpected(*bad);
+    at.tls = {.authorities = authorities.value, .certificate = certificate.value, .key = key.value};
+
+    const auto may_be_plain = read_switch(a, "ETCDCTL_INSECURE_TRANSPORT", true);
+    if (!may_be_plain.has_value()) return std::unexpected(may_be_plain.error());
+    const bool needs_tls = !*may_be_plain || !authorities.value.empty() || !key.value.empty();
+    for (std::string& server : at.servers) {
+        if (needs_tls && is_plain(server))
+            return std::unexpected(server + ": expected https://, since TLS is asked for");
+        if (needs_tls && !server.contains("://")) server.insert(0, "https://");
+    }
+    if (std::ranges::none_of(
+            at.servers, [](const std::string& server) { return server.starts_with("https://"); }))
+        return {};
+    const std::string skip = "ETCDCTL_INSECURE_SKIP_TLS_VERIFY";
+    const auto skips = read_switch(a, skip, false);
+    if (!skips.has_value()) return std::unexpected(skips.error());
+    if (*skips) return std::unexpected(skip + always_verifies);
+    return {};
+}
+
+}  // namespace coordinate
