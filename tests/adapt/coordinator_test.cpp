@@ -94,3 +94,20 @@ TEST_CASE("a store that cannot be reached keeps nobody waiting for ever", "[conc
     stop.request_stop();
     CHECK(c.lock("door", {}, stop.get_token()).error() == store_errc::cancelled);
 }
+
+TEST_CASE("a thread gets the reason of its last error, and a holding the event that ended it") {
+    adapt::memory_store store({.limits = {.max_ttl = 1s}});
+    coordinator c(store.connect(), {.lease = {.stop_time = 3s}});
+    CHECK(c.lock("door").error() == store_errc::misconfigured);
+    CHECK(coordinator::reason().contains("stop_time"));
+    CHECK(std::async(std::launch::async, coordinator::reason).get().empty());
+    CHECK(c.lock("~").error() == store_errc::invalid);
+    CHECK(coordinator::reason().empty());
+
+    const auto here = c.keep("here", "");
+    std::promise<void> has_ended;
+    const std::stop_callback tell(here.lost(), [&] { has_ended.set_value(); });
+    has_ended.get_future().wait();
+    CHECK(here.ended()->error == store_errc::misconfigured);
+    CHECK(c.watch({"key"}, [](const client_event&) {}).ended() == nullptr);
+}

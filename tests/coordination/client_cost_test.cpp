@@ -18,7 +18,7 @@
 using namespace coterie;
 using namespace coterie::test;
 
-TEST_CASE("a lock goes to its next holder by two requests, whoever else waits") {
+TEST_CASE("a lock goes to its next holder by three requests, whoever else waits") {
     for (const std::size_t count : {3U, 100U}) {
         one_store s(count);
         std::vector<std::uint64_t> numbers;
@@ -33,7 +33,8 @@ TEST_CASE("a lock goes to its next holder by two requests, whoever else waits") 
         }
         std::printf("%3zu clients: %llu requests for each hand-over\n", count,
                     static_cast<unsigned long long>(most));
-        CHECK(most == 2);  // one gives the lock back, the other looks whether it is next
+        // One gives the lock back. The other looks whether it is next, and reads its own place.
+        CHECK(most == 3);
     }
 }
 

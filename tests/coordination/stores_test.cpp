@@ -15,4 +15,7 @@ TEST_CASE("the stores of this library do what every store must") {
     SECTION("locks") { check_lock(b); }
     SECTION("lost holders") { check_lost_holder(b); }
     SECTION("transactions") { check_transactions(b); }
+    test::foreign_client other = b.operator_client();
+    SECTION("keys of another program") { check_foreign_writer(b, other); }
+    SECTION("keys that an operator removes") { check_removed_keys(b, other); }
 }

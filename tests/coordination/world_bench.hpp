@@ -73,6 +73,27 @@ public:
     }
     void kill(const std::string& name) override { world_.crash(id(name)); }
 
+    /// Adds a client that changes keys as an operator does.
+    foreign_client operator_client() {
+        add("operator");
+        const auto change = [this](const coordination::transaction& t) {
+            wait_for("operator", commit("operator", t), event::kind::committed);
+        };
+        const auto erase_below = [this, change](const std::string& prefix) {
+            const auto read = begin("operator", [&](client& c, steady_time now, auto& out) {
+                return c.read(coordination::all_below(prefix), now, out);
+            });
+            coordination::transaction all;
+            for (const auto& k : wait_for("operator", read, event::kind::listed).keys)
+                all.then.push_back(coordination::erase(k.key));
+            change(all);
+        };
+        return {.put =
+                    [change](const std::string& key, const std::string& value) {
+                        change({.then = {coordination::put(key, value)}});
+                    },
+                .erase_below = erase_below};
+    }
     /// The same, and forgets them.
     std::vector<event> take_events(const std::string& name) {
         return std::exchange(events_[name], {});

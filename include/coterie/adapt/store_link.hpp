@@ -24,7 +24,10 @@ namespace coterie::inline v0::adapt {
 ///
 /// It answers all requests of coordination/request.hpp. It repeats nothing: the client does. If a request fails on the
 /// way, the answer is `unavailable` if the store has certainly not done it. It is `no_answer` if the store may have
-/// done it. The link may also leave a request without an answer.
+/// done it. The link may also leave a request without an answer. Each other error is final, with a `reason`.
+///
+/// A renewal succeeds only with proof that a quorum stands behind it. A poll fails when its connection breaks, since
+/// the store may come back from a backup.
 class store_link {
 public:
     using message = coordination::store_message;

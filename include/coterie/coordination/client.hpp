@@ -112,7 +112,8 @@ public:
         if (options.find_bad() != nullptr)
             return answer({.what = event::failed, .error = store_errc::invalid}, out);
         set_wall(wall, now);
-        return begin(detail::worker_task(std::move(options), rng(random_())), now, out);
+        const detail::wait_limit limit(options.wait, session_.options(), now);
+        return begin(detail::worker_task(std::move(options), limit, rng(random_())), now, out);
     }
     /// Tells the client the wall time. A holder of a worker id calls it from time to time, for example at each
     /// `extended`. Otherwise, if the client ends without giving the worker id back, the id stays unused for longer: by
@@ -121,7 +122,7 @@ public:
         wall_ = {.offset = wall.time_since_epoch() - now.time_since_epoch(), .told_at = now};
     }
     /// Watches a range of keys: first all keys, as `listed`, and then each change, as `changed`. With `after`, it
-    /// begins with the changes since that revision.
+    /// begins with the changes since that revision. After a restore all keys come again, with `is_restored`.
     std::uint64_t watch(key_range keys, std::uint64_t after, steady_time now, output& out);
     /// Reads all keys of a range. The event is `listed` or `failed`.
     std::uint64_t read(key_range keys, steady_time now, output& out);
@@ -229,11 +230,8 @@ inline std::uint64_t client::lock_all(std::vector<std::string> names, lock_optio
                                       steady_time now, output& out) {
     if (names.empty() || !std::ranges::all_of(names, is_lock_name))
         return answer({.what = event::failed, .error = store_errc::invalid}, out);
-    // Who does not want to wait gives the store time for two servers.
-    const client_options& o = session_.options();
-    const auto patience =
-        options.wait.count() > 0 || o.patience > o.timeout / 2 ? o.timeout : 2 * o.patience;
-    return begin(detail::lock_task(std::move(names), std::move(options), patience, now), now, out);
+    const detail::wait_limit limit(options.wait, session_.options(), now);
+    return begin(detail::lock_task(std::move(names), std::move(options.value), limit), now, out);
 }
 
 inline std::uint64_t client::watch(key_range keys, std::uint64_t after, steady_time now,
@@ -370,7 +368,12 @@ inline void client::take(session_result& r, steady_time now, output& out) {
     if (at == tasks_.end()) return;
     if (std::holds_alternative<single_request>(at->second.what)) return tell_result(at, r, out);
     // The answer to a question that it has dropped may be among the results.
-    if (r.question == 0 || r.question == at->second.question) with(at, now, out, tell);
+    if (r.question == 0 || r.question == at->second.question)
+        with(at, now, out, tell);
+    else
+        with(at, now, out, [&r](auto& t, const detail::task_context& c) {
+            if constexpr (requires { t.take_held(r, c); }) t.take_held(r, c);
+        });
 }
 
 inline void client::tell_result(entries::iterator at, session_result& r, output& out) {
@@ -380,7 +383,8 @@ inline void client::tell_result(entries::iterator at, session_result& r, output&
                    .is_last = true,
                    .error = r.answer.error,
                    .revision = r.answer.revision,
-                   .keys = std::move(r.answer.keys)};
+                   .keys = std::move(r.answer.keys),
+                   .reason = std::move(r.answer.reason)};
     if (r.answer.error == store_errc::refused) e.what = event::refused;
     if (r.answer.error == store_errc::none)
         e.what = r.what == request_kind::commit ? event::committed

@@ -3,12 +3,14 @@
 
 // The events of a client of a store (coordination/client.hpp).
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <coterie/coordination/client_options.hpp>
 #include <coterie/coordination/fencing_token.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/session.hpp>
@@ -21,7 +23,7 @@ namespace coterie::inline v0::coordination {
 /// What a client of a store tells its application.
 enum class client_event_kind : std::uint8_t {
     acquired,   ///< this client has the lock, the leadership or the worker id; see `token`
-    lost,       ///< the lease has ended, and with it the lock or the wait for it; stop at once
+    lost,       ///< the lease or the key is gone, and with it the lock or the wait; stop at once
     released,   ///< the lock was given back, or the wait for it was ended
     timed_out,  ///< others had the lock for all of `wait`; try later
     committed,  ///< the transaction was done, once, and made `revision`
@@ -91,6 +93,34 @@ struct wall_guess {
     }
 };
 
+/// Returns the event for a response with an error.
+[[nodiscard]] inline client_event failure(const reply& a) {
+    return {.what = client_event::failed, .error = a.error, .reason = a.reason};
+}
+
+/// The deadlines of a wait for a lock or a worker id.
+struct wait_limit {
+    /// A caller who does not wait for others gives the store the time for two servers.
+    wait_limit(std::chrono::nanoseconds wait, const client_options& o, steady_time now)
+        : waits(wait.count() > 0),
+          is_long(!waits || wait >= o.patience),
+          until(saturating_add(now, waits                        ? wait
+                                    : o.patience > o.timeout / 2 ? o.timeout
+                                                                 : 2 * o.patience)),
+          lease_until(std::min(until, saturating_add(now, o.timeout))) {}
+
+    /// Returns the event at `until`. A store that had time to respond and named no other holder is unavailable.
+    [[nodiscard]] client_event end(bool has_lease, bool has_waited) const {
+        if (has_lease && (has_waited || !is_long)) return {.what = client_event::timed_out};
+        return {.what = client_event::failed, .error = store_errc::unavailable};
+    }
+
+    bool waits;
+    bool is_long;
+    steady_time until;
+    steady_time lease_until;
+};
+
 /// What a task of a client may use while it is called.
 struct task_context {
     session& store;
@@ -105,9 +135,17 @@ struct task_context {
         e.is_last = e.is_last || e.what == client_event::lost || e.what == client_event::released ||
                     e.what == client_event::timed_out || e.what == client_event::refused ||
                     e.what == client_event::failed;
+        if (e.reason.empty() &&
+            (e.what == client_event::lost || e.error == store_errc::unavailable))
+            e.reason = store.reason();
         events.push_back({std::move(e)});
     }
-    void ask(request q) const { question = store.ask(number, std::move(q), now); }
+    /// A poll can fail with `no_answer`. The task then reads again before it polls.
+    [[nodiscard]] std::uint64_t send(request q) const {
+        return q.what == request_kind::poll ? store.poll_once(number, std::move(q), now)
+                                            : store.ask(number, std::move(q), now);
+    }
+    void ask(request q) const { question = send(std::move(q)); }
     void commit(transaction t) const { store.commit(number, std::move(t), now); }
     void give_back(transaction t) const { store.give_back(number, std::move(t), now); }
     void drop() const { store.drop(std::exchange(question, 0)); }

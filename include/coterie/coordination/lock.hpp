@@ -4,6 +4,7 @@
 // Locks, for `client::lock`. A client that wants a lock puts a key into the folder of the lock: its place in the queue.
 // The first place has the lock. Each other client watches the place before its own, so that a lock that is given back
 // wakes one client. The fencing token is the revision that made the place. All places of a client end with its lease.
+// The holder watches its own place, and a waiter reads its own before it acquires, since an operator may remove them.
 //
 // Source: Hunt et al., "ZooKeeper: Wait-free coordination for Internet-scale systems", 2010, section 2.4 (locks without
 // herd effect).
@@ -19,6 +20,7 @@
 #include <vector>
 
 #include <coterie/coordination/client_event.hpp>
+#include <coterie/coordination/detail/held_keys.hpp>
 #include <coterie/coordination/lease.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/session.hpp>
@@ -58,12 +60,8 @@ namespace detail {
 /// One client's way through the queues of one lock, or of several in the order of their names.
 class lock_task {
 public:
-    /// The store has `patience` to grant a lease, and with options.wait = 0 to answer at all.
-    lock_task(std::vector<std::string> names, lock_options options,
-              std::chrono::nanoseconds patience, steady_time now)
-        : options_(std::move(options)),
-          until_(saturating_add(now, waits() ? options_.wait : patience)),
-          lease_until_(std::min(until_, saturating_add(now, patience))) {
+    lock_task(std::vector<std::string> names, std::string value, const wait_limit& limit)
+        : value_(std::move(value)), limit_(limit) {
         std::ranges::sort(names);
         for (std::string& name : names)
             if (places_.empty() || places_.back().name != name)
@@ -74,18 +72,25 @@ public:
     void advance(const task_context& c) {
         const lease& own = c.store.own();
         if (lease_ != 0 && own.number() != lease_) return lose(c);
+        if (step_ == step::stopping && stopped_at_ <= c.now) return give_places_back(c);
         if (is_ending()) return;
-        if (step_ == step::outside && lease_until_ <= c.now && !own.is_held(c.now))
-            return leave({client_event::failed, store_errc::unavailable}, c);
-        if (step_ != step::held && until_ <= c.now) return leave({client_event::timed_out}, c);
+        if (is_held()) return held_.advance(c);
+        const bool has_lease = step_ != step::outside || own.is_held(c.now);
+        if ((has_lease ? limit_.until : limit_.lease_until) <= c.now)
+            return leave(limit_.end(has_lease, !before_.empty()), c);
         if (step_ != step::outside) return;
-        if (!own.is_held(c.now)) return c.store.want_lease(c.now);
+        if (!has_lease) return c.store.want_lease(c.now);
         lease_ = own.number();
+        highest_ = c.store.highest_revision();
         enter(c);
     }
     void take(const session_result& r, const task_context& c);
+    /// Takes a response about the places of a holder.
+    void take_held(const session_result& r, const task_context& c) {
+        if (std::optional<client_event> lost = held_.take(r, c)) leave(*std::move(lost), c);
+    }
     /// Gives the lock back, or the wait up.
-    void stop(const task_context& c) { leave({client_event::released}, c); }
+    void stop(const task_context& c) { leave({.what = client_event::released}, c); }
 
     [[nodiscard]] bool is_done() const noexcept { return step_ == step::done; }
     /// Whether the locks are held.
@@ -95,8 +100,9 @@ public:
         for (const place& p : places_) t.when.push_back({.key = p.key, .modified = p.created});
     }
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
-        if (is_held() || is_ending()) return std::nullopt;
-        return step_ == step::outside ? lease_until_ : until_;
+        if (step_ == step::stopping) return stopped_at_;
+        if (is_held() || is_ending()) return held_.due();
+        return step_ == step::outside ? limit_.lease_until : limit_.until;
     }
 
 private:
@@ -105,7 +111,9 @@ private:
         entering,
         looking,
         waiting,
+        checking,
         held,
+        stopping,
         leaving,
         done
     };
@@ -113,17 +121,15 @@ private:
         std::string name;
         std::string key{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
         std::uint64_t created = 0;
+        std::uint64_t seen = 0;  // The place still existed at this revision.
     };
 
-    [[nodiscard]] bool waits() const noexcept { return options_.wait.count() > 0; }
-    [[nodiscard]] bool is_ending() const noexcept {
-        return wants_out_ || step_ == step::leaving || step_ == step::done;
-    }
+    [[nodiscard]] bool is_ending() const noexcept { return wants_out_ || step_ > step::held; }
     void enter(const task_context& c) {
         place& p = places_[at_];
         p.key = queue_of(p.name).key + std::to_string(lease_) + '.' + std::to_string(c.number);
         step_ = step::entering;
-        c.commit({.then = {put(p.key, options_.value, own_lease)}});
+        c.commit({.then = {put(p.key, value_, own_lease)}});
     }
     void look(const task_context& c) {
         step_ = step::looking;
@@ -135,69 +141,97 @@ private:
         step_ = step::waiting;
         c.ask({.what = request_kind::poll, .revision = seen_, .keys = {.key = before_}});
     }
-    /// Why it ends.
-    struct reason {
-        client_event::kind what{};
-        store_errc error{};
-    };
-    void leave(reason why, const task_context& c);
+    void leave(client_event why, const task_context& c);
     void give_places_back(const task_context& c);
+    void tell_why(const task_context& c) {
+        if (!std::exchange(is_told_, true)) c.tell(why_);
+    }
     void finish(const task_context& c) {
         step_ = step::done;
-        if (!std::exchange(is_told_, true)) c.tell({.what = why_.what, .error = why_.error});
+        tell_why(c);
     }
     void lose(const task_context& c) {
         c.drop();
+        held_.clear(c);
         c.store.take_back(c.number);
-        if (!is_ending()) why_ = {client_event::lost};
+        if (!is_ending()) why_ = {.what = client_event::lost};
         finish(c);
     }
-    void pass(const task_context& c);
+    void pass(std::uint64_t revision, const task_context& c);
+    void check(const task_context& c);
 
-    lock_options options_;
-    steady_time until_;
-    steady_time lease_until_;
+    std::string value_;
+    wait_limit limit_;
     std::vector<place> places_;
-    std::size_t at_ = 0;       // the place that it waits in
-    std::uint64_t lease_ = 0;  // that the places have
+    std::size_t at_ = 0;         // the place that it waits in, or checks
+    std::uint64_t lease_ = 0;    // that the places have
+    std::uint64_t highest_ = 0;  // The store had reached this revision before the first place.
     step step_ = step::outside;
     std::string before_;      // the place before, which it waits for
     std::uint64_t seen_ = 0;  // the revision up to which it has seen that one
+    held_keys held_;
+    steady_time stopped_at_;
     bool wants_out_ = false;  // as soon as it knows whether it has a place
     bool is_told_ = false;    // that it ends
-    reason why_;
+    client_event why_;
 };
 
-/// Who has waited for long enough is told at once. Others are told when nothing of theirs is left in the queue.
-inline void lock_task::leave(reason why, const task_context& c) {
+/// Who has lost or has waited for long enough is told at once. Others are told when nothing of theirs is left in the
+/// queue.
+inline void lock_task::leave(client_event why, const task_context& c) {
     if (is_ending()) return;
-    why_ = why;
+    why_ = std::move(why);
     c.drop();
-    if (step_ == step::entering && !c.store.take_back(c.number))
+    held_.clear(c);
+    if (why_.what == client_event::lost && is_held()) {
+        // The holder has its time to stop before its other locks are free.
+        step_ = step::stopping;
+        stopped_at_ = saturating_add(c.now, c.store.options().lease.stop_time);
+    } else if (step_ == step::entering && !c.store.take_back(c.number)) {
         wants_out_ = true;
-    else
+    } else {
         give_places_back(c);
-    if (why.what == client_event::timed_out && !std::exchange(is_told_, true))
-        c.tell({.what = why.what});
+    }
+    if (why_.what == client_event::timed_out || why_.what == client_event::lost ||
+        why_.error == store_errc::unavailable)
+        tell_why(c);
 }
 
 /// Names of places come once. So it does no harm to remove them twice.
 inline void lock_task::give_places_back(const task_context& c) {
+    constexpr std::size_t most = 100;  // A transaction of etcd takes 128 changes.
     transaction all;
-    for (const place& p : places_)
-        if (p.created != 0) all.then.push_back(erase(p.key));
+    for (; !places_.empty() && all.then.size() < most; places_.pop_back())
+        if (places_.back().created != 0) all.then.push_back(erase(places_.back().key));
     if (all.then.empty()) return finish(c);
     step_ = step::leaving;
     c.give_back(std::move(all));
 }
 
-/// The place is the first one.
-inline void lock_task::pass(const task_context& c) {
+/// Nobody is before the place at this revision.
+inline void lock_task::pass(std::uint64_t revision, const task_context& c) {
+    // If nothing has changed since the place was made, it is still there.
+    if (at_ + 1 == places_.size() && revision == places_[at_].created) places_[at_].seen = revision;
     if (++at_ < places_.size()) return enter(c);
+    at_ = 0;
+    check(c);
+}
+
+/// Nobody is before a place that was removed either. So each place is read before the lock counts as held.
+inline void lock_task::check(const task_context& c) {
+    while (at_ < places_.size() && places_[at_].seen != 0) ++at_;
+    if (at_ < places_.size()) {
+        step_ = step::checking;
+        return c.ask({.what = request_kind::list, .keys = {.key = places_[at_].key}});
+    }
     step_ = step::held;
-    client_event e{.what = client_event::acquired, .token = {places_.front().created}};
-    for (const place& p : places_)
+    client_event e{.what = client_event::acquired,
+                   .token = {places_.front().created},
+                   .is_restored = places_.front().created <= highest_};
+    for (const place& p : places_) {
         e.keys.push_back({.key = p.name, .created = p.created, .modified = p.created});
+        held_.add(p.key, p.created, p.seen, c.now);
+    }
     c.tell(std::move(e));
 }
 
@@ -206,7 +240,7 @@ inline void lock_task::take(const session_result& r, const task_context& c) {
     // The lease may have ended since the answer was sent.
     if (lease_ != 0 && c.store.own().number() != lease_) return lose(c);
     if (r.what == request_kind::grant) {
-        if (step_ == step::outside) leave({client_event::failed, a.error}, c);
+        if (step_ == step::outside) leave(failure(a), c);
         return;
     }
     switch (step_) {
@@ -214,25 +248,32 @@ inline void lock_task::take(const session_result& r, const task_context& c) {
             if (a.error == store_errc::none) places_[at_].created = a.revision;
             if (std::exchange(wants_out_, false)) return give_places_back(c);
             step_ = step::looking;
-            if (a.error != store_errc::none) return leave({client_event::failed, a.error}, c);
+            if (a.error != store_errc::none) return leave(failure(a), c);
             return look(c);
         case step::looking:
-            if (a.error != store_errc::none) return leave({client_event::failed, a.error}, c);
-            if (a.keys.empty()) return pass(c);
-            if (!waits()) return leave({client_event::timed_out}, c);
+            if (a.error != store_errc::none) return leave(failure(a), c);
+            if (a.keys.empty()) return pass(a.revision, c);
+            if (!limit_.waits) return leave({.what = client_event::timed_out}, c);
             before_ = a.keys.front().key;
             seen_ = a.revision;
             return wait(c);
         case step::waiting: {
-            if (a.error != store_errc::none) return leave({client_event::failed, a.error}, c);
-            const bool is_gone = a.keys.empty() ? a.is_whole : !a.keys.back().exists();
+            if (a.error == store_errc::no_answer) return look(c);
+            if (a.error != store_errc::none) return leave(failure(a), c);
+            // Another program may use the name again, for a place behind this one.
+            const bool is_gone = a.is_whole || !a.keys.empty();
             if (is_gone) return look(c);
             seen_ = std::max(seen_, a.revision);
             return wait(c);
         }
+        case step::checking:
+            if (a.error != store_errc::none) return leave(failure(a), c);
+            if (!has_created(a, places_[at_].created)) return leave(lost_key(places_[at_].key), c);
+            places_[at_].seen = std::max(a.revision, places_[at_].created);
+            return check(c);
         case step::leaving:
-            if (a.error != store_errc::none) why_ = {client_event::failed, a.error};
-            return finish(c);
+            if (a.error != store_errc::none) why_ = failure(a);
+            return give_places_back(c);
         default: return;
     }
 }

@@ -36,6 +36,7 @@ public:
         }
         if (is_done_ || (is_ending_ && lease_ != 0)) return;
         if (is_ending_) return finish({.what = client_event::released}, c);
+        if (lease_ == 0) retry_at_ = steady_time::max();
         if (!own.is_held(c.now)) return c.store.want_lease(c.now);
         if (lease_ != 0 && c.now < retry_at_) return;
         lease_ = own.number();
@@ -74,6 +75,7 @@ private:
     std::uint64_t modified_ = 0;
     steady_time retry_at_ = steady_time::max();
     bool is_putting_ = false;  // and has no answer yet
+    bool was_put_ = false;
     bool is_ending_ = false;
     bool is_done_ = false;
 };
@@ -82,15 +84,19 @@ inline void registration_task::take(const session_result& r, const task_context&
     const store_errc error = r.answer.error;
     const bool is_refused = error != store_errc::none && error != store_errc::unavailable;
     if (r.what == request_kind::grant) {
-        if (lease_ == 0) finish({.what = client_event::failed, .error = error}, c);
+        if (lease_ != 0) return;
+        // A store that has taken the key once is likely to take it again, for example when it is no longer full.
+        if (!was_put_) return finish(failure(r.answer), c);
+        retry_at_ = saturating_add(c.now, std::chrono::seconds(1));
         return;
     }
     if (lease_ != c.store.own().number()) return;  // the next lease is on its way
     if (!std::exchange(is_putting_, false)) return finish({.what = client_event::released}, c);
     if (error == store_errc::none) modified_ = r.answer.revision;
     if (is_ending_) return give_back(c);
-    if (is_refused) return finish({.what = client_event::failed, .error = error}, c);
-    if (error == store_errc::unavailable)
+    if (is_refused && !was_put_) return finish(failure(r.answer), c);
+    was_put_ = was_put_ || error == store_errc::none;
+    if (error != store_errc::none)
         retry_at_ = saturating_add(c.now, std::chrono::seconds(1));
     else
         c.tell({.what = client_event::committed, .revision = modified_});

@@ -8,6 +8,8 @@
 // key of this client alone. The store refuses the transaction if the mark is not as this client left it. So a second
 // copy changes nothing, and the mark shows that the first one was done.
 //
+// If the store has no room for the mark, the transaction is sent once without it. So keys can be erased in a full store.
+//
 // Marks end with their lease. So an ended lease must not come back: each request for a lease asks for another number,
 // and the transport must not repeat requests by itself.
 
@@ -42,8 +44,8 @@ namespace coterie::inline v0::coordination {
 struct session_result {
     std::uint64_t owner = 0;  ///< the owner of the request; 0: a lease was refused
     request_kind what{};
-    /// The answer. Errors of a transaction: `refused`, with the keys of its conditions; `no_answer` if the lease ended
-    /// before the result was known; any other if it was certainly not done.
+    /// The answer. Errors of a transaction: `refused`, with the keys of its conditions; `no_answer` if the result
+    /// can no longer be known; any other if it was certainly not done.
     reply answer;
     std::uint64_t question = 0;  ///< the number that `ask` has returned; 0: it was a transaction
 };
@@ -77,11 +79,21 @@ public:
     /// The number of requests that were sent.
     [[nodiscard]] std::uint64_t sent() const noexcept { return sent_; }
     [[nodiscard]] std::size_t waiting() const noexcept { return calls_.size() + queue_.size(); }
+    /// Returns why the last request got no response, or why the lease was given up. It may be empty.
+    [[nodiscard]] const std::string& reason() const noexcept { return reason_; }
+    /// Returns the largest revision that the store has reported.
+    [[nodiscard]] std::uint64_t highest_revision() const noexcept { return highest_; }
 
     /// Asks for a lease if there is none. If the store refuses, there is a result of the owner 0.
     void want_lease(steady_time now);
     /// Sends a request that changes nothing: list, preceding, poll. Returns: the number of the request.
     std::uint64_t ask(std::uint64_t owner, request q, steady_time now);
+    /// Sends a poll that fails with `no_answer` where `ask` would repeat it, since the store may have been restored.
+    std::uint64_t poll_once(std::uint64_t owner, request q, steady_time now) {
+        const std::uint64_t question = ask(owner, std::move(q), now);
+        if (const auto at = calls_.find(question); at != calls_.end()) at->second.is_once = true;
+        return question;
+    }
     /// Carries out a transaction once.
     void commit(std::uint64_t owner, transaction t, steady_time now);
     /// Carries out a transaction that may be repeated without harm. It is tried until it is done or the lease has
@@ -124,13 +136,18 @@ private:
         bool is_sent = false;      // and not given up
         bool may_be_done = false;  // by an earlier message
         retry::exponential_backoff<>::state_type delays{};
+        bool is_once = false;       // A poll, or a transaction without a mark, is not repeated.
+        std::uint64_t misfits = 0;  // It has a bit for each server that said `misconfigured`.
+        std::uint64_t newest = 0;   // The store had reached this revision before the first message.
     };
     using calls = std::map<std::uint64_t, call>;  // by the number of the question
     /// Transactions that go one after another, since each changes the same mark.
     struct lane {
+        std::uint64_t name = 0;   // the end of the mark's key
         std::uint64_t mark = 0;   // the revision that changed it last
         std::uint64_t count = 0;  // the value that it has, or gets by the transaction under way
         bool is_busy = false;
+        bool has_leases = false;       // The transaction under way puts keys with the lease.
         std::optional<reply> refusal;  // of a transaction, which a second one makes final
     };
     struct queued {
@@ -145,12 +162,24 @@ private:
     static constexpr std::uint64_t sends = 1024;
 
     [[nodiscard]] std::string mark_key(std::size_t i) const {
-        return options_.marks + std::to_string(lease_.number()) + '/' + std::to_string(i);
+        return options_.marks + std::to_string(lease_.number()) + '/' +
+               std::to_string(lanes_[i].name);
     }
     void send(std::uint64_t question, call& c, steady_time now);
     std::uint64_t begin(call c, steady_time now);
     void retry_later(call& c, bool may_be_done, steady_time now);
+    [[nodiscard]] bool is_final(call& c, store_errc error) const noexcept;
     void retry_due(steady_time now);
+    void check_revision(const call& c, const reply& answer, steady_time now);
+    /// Whether the server has shortened a lease so much that renewals would come too late.
+    [[nodiscard]] bool is_too_short(std::chrono::nanoseconds ttl) const noexcept {
+        return ttl / 2 < options_.lease.stop_time;
+    }
+    void finish_grant(const call& c, reply answer, steady_time now);
+    [[nodiscard]] bool send_unmarked(std::uint64_t owner, transaction t, steady_time now);
+    [[nodiscard]] static bool has_leases(const transaction& t) noexcept {
+        return std::ranges::any_of(t.then, [](const change& c) { return c.lease != 0; });
+    }
     void finish(std::uint64_t question, const call& c, reply answer, steady_time now);
     void finish_transaction(const call& c, reply answer, steady_time now);
     [[nodiscard]] static bool read_mark(reply& answer, lane& l);
@@ -160,10 +189,12 @@ private:
         results_.push_back({owner, what, std::move(answer), question});
     }
     void report_commit(std::uint64_t owner, store_errc error) {
-        report(owner, request_kind::commit, {.error = error});
+        const bool is_lost = error == store_errc::unavailable || error == store_errc::no_answer;
+        report(owner, request_kind::commit, {.error = error, .reason = is_lost ? reason_ : ""});
     }
     void lose_lease();
     void abandon_lease(steady_time now);
+    void revoke(std::uint64_t number, steady_time when);
     void expect(steady_time t) noexcept { check_at_ = std::min(check_at_, t); }
 
     static constexpr retry::exponential_backoff<> backoff_{.base = std::chrono::milliseconds(50),
@@ -184,6 +215,12 @@ private:
     std::uint64_t sent_ = 0;
     std::uint64_t leases_ = 0;
     std::uint64_t lost_leases_ = 0;
+    std::uint64_t next_lane_ = 0;
+    std::uint64_t highest_ = 0;
+    std::uint64_t newest_ = 0;  // It is the largest revision since the lease was granted.
+    std::uint64_t check_ = 0;   // This read shows whether the store has gone back.
+    std::string reason_;
+    retry::exponential_backoff<>::state_type poll_delays_{};
     steady_time check_at_ = steady_time::max();  // no call is due before
     bool is_asking_ = false;                     // for a lease
     bool is_renewing_ = false;
@@ -221,6 +258,7 @@ inline std::uint64_t session::begin(call c, steady_time now) {
             coterie::detail::start_number("session", std::max<std::uint64_t>(host_.boot, 1), now);
         next_question_ = 1 + (next_question_ ^ salt_) % first_question;
     }
+    if (lease_.number() != 0) c.newest = newest_;
     const std::uint64_t question = next_question_++;
     send(question, calls_.emplace(question, std::move(c)).first->second, now);
     return question;
@@ -232,7 +270,9 @@ inline void session::retry_later(call& c, bool may_be_done, steady_time now) {
     c.may_be_done |= may_be_done;
     // Many that are due within a short time are looked for once.
     constexpr std::chrono::milliseconds together(8);
-    const steady_time due = saturating_add(now, backoff_.next(c.delays, random_) + together);
+    // Polls that fail are replaced by new ones, so they share their backoff.
+    auto& delays = c.asked.what == request_kind::poll ? poll_delays_ : c.delays;
+    const steady_time due = saturating_add(now, backoff_.next(delays, random_) + together);
     c.retry_at = due - due.time_since_epoch() % together;
     expect(c.retry_at);
     if (c.server != server_) return;
@@ -258,25 +298,43 @@ inline void session::give_back(std::uint64_t owner, transaction t, steady_time n
     begin({.asked = {.what = request_kind::commit, .changes = std::move(t)}, .owner = owner}, now);
 }
 
+/// One server with wrong settings, or one refused renewal, must not cost a lock.
+inline bool session::is_final(call& c, store_errc error) const noexcept {
+    if (c.asked.what == request_kind::renew)
+        return error == store_errc::none || error == store_errc::no_lease;
+    if (error != store_errc::misconfigured)
+        return error != store_errc::unavailable && error != store_errc::no_answer;
+    constexpr std::size_t bits = 64;
+    c.misfits |= std::uint64_t{1} << (c.server % bits);
+    return c.misfits == ~std::uint64_t{0} >> (bits - std::min(bits, options_.servers.size()));
+}
+
 /// The answer to an earlier message counts as well, where it says what became of the request.
 inline void session::receive(const store_message& m, steady_time now) {
     const auto at = calls_.find(m.number / sends);
     if (!m.is_answer || at == calls_.end()) return;
     call& c = at->second;
     const store_errc error = m.answer.error;
-    const bool is_lost = error == store_errc::unavailable || error == store_errc::no_answer;
+    const bool is_lost = error == store_errc::unavailable || error == store_errc::no_answer ||
+                         error == store_errc::misconfigured;
     const bool is_grant = c.asked.what == request_kind::grant;
     if ((is_lost || is_grant) && c.number != m.number) return;
-    if (is_lost) return retry_later(c, error == store_errc::no_answer, now);
-    if (is_grant && error == store_errc::none) {
+    if (!is_final(c, error)) {
+        if (!m.answer.reason.empty()) reason_ = m.answer.reason;
+        return retry_later(c, error == store_errc::no_answer, now);
+    }
+    if (is_grant && error == store_errc::none && !is_too_short(m.answer.ttl)) {
         coordination::lease granted(options_.lease);
         granted.grant(m.answer.lease, m.answer.ttl, c.asked_at);
-        if (!granted.is_held(now)) return retry_later(c, true, now);  // too late or too short
+        if (!granted.is_held(now)) return retry_later(c, true, now);  // too late
     }
     const call done = std::move(c);
     const std::uint64_t question = at->first;
     calls_.erase(at);
+    reason_.clear();
+    if (done.asked.what == request_kind::poll) poll_delays_ = {};
     finish(question, done, m.answer, now);
+    check_revision(done, m.answer, now);
     if (!queue_.empty()) want_lease(now);
 }
 
@@ -290,7 +348,15 @@ inline void session::retry_due(steady_time now) {
     bool is_stuck = false;
     for (auto at = calls_.begin(); at != calls_.end();) {
         call& c = at->second;
-        if (now >= c.until && c.asked.what == request_kind::revoke) {
+        const bool is_over = now >= c.until && (c.is_once || c.asked.what == request_kind::revoke);
+        const bool is_poll = c.asked.what == request_kind::poll;
+        const bool is_unsure = c.is_sent || c.may_be_done || is_poll;
+        if (is_over || (c.is_once && !c.is_sent && is_unsure && now >= c.retry_at)) {
+            if (c.is_once)
+                report(c.owner, c.asked.what,
+                       {.error = is_unsure ? store_errc::no_answer : store_errc::unavailable,
+                        .reason = reason_},
+                       is_poll ? at->first : 0);
             at = calls_.erase(at);
             continue;
         }
@@ -311,7 +377,10 @@ inline void session::tick(steady_time now) {
     if (lease_.number() != 0 && !lease_.is_held(now)) lose_lease();
     if (lease_.number() != 0 && now >= lease_.renew_at() && !is_renewing_) {
         is_renewing_ = true;
-        begin({.asked = {.what = request_kind::renew, .lease = lease_.number()}}, now);
+        begin({.asked = {.what = request_kind::renew,
+                         .lease = lease_.number(),
+                         .keys = {.key = options_.marks}}},
+              now);
     }
     // A retry can make other requests due.
     while (now >= check_at_ && check_at_ != steady_time::max()) retry_due(now);
@@ -338,7 +407,49 @@ inline std::optional<steady_time> session::next_deadline() const {
 
 inline void session::want_lease(steady_time now) {
     if (lease_.number() != 0 || std::exchange(is_asking_, true)) return;
-    begin({.asked = {.what = request_kind::grant, .ttl = options_.lease.ttl}}, now);
+    begin({.asked = {.what = request_kind::grant,
+                     .ttl = options_.lease.ttl,
+                     .keys = {.key = options_.marks}}},
+          now);
+}
+
+inline void session::finish_grant(const call& c, reply answer, steady_time now) {
+    is_asking_ = false;
+    if (answer.error == store_errc::none && is_too_short(answer.ttl)) {
+        revoke(answer.lease, now);
+        answer.error = store_errc::misconfigured;
+        answer.reason = "the server grants a lease of only " +
+                        std::to_string(answer.ttl / std::chrono::milliseconds(1)) +
+                        " ms, less than twice stop_time" + (answer.reason.empty() ? "" : ": ") +
+                        answer.reason;
+    }
+    if (answer.error == store_errc::none) {
+        ++leases_;
+        lease_.grant(answer.lease, answer.ttl, c.asked_at);
+        newest_ = 0;
+        return send_queued(now);
+    }
+    for (queued& q : std::exchange(queue_, {}))
+        if (answer.error != store_errc::too_large ||
+            !send_unmarked(q.owner, std::move(q.changes), now))
+            report(q.owner, request_kind::commit, {.error = answer.error, .reason = answer.reason});
+    report(0, request_kind::grant, std::move(answer));
+}
+
+/// A backup may have this lease with places that were given back since, and lack those of others. So the lease must
+/// end if the store has gone back. Only a list is certain not to come from a replica that is behind.
+inline void session::check_revision(const call& c, const reply& answer, steady_time now) {
+    if (c.asked.what == request_kind::poll || answer.error != store_errc::none) return;
+    highest_ = std::max(highest_, answer.revision);
+    newest_ = std::max(newest_, answer.revision);
+    if (answer.revision == 0 || answer.revision >= c.newest || answer.is_lower_bound) return;
+    if (c.asked.what == request_kind::list) {
+        reason_ = "the store was restored from a backup";
+        return abandon_lease(now);
+    }
+    if (!calls_.contains(check_))
+        check_ = begin(
+            {.asked = {.what = request_kind::list, .keys = {.key = options_.marks + '0'}}}, now);
 }
 
 /// What was sent may have been done. Nothing can tell any longer: the marks are gone.
@@ -355,17 +466,24 @@ inline void session::lose_lease() {
         }
         return c.asked.what == request_kind::commit || c.asked.what == request_kind::renew;
     });
+    for (auto& [question, c] : calls_) c.newest = 0;
     lanes_.clear();
+    next_lane_ = 0;
 }
 
-/// Ends it, since nothing else tells any more what became of a transaction.
+inline void session::revoke(std::uint64_t number, steady_time when) {
+    expect(when);
+    calls_.emplace(next_question_++, call{.asked = {.what = request_kind::revoke, .lease = number},
+                                          .retry_at = when,
+                                          .until = saturating_add(when, options_.timeout)});
+}
+
+/// Ends it, since nothing else tells any more what became of a transaction. Holders get their time to stop.
 inline void session::abandon_lease(steady_time now) {
     const std::uint64_t number = lease_.number();
     if (number == 0) return;
     lose_lease();
-    begin({.asked = {.what = request_kind::revoke, .lease = number},
-           .until = saturating_add(now, options_.timeout)},
-          now);
+    revoke(number, saturating_add(now, options_.lease.stop_time));
 }
 
 inline void session::close(std::uint64_t owner, steady_time now) {
@@ -395,7 +513,7 @@ inline void session::commit(std::uint64_t owner, transaction t, steady_time now)
 inline void session::send_queued(steady_time now) {
     if (!lease_.is_held(now)) return;
     for (std::size_t i = 0; !queue_.empty() && i < options_.max_transactions;) {
-        if (i == lanes_.size()) lanes_.emplace_back();
+        if (i == lanes_.size()) lanes_.emplace_back().name = next_lane_++;
         if (lanes_[i].is_busy) {
             ++i;
             continue;
@@ -408,6 +526,7 @@ inline void session::send_queued(steady_time now) {
             is_own = is_own && (c.lease == 0 || c.lease == lease_.number());
         }
         // Of a lease that is not this client's nobody here knows whether it lasts.
+        lanes_[i].has_leases = has_leases(next.changes);
         if (is_own)
             send_marked(i, next.owner, std::move(next.changes), now);
         else
@@ -430,6 +549,19 @@ inline void session::send_marked(std::size_t i, std::uint64_t owner, transaction
            .lane = i,
            .until = until},
           now);
+}
+
+/// Returns: false if the transaction puts keys with the lease, which a late copy would leave behind.
+inline bool session::send_unmarked(std::uint64_t owner, transaction t, steady_time now) {
+    if (has_leases(t)) return false;
+    const steady_time until = saturating_add(now, options_.timeout);
+    expect(until);
+    begin({.asked = {.what = request_kind::commit, .changes = std::move(t)},
+           .owner = owner,
+           .until = until,
+           .is_once = true},
+          now);
+    return true;
 }
 
 /// What a refusal says of the mark. The first copy may have been carried out, and then this is the answer that it had.
@@ -455,9 +587,16 @@ inline void session::finish_transaction(const call& c, reply answer, steady_time
     const bool is_mark_own = answer.error != store_errc::refused || read_mark(answer, l);
     if (!is_mark_own || (l.refusal && answer.error != store_errc::none)) {
         // Somebody else has changed the mark, or it cannot be moved on. So it tells nothing any more.
+        reason_ = is_mark_own ? answer.reason : "the key " + mark_key(c.lane) + " was changed";
         report_commit(c.owner, may_be_done ? store_errc::no_answer : store_errc::unavailable);
-        return abandon_lease(now);
+        if (!is_mark_own || l.has_leases) return abandon_lease(now);
+        l = lane();
+        l.name = next_lane_++;
+        return send_queued(now);
     }
+    if (answer.error == store_errc::denied)
+        answer.reason += (answer.reason.empty() ? "" : "; ") +
+                         ("each transaction also writes its mark below " + options_.marks);
     if (answer.error == store_errc::none) {
         l.mark = answer.revision;
     } else if (c.may_be_done) {
@@ -467,21 +606,20 @@ inline void session::finish_transaction(const call& c, reply answer, steady_time
     }
     if (l.refusal) answer = *std::exchange(l.refusal, std::nullopt);
     l.is_busy = false;
-    report(c.owner, request_kind::commit, std::move(answer));
+    bool is_resent = false;
+    if (answer.error == store_errc::too_large && !may_be_done) {
+        transaction t = c.asked.changes;
+        t.when.pop_back();
+        t.then.pop_back();
+        is_resent = send_unmarked(c.owner, std::move(t), now);
+    }
+    if (!is_resent) report(c.owner, request_kind::commit, std::move(answer));
     send_queued(now);
 }
 
 inline void session::finish(std::uint64_t question, const call& c, reply answer, steady_time now) {
     switch (c.asked.what) {
-        case request_kind::grant:
-            is_asking_ = false;
-            if (answer.error == store_errc::none) {
-                ++leases_;
-                lease_.grant(answer.lease, answer.ttl, c.asked_at);
-                return send_queued(now);
-            }
-            for (const queued& q : std::exchange(queue_, {})) report_commit(q.owner, answer.error);
-            return report(0, request_kind::grant, std::move(answer));
+        case request_kind::grant: return finish_grant(c, std::move(answer), now);
         case request_kind::renew:
             is_renewing_ = false;
             if (answer.error == store_errc::none) return lease_.renew(answer.ttl, c.asked_at);
@@ -492,7 +630,8 @@ inline void session::finish(std::uint64_t question, const call& c, reply answer,
         case request_kind::commit:
             if (c.lane != no_lane) return finish_transaction(c, std::move(answer), now);
             return report(c.owner, c.asked.what, std::move(answer));
-        default: return report(c.owner, c.asked.what, std::move(answer), question);
+        default:
+            if (question != check_) report(c.owner, c.asked.what, std::move(answer), question);
     }
 }
 

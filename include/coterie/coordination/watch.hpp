@@ -3,10 +3,15 @@
 
 // Watches keys, for `client::watch`: first all of them, and then each change once and in order. If the store has
 // forgotten changes that this client has not seen, all keys come again, and the event says so.
+//
+// A store that was restored from a backup uses its revisions a second time, and a poll cannot tell. So after a failed
+// poll the watch lists the keys, and compares them with those that it has reported.
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include <coterie/coordination/client_event.hpp>
@@ -21,28 +26,29 @@ namespace coterie::inline v0::coordination::detail {
 class watch_task {
 public:
     /// With `after`, what has changed since that revision; 0: all keys first.
-    watch_task(key_range keys, std::uint64_t after) : keys_(std::move(keys)), seen_(after) {}
+    watch_task(key_range keys, std::uint64_t after)
+        : keys_(std::move(keys)), seen_(after), wants_all_(after == 0) {}
 
     void advance(const task_context& c) {
-        if (std::exchange(has_begun_, true)) return;
-        if (seen_ == 0)
-            c.ask({.what = request_kind::list, .keys = keys_});
-        else
-            poll(c);
+        if (!std::exchange(has_begun_, true)) list(c);
     }
     void take(const session_result& r, const task_context& c) {
         if (r.what == request_kind::grant) return;
         const reply& a = r.answer;
+        const bool is_check = r.what == request_kind::list && !wants_all_;
+        if (a.error == store_errc::no_answer) return list(c);
+        // The changes of a range may fit a response although its keys do not.
+        if (is_check && a.error == store_errc::too_large) return poll(c);
         if (a.error != store_errc::none) {
             is_done_ = true;
-            return c.tell({.what = client_event::failed, .error = a.error});
+            return c.tell(failure(a));
         }
-        const bool is_whole = r.what == request_kind::list || a.is_whole;
-        // A server that is behind answers with an earlier revision. One that has forgotten all has all keys anew.
-        seen_ = a.is_whole ? a.revision : std::max(seen_, a.revision);
-        c.tell({.what = is_whole ? client_event::listed : client_event::changed,
-                .revision = seen_,
-                .keys = a.keys});
+        if (r.what == request_kind::poll && !a.is_whole) return take_changes(a, c);
+        is_restored_ = is_restored_ || contradicts(a);
+        if (is_check && !is_restored_ && a.revision >= seen_)
+            resume(a);
+        else
+            tell_all(a, c);
         poll(c);
     }
     void stop(const task_context& c) {
@@ -55,12 +61,71 @@ public:
     [[nodiscard]] static std::optional<steady_time> next_deadline() noexcept { return {}; }
 
 private:
+    using fingerprints = std::map<std::string, std::uint64_t>;
+
+    void list(const task_context& c) const { c.ask({.what = request_kind::list, .keys = keys_}); }
     void poll(const task_context& c) const {
         c.ask({.what = request_kind::poll, .revision = seen_, .keys = keys_});
+    }
+    [[nodiscard]] static std::uint64_t fingerprint(const key_value& k) noexcept {
+        // NOLINTNEXTLINE(misc-include-cleaner): <string> has it
+        return k.modified + std::hash<std::string>()(k.value);
+    }
+    /// Returns whether all keys of the range cannot have followed from those that were reported.
+    [[nodiscard]] bool contradicts(const reply& all) const {
+        if (all.revision < seen_ && !all.is_lower_bound) return true;
+        return knows_all_ && std::ranges::any_of(all.keys, [this](const key_value& k) {
+                   const auto at = known_.find(k.key);
+                   return k.modified <= seen_ &&
+                          (at == known_.end() || at->second != fingerprint(k));
+               });
+    }
+    void resume(const reply& all) {
+        missing_ = known_;
+        for (const key_value& k : all.keys) {
+            missing_.erase(k.key);
+            if (k.modified <= seen_) known_[k.key] = fingerprint(k);
+        }
+        checked_ = all.revision;
+        knows_all_ = true;
+    }
+    void tell_all(const reply& all, const task_context& c) {
+        seen_ = all.revision;
+        wants_all_ = false;
+        known_.clear();
+        resume(all);
+        c.tell({.what = client_event::listed,
+                .revision = seen_,
+                .keys = all.keys,
+                .is_restored = std::exchange(is_restored_, false)});
+    }
+    void take_changes(const reply& a, const task_context& c) {
+        // A server that is behind answers with an earlier revision.
+        seen_ = std::max(seen_, a.revision);
+        for (const key_value& k : a.keys) {
+            missing_.erase(k.key);
+            if (k.exists())
+                known_[k.key] = fingerprint(k);
+            else
+                known_.erase(k.key);
+        }
+        if (!missing_.empty() && (a.keys.empty() || seen_ >= checked_)) {
+            wants_all_ = is_restored_ = true;
+            return list(c);
+        }
+        c.tell({.what = client_event::changed, .revision = seen_, .keys = a.keys});
+        poll(c);
     }
 
     key_range keys_;
     std::uint64_t seen_;
+    fingerprints known_;
+    // The list at the revision `checked_` lacked these keys, so their removal must be among the changes up to there.
+    fingerprints missing_;
+    std::uint64_t checked_ = 0;
+    bool wants_all_;
+    bool knows_all_ = false;
+    bool is_restored_ = false;
     bool has_begun_ = false;
     bool is_done_ = false;
 };

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include <coterie/coordination/client_event.hpp>
+#include <coterie/coordination/detail/held_keys.hpp>
 #include <coterie/coordination/lease.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/session.hpp>
@@ -41,7 +42,7 @@ struct worker_options {
     std::chrono::nanoseconds max_clock_error = std::chrono::seconds(1);
     /// How far ahead the holder reserves time for ids. If it dies, its worker id stays unused for up to this long.
     std::chrono::nanoseconds ahead = std::chrono::seconds(30);
-    /// The longest time to wait for a free worker id.
+    /// The longest time to wait for a free worker id. 0: take one only if one is free.
     std::chrono::nanoseconds wait = std::chrono::nanoseconds::max();
 
     /// Returns the name of the first invalid option and what was expected, or null.
@@ -62,20 +63,15 @@ namespace detail {
 /// Looks for a worker id that nobody has, and keeps it.
 class worker_task {
 public:
-    worker_task(worker_options options, rng random)
-        : options_(std::move(options)), random_(random) {}
+    worker_task(worker_options options, const wait_limit& limit, rng random)
+        : options_(std::move(options)), limit_(limit), random_(random) {}
 
     void advance(const task_context& c) {
         const lease& own = c.store.own();
         if (step_ == step::done) return;
-        if (wait_until_ == steady_time::min()) {
-            wait_until_ = saturating_add(c.now, options_.wait);
-            lease_until_ = std::min(wait_until_, saturating_add(c.now, c.store.options().timeout));
-        }
         if (lease_ != 0 && own.number() != lease_) return lose(c);
-        if (c.now >= wait_end() && !own.is_held(c.now))
-            return leave({.what = client_event::failed, .error = store_errc::unavailable}, c);
-        if (c.now >= wait_end()) return leave({.what = client_event::timed_out}, c);
+        if (c.now >= wait_end()) return leave(limit_.end(own.is_held(c.now), has_rested_), c);
+        held_.advance(c);
         if (step_ == step::outside) {
             if (!own.is_held(c.now)) return c.store.want_lease(c.now);
             lease_ = own.number();
@@ -91,11 +87,15 @@ public:
         }
     }
     void take(const session_result& r, const task_context& c);
+    /// Takes a response about the key of the holder.
+    void take_held(const session_result& r, const task_context& c) {
+        if (std::optional<client_event> lost = held_.take(r, c)) finish(*std::move(lost), c);
+    }
     void stop(const task_context& c);
 
     [[nodiscard]] bool is_done() const noexcept { return step_ == step::done; }
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
-        const steady_time next = std::min(next_at_, wait_end());
+        const steady_time next = std::min({next_at_, wait_end(), held_.due()});
         return next == steady_time::max() || step_ == step::done ? std::nullopt
                                                                  : std::optional(next);
     }
@@ -120,7 +120,7 @@ private:
     /// When it gives up, if it has no id by then.
     [[nodiscard]] steady_time wait_end() const noexcept {
         if (is_ending_ || step_ >= step::held) return steady_time::max();
-        return step_ == step::outside ? lease_until_ : wait_until_;
+        return step_ == step::outside ? limit_.lease_until : limit_.until;
     }
     [[nodiscard]] std::string key_of(std::uint64_t worker) const {
         return options_.folder + '/' + std::to_string(worker);
@@ -167,12 +167,13 @@ private:
         next_at_ = saturating_add(c.now, options_.ahead / 2);
     }
     void finish(client_event e, const task_context& c) {
+        c.drop();
+        held_.clear(c);
+        c.store.take_back(c.number);
         step_ = step::done;
         c.tell(std::move(e));
     }
     void lose(const task_context& c) {
-        c.drop();
-        c.store.take_back(c.number);
         if (!is_ending_) why_ = {.what = client_event::lost};
         finish(why_, c);
     }
@@ -180,9 +181,9 @@ private:
     void give_back(const task_context& c);
 
     worker_options options_;
+    wait_limit limit_;
     rng random_;
-    steady_time wait_until_ = steady_time::min();
-    steady_time lease_until_;
+    held_keys held_;
     step step_ = step::outside;
     std::uint64_t lease_ = 0;
     std::uint64_t worker_ = 0;
@@ -193,6 +194,7 @@ private:
     steady_time next_at_ = steady_time::max();
     bool is_committing_ = false;  // and has no answer yet
     bool is_ending_ = false;
+    bool has_rested_ = false;
     client_event why_;
 };
 
@@ -235,7 +237,9 @@ inline void worker_task::choose(const reply& all, const task_context& c) {
     }
     const std::uint64_t never_used = options_.count - known.size();
     if (never_used + free.size() == 0) {
+        if (!limit_.waits) return leave({.what = client_event::timed_out}, c);
         step_ = step::resting;
+        has_rested_ = true;
         if (first != sys_milliseconds::max()) next_at_ = saturating_add(c.now, first - now);
         return c.ask({.what = request_kind::poll,
                       .revision = all.revision,
@@ -271,6 +275,7 @@ inline void worker_task::leave(client_event why, const task_context& c) {
     why_ = std::move(why);
     next_at_ = steady_time::max();
     c.drop();
+    held_.clear(c);
     if (is_committing_ && !c.store.take_back(c.number)) return;  // until there is an answer
     is_committing_ = false;
     give_back(c);
@@ -291,7 +296,7 @@ inline void worker_task::take(const session_result& r, const task_context& c) {
     const reply& a = r.answer;
     if (lease_ != 0 && c.store.own().number() != lease_) return lose(c);
     if (r.what == request_kind::grant) {
-        if (step_ == step::outside) finish({.what = client_event::failed, .error = a.error}, c);
+        if (step_ == step::outside) finish(failure(a), c);
         return;
     }
     if (step_ == step::leaving) return finish(why_, c);
@@ -300,13 +305,19 @@ inline void worker_task::take(const session_result& r, const task_context& c) {
     if (is_ending_) return give_back(c);
     if (a.error == store_errc::refused && step_ == step::claiming) return look(c);
     if (a.error == store_errc::refused) return lose(c);  // somebody else has changed the record
-    if (a.error != store_errc::none)
-        return leave({.what = client_event::failed, .error = a.error}, c);
+    if (a.error == store_errc::no_answer && step_ == step::resting) return look(c);
+    if (a.error != store_errc::none && step_ == step::held && wall(c) < until_) {
+        // The holder may go on until the time that it has reserved.
+        next_at_ = saturating_add(c.now, std::chrono::seconds(1));
+        return;
+    }
+    if (a.error != store_errc::none) return leave(failure(a), c);
     switch (step_) {
         case step::looking: return choose(a, c);
         case step::resting: return look(c);
         case step::claiming:
             step_ = step::held;
+            held_.add(key_of(worker_) + ".holder", a.revision, a.revision, c.now);
             return c.tell({.what = client_event::acquired,
                            .token = {a.revision},
                            .worker = worker_,

@@ -31,7 +31,9 @@ std::string run_storm(std::uint64_t seed) {
 
 std::string run_session(std::uint64_t seed) {
     std::map<coordination::store_errc, int> counts;
-    return run_lossy_store(seed, {.lost = 20, .repeated = 20, .late = 20, .odd = 20}, counts);
+    // Where most messages are lost, a late response can be the last one before the lease ends.
+    const std::uint64_t lost = seed % 3 == 2 ? 70 : 20;
+    return run_lossy_store(seed, {.lost = lost, .repeated = 20, .late = 20, .odd = 20}, counts);
 }
 
 /// What the first seed that finds something has found. Sessions are tried first: they cost little.

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// After a store was restored from a backup, watches list again and holders lose what they had.
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include <coterie/coordination/client.hpp>
+#include <coterie/coordination/configuration.hpp>
+#include <coterie/coordination/keyspace.hpp>
+#include <coterie/coordination/request.hpp>
+
+#include "coordination/scripted_store.hpp"
+#include "support/catch.hpp"
+
+using namespace coterie;
+using coordination::all_below;
+using coordination::client;
+using coordination::erase;
+using coordination::put;
+using coordination::request;
+using std::chrono::seconds;
+using test::scripted_store;
+using enum coordination::client_event_kind;
+
+namespace {
+
+void write(scripted_store& s, const std::string& key, int times) {
+    for (int i = 0; i < times; ++i) s.change(put(key, std::to_string(i)));
+}
+
+/// Checks that a watch has the keys of the store. Returns: how often it was told of a restore.
+int restores_of(const scripted_store& s, std::uint64_t watch) {
+    coordination::configuration copy;
+    int restores = 0;
+    for (const auto& e : s.events(watch)) {
+        copy.take(e, {});
+        restores += e.is_restored ? 1 : 0;
+    }
+    const auto all = s.keys.read({.what = request::list, .keys = all_below("s/")}).keys;
+    CHECK(copy.keys().size() == all.size());
+    for (const auto& k : all) CHECK((copy.find(k.key) != nullptr && *copy.find(k.key) == k));
+    return restores;
+}
+
+}  // namespace
+
+TEST_CASE("a watch lists again after a restore, even if the store has passed the old revision") {
+    const int writes_after_restore = GENERATE(0, 100);
+    scripted_store s;
+    s.change(put("s/a", "backup"));
+    const coordination::keyspace backup = s.keys;
+    const auto watch = s.call(&client::watch, all_below("s/"), 0U);
+    SECTION("a value goes back") { write(s, "s/a", 50); }
+    SECTION("a key vanishes") { write(s, "s/b", 50); }
+    SECTION("a key comes back") { s.change(erase("s/a")); }
+    s.restart_with(backup);
+    write(s, "other", writes_after_restore);
+    s.run_for(seconds(25));
+    CHECK(restores_of(s, watch) == 1);
+    s.change(put("s/c", "new"));
+    CHECK(restores_of(s, watch) == 1);
+}
+
+TEST_CASE("a watch that resumes from a revision beyond the store's lists again") {
+    scripted_store s;
+    s.change(put("s/a", "backup"));
+    CHECK(restores_of(s, s.call(&client::watch, all_below("s/"), 50U)) == 1);
+}
+
+TEST_CASE("a restart without a restore repeats no change and costs no lock") {
+    scripted_store s;
+    write(s, "s/a", 1);
+    write(s, "s/b", 1);
+    const auto held = s.lock("door");
+    const auto watch = s.call(&client::watch, all_below("s/"), 0U);
+    s.run_for(seconds(1));
+    s.restart_with(s.keys);
+    s.change(erase("s/a"));
+    write(s, "s/b", 2);
+    s.run_for(seconds(60));
+    CHECK(restores_of(s, watch) == 0);
+    std::string told;
+    for (const auto& e : s.events(watch))
+        for (const auto& k : e.keys) told += (e.what == listed ? "=" : "+") + k.key;
+    CHECK(told == "=s/a=s/b+s/a+s/b+s/b");
+    CHECK(s.client.holds(held, s.now));
+}
+
+TEST_CASE("a restore ends the lease, so that no lock that was given back returns") {
+    scripted_store s;
+    const auto given_back = s.lock("door");
+    const auto held = s.lock("window");
+    const coordination::keyspace backup = s.keys;
+    s.end(given_back);
+    write(s, "other", 50);
+    const auto before = s.last(s.lock("gate")).token;
+    s.restart_with(backup);
+    s.run_for(seconds(5));
+    CHECK(s.last(held).what == lost);
+    CHECK(s.last(held).reason.contains("restored"));
+    const auto again = s.last(s.lock("door"));
+    CHECK(again.what == acquired);
+    CHECK(again.token < before);
+    CHECK(again.is_restored);
+    write(s, "other", 50);
+    CHECK_FALSE(s.last(s.lock("gate")).is_restored);
+}
+
+TEST_CASE("a renewal with the revision of a replica that is behind costs no lock") {
+    scripted_store s;
+    const auto held = s.lock("door");
+    s.script = [](const std::string&, const request& q) -> scripted_store::response {
+        if (q.what != request::renew) return {};
+        return coordination::reply{.revision = 1, .ttl = seconds(10)};
+    };
+    s.run_for(seconds(30));
+    CHECK(s.client.holds(held, s.now));
+}
