@@ -11,8 +11,11 @@ set(slow_files
     adapt/etcd.*
     adapt/store_link
     adapt/zookeeper
+    adapt/zookeeper_keys
+    adapt/zookeeper_locks
     adapt/zookeeper_options
     adapt/zookeeper_questions
+    adapt/zookeeper_session
     causality/hybrid_clocks
     causality/sessions
     causality/shared_clocks

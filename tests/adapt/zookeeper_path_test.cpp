@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/adapt/detail/zookeeper_names.hpp>
 #include <coterie/adapt/zookeeper_path.hpp>
 #include <cstdint>
 #include <limits>
@@ -77,4 +78,36 @@ TEST_CASE("The number that ZooKeeper adds to a name is found, also after it has 
 TEST_CASE("The folder of a node is what its path has before the last slash") {
     CHECK(adapt::zookeeper_folder("/a/b/c") == "/a/b");
     CHECK(adapt::zookeeper_folder("/a") == "/");
+}
+
+TEST_CASE("A key has a natural path if ZooKeeper allows it and no other key is stored there") {
+    const auto natural = [](std::string_view key) {
+        return adapt::detail::natural_path(key, false).value_or("none");
+    };
+    for (const std::string key :
+         {"a b", "50%", "a/zookeeper", "a%-1", "a b/c%20d", "\u00A0", "\uD7FF", "\uF900", "\uFFEF"})
+        CHECK(natural(key) == '/' + key);
+    CHECK(natural("/a/b") == "/a/b");
+    CHECK(natural("/a%20b") == "/a%20b");
+    for (const char* key : {"a/b",      "a%20b",    "a/%",    "/%/a",        "/",
+                            "//a",      "a b/",     "a b/..", "zookeeper",   "/zookeeper/quota",
+                            "a/~%+",    "a\x1F",    "a\x7F",  "\xC2\x9F",    "\uE000",
+                            "\uF8FF",   "\uFFF0",   "\xC3",   "\U0001F600",  "\xED\xA0\x80",
+                            "\xC0\xAF", "\xC3\x28", "\x80",   "\xE0\x82\xA0"}) {
+        INFO(key);
+        CHECK(natural(key) == "none");
+    }
+}
+
+TEST_CASE("The places of Curator and kazoo are told from other nodes") {
+    using adapt::detail::foreign_place_number;
+    for (const std::string name : {"_c_1f-lock-", "_c_1f-latch-", "_c_1f-__READ__",
+                                   "_c_1f-__WRIT__", "1f__lock__", "1f__rlock__"}) {
+        CHECK(foreign_place_number(name + "0000000012") == 12);
+        CHECK(foreign_place_number(name + "-000000012") == -12);
+        CHECK_FALSE(foreign_place_number(name + "12").has_value());
+    }
+    for (const char* name : {"block-0000000012", "~7.1%+__lock__0000000012", "a-lock-0000000012x",
+                             "a/b-lock-0000000012"})
+        CHECK_FALSE(foreign_place_number(name).has_value());
 }

@@ -4,19 +4,15 @@
 #include <coterie/adapt/zookeeper.hpp>
 
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
-#include <map>
-#include <mutex>
-#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
-#include <vector>
 
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
+#include "adapt/zookeeper_asker.hpp"
 #include "adapt/zookeeper_servers.hpp"
 #include "support/catch.hpp"
 
@@ -24,64 +20,7 @@ namespace adapt = coterie::adapt;
 namespace coordination = coterie::coordination;
 namespace test = coterie::test;
 using namespace coterie::coordination;
-
-namespace {
-
-/// A link, and the answers that have come.
-class asker {
-public:
-    explicit asker(adapt::zookeeper_options options) : link_(std::move(options)) {
-        link_.open([this](store_message&& m) {
-            const std::lock_guard lock(mutex_);
-            answers_[m.number] = std::move(m.answer);
-            wake_.notify_all();
-        });
-    }
-    explicit asker(const test::zookeeper_servers& servers)
-        : asker(adapt::zookeeper_options{.servers = servers.names()}) {}
-
-    std::uint64_t begin(request q) {
-        link_.send("", {.number = ++last_, .asked = std::move(q), .answer = {}});
-        return last_;
-    }
-    reply wait(std::uint64_t number) {
-        std::unique_lock lock(mutex_);
-        REQUIRE(wake_.wait_for(lock, std::chrono::minutes(1),
-                               [&] { return answers_.contains(number); }));
-        return answers_[number];
-    }
-    reply ask(request q) { return wait(begin(std::move(q))); }
-    reply commit(transaction t) { return ask({.what = request::commit, .changes = std::move(t)}); }
-    /// Grants a lease.
-    std::uint64_t lease(std::uint64_t number = 7) {
-        const reply a =
-            ask({.what = request::grant, .lease = number, .ttl = std::chrono::seconds(5)});
-        REQUIRE(a.error == store_errc::none);
-        REQUIRE(a.ttl > a.ttl.zero());
-        return a.lease;
-    }
-    /// The keys of a range, each with its value: "a=1 b=2".
-    std::string list(key_range keys) {
-        const reply a = ask({.what = request::list, .keys = std::move(keys)});
-        REQUIRE(a.error == store_errc::none);
-        return text(a);
-    }
-    static std::string text(const reply& a) {
-        std::string all;
-        for (const key_value& k : a.keys)
-            all += (all.empty() ? "" : " ") + k.key + '=' + (k.exists() ? k.value : "?");
-        return all;
-    }
-
-private:
-    std::mutex mutex_;
-    std::condition_variable wake_;
-    std::map<std::uint64_t, reply> answers_;
-    std::uint64_t last_ = 0;
-    adapt::zookeeper_link link_;
-};
-
-}  // namespace
+using asker = test::zookeeper_asker;
 
 TEST_CASE("ZooKeeper answers each question as every store does", "[concurrent]") {
     if (!test::zookeeper_servers::are_installed()) return;

@@ -140,6 +140,8 @@ public:
         if (skips_address) zoo_cycle_next_server(handle_);
         return break_connection(handle_);
     }
+    /// Returns the path that is put before all others, or an empty string.
+    [[nodiscard]] const std::string& chroot() const noexcept { return chroot_; }
     /// Returns when the server has last responded.
     [[nodiscard]] steady_time heard_at() const noexcept { return heard_at_; }
     /// Drops the responses to the requests in flight.

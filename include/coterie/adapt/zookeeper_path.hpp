@@ -6,6 +6,8 @@
 // ZooKeeper has no empty names, no "." and no control characters. Such bytes, and bytes that are not ASCII, are written
 // as %2E, and an empty name as %. Names with another sign after the % belong to the adapter itself: a place in a queue
 // is "~4711.1%-0000000012", with a number that ZooKeeper has counted.
+//
+// These are the escaped paths. A link also finds keys under the names that other programs give them, such as "max size".
 
 #include <charconv>
 #include <cstddef>
@@ -29,8 +31,9 @@ struct zookeeper_name {
 
 /// The text before the number that ZooKeeper adds to a name.
 inline constexpr std::string_view zookeeper_sequence_mark = "%-";
-/// The name of a node that only keeps its folder from being removed.
-inline constexpr std::string_view zookeeper_keeper = "%+";
+/// The name of a node that only keeps its folder from being removed. Curator's locks would wait for a name that sorts
+/// before the digits.
+inline constexpr std::string_view zookeeper_keeper = "~%+";
 
 namespace detail {
 

@@ -2,189 +2,232 @@
 #pragma once
 
 // Turns a transaction (coordination/transaction.hpp) into ZooKeeper's `multi`. ZooKeeper cannot compare revisions, only
-// a version of each node. So the client checks the conditions by what it knows of the nodes, and each part of the multi
-// names the known version. The multi fails if a version is old. For adapt/zookeeper.hpp.
+// a version of each node. So the client checks the conditions on the nodes that it has just read, and each part of the
+// multi names the version that was read. The multi fails if a version is old. For adapt/zookeeper.hpp.
+//
+// Versions restart at 0 when a node is removed and created again. Three rules keep a version from matching by chance:
+// an erased key keeps its node, a key that we create begins at version 1, and a node that replaces another one gets a
+// different version.
 
 #include <zookeeper/zookeeper.h>
-#include <zookeeper/zookeeper.jute.h>
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/detail/zookeeper_key.hpp>
 #include <coterie/adapt/zookeeper_connection.hpp>
 #include <coterie/adapt/zookeeper_path.hpp>
-#include <coterie/adapt/zookeeper_view.hpp>
-#include <coterie/coordination/lock.hpp>
 #include <coterie/coordination/transaction.hpp>
 
 namespace coterie::inline v0::adapt::detail {
 
-/// The node of a key.
-struct zookeeper_node {
-    std::string path;
-    bool exists = false;
-    bool has_data =
-        false;  ///< without it there is no such key: the node is a folder, or the key was removed
-    bool has_keeper = false;  ///< as far as is known; only a node that is read tells it
-    int version = 0;
-    std::uint64_t created = 0;
-    std::uint64_t modified = 0;
-    std::uint64_t owner = 0;  ///< the session that it ends with; 0: none
-    bool is_read = false;     ///< just now, with its value
-    std::string value{};      // NOLINT(readability-redundant-member-init): or g++ warns without it
-
-    /// Of a key that is there, the revision that changed it last; else 0.
-    [[nodiscard]] std::uint64_t revision() const noexcept {
-        return exists && has_data ? modified : 0;
-    }
-    [[nodiscard]] coordination::key_value key(const std::string& name) const {
-        if (revision() == 0) return {.key = name};
-        return {
-            .key = name, .value = value, .created = created, .modified = modified, .lease = owner};
-    }
-};
-
-/// By their keys.
-using zookeeper_nodes = std::map<std::string, zookeeper_node>;
-
-[[nodiscard]] inline zookeeper_node node_of(std::string path, const Stat& s, bool has_data) {
-    return {.path = std::move(path),
-            .exists = true,
-            .has_data = has_data,
-            .version = s.version,
-            .created = static_cast<std::uint64_t>(s.czxid),
-            .modified = static_cast<std::uint64_t>(s.mzxid),
-            .owner = owner_of(s)};
-}
-
 /// The parts of a multi, and what the nodes are when it was carried out.
 class zookeeper_plan {
 public:
-    zookeeper_plan() = default;
-    /// Requires: the conditions hold; `nodes` has all that they and the changes name; `session` has the leases.
-    zookeeper_plan(const coordination::transaction& t, const zookeeper_nodes& nodes,
-                   std::uint64_t session);
+    /// What a plan depends on, besides the transaction and its nodes.
+    struct setting {
+        std::uint64_t session = 0;
+        bool natural_names = false;
+        zookeeper_locks locks{};
+        bool adds_keepers = true;
+        // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
+        std::set<std::string> missing_folders{};
+    };
+
+    /// Requires: the conditions hold; `keys` has all that they and the changes name; the session has the leases.
+    zookeeper_plan(const coordination::transaction& t, const zookeeper_keys& keys, setting s);
 
     [[nodiscard]] const std::vector<zookeeper_change>& changes() const noexcept { return changes_; }
-    /// Whether the answer has the revision, which only nodes that are set tell.
-    [[nodiscard]] bool tells_revision() const noexcept { return tells_revision_; }
-    /// What has become of the nodes. `paths` has what ZooKeeper called those that were created.
-    [[nodiscard]] zookeeper_nodes outcome(std::uint64_t revision,
-                                          const std::vector<std::string>& paths) const;
+    /// Returns the folders to create before the multi, parents first, with their modes.
+    [[nodiscard]] const std::map<std::string, int>& folders() const noexcept { return folders_; }
+    /// Returns a node that the transaction names by two keys, such as "x" and "/x", or an empty string.
+    [[nodiscard]] const std::string& named_twice() const noexcept { return named_twice_; }
+    /// Returns the size of the request in bytes.
+    [[nodiscard]] std::size_t size(std::size_t chroot_size) const;
+    /// What has become of the keys that were put. `paths` has what ZooKeeper called the nodes that were created.
+    [[nodiscard]] zookeeper_keys outcome(std::uint64_t revision,
+                                         const std::vector<std::string>& paths) const;
 
 private:
     using op = zookeeper_change;
 
     struct result {
         std::string key;
-        zookeeper_node node;
-        // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
-        std::optional<std::size_t> created_by{};  // a part
+        zookeeper_key nodes;
+        bool is_natural = false;
+        std::size_t first_create = 0;  // the part that creates its node; twins follow
+        std::size_t creates = 0;
     };
 
     void add(op::kind what, const std::string& path, int version,
              std::optional<std::string> data = {}, int mode = 0) {
         changes_.push_back({what, path, version, std::move(data), mode});
-        tells_revision_ = tells_revision_ || what == op::set;
     }
-    void leave(const std::string& key, const zookeeper_node& n);
-    void remove(const std::string& key, zookeeper_node n);
-    void put(const coordination::change& c, const zookeeper_node& n, std::uint64_t session);
+    [[nodiscard]] bool has_folder(const zookeeper_node& n) const {
+        return !setting_.missing_folders.contains(zookeeper_folder(n.path));
+    }
+    [[nodiscard]] zookeeper_node& node_for(zookeeper_key& k, bool is_exclusive) const;
+    void create(const std::string& path, std::optional<std::string> data, int mode, bool stays);
+    void leave(const zookeeper_node& n);
+    void remove(const zookeeper_node& n, std::vector<std::string>& twins);
+    void set(zookeeper_node& n, const std::string& value);
+    void replace(result& r, zookeeper_node& n, const std::string& value, std::uint64_t owner);
 
+    setting setting_;
     std::vector<zookeeper_change> changes_;
+    std::map<std::string, int> folders_;
     std::vector<result> results_;
-    bool tells_revision_ = false;
+    std::string named_twice_;
 };
 
 // --- details ---------------------------------------------------------------------------------------
 
-/// The key is to be as it is.
-inline void zookeeper_plan::leave(const std::string& key, const zookeeper_node& n) {
-    if (n.exists) return add(op::check, n.path, n.version);
-    if (coordination::is_place(key)) return;  // its name is used once
-    add(op::create, n.path, 0);
+/// A new key gets its escaped node, which ec43dc4 finds too. It gets its natural node in a folder that only other
+/// programs use, unless it has a lease or a condition: those must exclude clients of ec43dc4 that come later.
+inline zookeeper_node& zookeeper_plan::node_for(zookeeper_key& k, bool is_exclusive) const {
+    if (!k.natural) return k.escaped;
+    if (k.holder() == &*k.natural) return *k.natural;
+    if (k.escaped.exists) return k.escaped;
+    const bool is_foreign_folder = has_folder(*k.natural) && !has_folder(k.escaped) &&
+                                   zookeeper_folder(k.natural->path) != "/";
+    const bool is_natural =
+        k.natural->exists || setting_.natural_names || (is_foreign_folder && !is_exclusive);
+    return is_natural ? *k.natural : k.escaped;
+}
+
+/// The folders of nodes that do not stay are containers, which the server removes when they are empty.
+inline void zookeeper_plan::create(const std::string& path, std::optional<std::string> data,
+                                   int mode, bool stays) {
+    add(op::create, path, 0, std::move(data), mode);
+    for (std::string folder = zookeeper_folder(path); setting_.missing_folders.contains(folder);
+         folder = zookeeper_folder(folder))
+        if (stays || !folders_.contains(folder))
+            folders_[folder] = stays ? ZOO_PERSISTENT : ZOO_CONTAINER;
+}
+
+/// The node must be as it is. Only creating a node checks that it is absent.
+inline void zookeeper_plan::leave(const zookeeper_node& n) {
+    if (n.exists) return add(op::check, n.path, n.stat.version);
+    create(n.path, {}, ZOO_PERSISTENT, false);
     add(op::remove, n.path, 0);
 }
 
-/// The node of a key that can come again stays without data, and goes on to count its versions.
-inline void zookeeper_plan::remove(const std::string& key, zookeeper_node n) {
-    if (n.revision() == 0) return leave(key, n);
-    if (n.owner != 0) {
-        add(op::remove, n.path, n.version);
-        n.exists = false;
-    } else {
-        add(op::set, n.path, n.version);
-        ++n.version;
-        n.has_data = false;
-    }
-    results_.push_back({key, std::move(n)});
+inline void zookeeper_plan::remove(const zookeeper_node& n, std::vector<std::string>& twins) {
+    for (const std::string& twin : std::exchange(twins, {})) add(op::remove, twin, -1);
+    if (n.has_keeper) add(op::remove, zookeeper_child(n.path, zookeeper_keeper), -1);
+    if (n.exists) add(op::remove, n.path, n.stat.version);
 }
 
-inline void zookeeper_plan::put(const coordination::change& c, const zookeeper_node& n,
-                                std::uint64_t session) {
-    const std::uint64_t owner = c.lease == 0 ? 0 : session;
-    result r{.key = c.key, .node = n};
-    if (n.exists && n.owner == owner) {
-        add(op::set, n.path, n.version, c.value);
-        // A node that never had data may be a container, which ZooKeeper removes with its last
-        // child. The server does not tell containers from other nodes.
-        if (!n.has_data && n.version == 0)
-            add(op::create, zookeeper_child(n.path, zookeeper_keeper), 0);
-        ++r.node.version;
+/// The server removes a container with its last child, even if it has data, and does not tell containers from other
+/// nodes. So a node that has had children, or was made as a folder, gets a child that stays.
+inline void zookeeper_plan::set(zookeeper_node& n, const std::string& value) {
+    const bool is_folder = n.stat.cversion != 0 || (!n.data && n.stat.version == 0);
+    add(op::set, n.path, n.stat.version, value);
+    n.stat.version = static_cast<std::int32_t>(static_cast<std::uint32_t>(n.stat.version) + 1);
+    if (is_folder && n.owner() == 0 && !n.has_keeper && setting_.adds_keepers)
+        create(zookeeper_child(n.path, zookeeper_keeper), {}, ZOO_PERSISTENT, true);
+}
+
+inline void zookeeper_plan::replace(result& r, zookeeper_node& n, const std::string& value,
+                                    std::uint64_t owner) {
+    remove(n, r.nodes.twins);
+    const int mode = owner == 0 ? ZOO_PERSISTENT : ZOO_EPHEMERAL;
+    r.first_create = changes_.size();
+    int version = 0;
+    if (r.nodes.is_place()) {
+        const auto enqueue = [&](const std::string& path) {
+            create(path, value, mode | ZOO_SEQUENCE, owner == 0);
+            ++r.creates;
+        };
+        enqueue(zookeeper_path(r.key).append(zookeeper_sequence_mark));
+        if (owner != 0 && setting_.locks == zookeeper_locks::kazoo)
+            enqueue(r.nodes.twin_prefix + "__lock__");
+        if (owner != 0 && setting_.locks == zookeeper_locks::curator)
+            for (const char* recipe : {"lock-", "latch-"}) enqueue(r.nodes.twin_prefix + recipe);
     } else {
-        if (n.has_keeper) add(op::remove, zookeeper_child(n.path, zookeeper_keeper), -1);
-        if (n.exists) add(op::remove, n.path, n.version);
-        const bool is_place = coordination::is_place(c.key);
-        const std::string path =
-            is_place ? zookeeper_path(c.key) + std::string(zookeeper_sequence_mark) : n.path;
-        r.created_by = changes_.size();
-        add(op::create, path, 0, c.value,
-            (owner == 0 ? ZOO_PERSISTENT : ZOO_EPHEMERAL) | (is_place ? ZOO_SEQUENCE : 0));
-        r.node.version = 0;
-        r.node.owner = owner;
-        r.node.has_keeper = false;
+        constexpr int highest_first_version = 8;
+        const bool counts_on = n.stat.version > 0 && n.stat.version < highest_first_version;
+        const int first = counts_on ? n.stat.version + 1 : 1;
+        create(n.path, {}, mode, owner == 0);
+        r.creates = 1;
+        while (version < first - 1) add(op::set, n.path, version++);
+        add(op::set, n.path, version++, value);
     }
-    r.node.exists = r.node.has_data = true;
-    results_.push_back(std::move(r));
+    n = {.path = n.path};
+    n.stat.version = version;
+    n.stat.ephemeralOwner = static_cast<std::int64_t>(owner);
 }
 
 inline zookeeper_plan::zookeeper_plan(const coordination::transaction& t,
-                                      const zookeeper_nodes& nodes, std::uint64_t session) {
-    std::map<std::string, bool> seen;
-    for (const coordination::change& c : t.then) {
-        seen[c.key] = true;
-        if (c.value)
-            put(c, nodes.at(c.key), session);
-        else
-            remove(c.key, nodes.at(c.key));
-    }
-    for (const coordination::condition& c : t.when)
-        if (!std::exchange(seen[c.key], true)) leave(c.key, nodes.at(c.key));
-    // A node that is set tells the revision. One that was just created can be.
-    for (std::size_t i = 0; i < results_.size() && !tells_revision_; ++i) {
-        result& r = results_[i];
-        if (!r.created_by || coordination::is_place(r.key)) continue;
-        add(op::set, r.node.path, 0, changes_[*r.created_by].data);
-        ++r.node.version;
+                                      const zookeeper_keys& keys, setting s)
+    : setting_(std::move(s)) {
+    std::map<std::string, const coordination::change*> changed;
+    for (const coordination::change& c : t.then) changed[c.key] = &c;
+    std::set<std::string> conditions;
+    for (const coordination::condition& c : t.when) conditions.insert(c.key);
+    std::set<std::string> paths;
+    for (const auto& [key, known] : keys) {
+        const coordination::change* const c = changed.contains(key) ? changed[key] : nullptr;
+        const std::uint64_t owner = c != nullptr && c->lease != 0 ? setting_.session : 0;
+        result r{.key = key, .nodes = known};
+        zookeeper_node& n = node_for(r.nodes, owner != 0 || conditions.contains(key));
+        r.is_natural = &n != &r.nodes.escaped;
+        const bool was_key = known.holder() != nullptr;
+        if (!paths.insert(n.path).second) named_twice_ = n.path;
+        if (known.natural && !was_key && conditions.contains(key)) {
+            const zookeeper_node& other = r.is_natural ? known.escaped : *known.natural;
+            if (other.exists || has_folder(other)) leave(other);
+        }
+        if (c != nullptr && c->value) {
+            if (n.exists && n.owner() == owner)
+                set(n, *c->value);
+            else
+                replace(r, n, *c->value, owner);
+            n.exists = true;
+            n.data.emplace();
+            results_.push_back(std::move(r));
+        } else if (c != nullptr && (n.owner() != 0 || known.is_place())) {
+            remove(n, r.nodes.twins);
+        } else if (c != nullptr && was_key) {
+            add(op::set, n.path, n.stat.version);
+        } else if (n.exists || !known.is_place()) {  // The name of a place is used once.
+            leave(n);
+        }
     }
 }
 
-inline zookeeper_nodes zookeeper_plan::outcome(std::uint64_t revision,
-                                               const std::vector<std::string>& paths) const {
-    zookeeper_nodes all;
+/// Source: the records of zookeeper.jute. A string or a buffer has four bytes for its length.
+inline std::size_t zookeeper_plan::size(std::size_t chroot_size) const {
+    constexpr std::size_t request_header = 8;
+    constexpr std::size_t part_header = 9;
+    constexpr std::size_t acl = 27;
+    std::size_t bytes = request_header + part_header;
+    for (const op& c : changes_) {
+        bytes += part_header + 4 + chroot_size + c.path.size() + 4;
+        if (c.what == op::create || c.what == op::set) bytes += 4 + (c.data ? c.data->size() : 0);
+        if (c.what == op::create) bytes += acl;
+    }
+    return bytes;
+}
+
+inline zookeeper_keys zookeeper_plan::outcome(std::uint64_t revision,
+                                              const std::vector<std::string>& paths) const {
+    zookeeper_keys all;
     for (const result& r : results_) {
-        zookeeper_node& n = all[r.key] = r.node;
-        n.modified = revision;
-        n.is_read = false;
-        n.value.clear();
-        if (!r.created_by) continue;
-        n.created = revision;
-        if (*r.created_by < paths.size()) n.path = paths[*r.created_by];
+        zookeeper_key& k = all.emplace(r.key, r.nodes).first->second;
+        zookeeper_node& n = k.natural && r.is_natural ? *k.natural : k.escaped;
+        k.is_read = false;
+        n.stat.mzxid = static_cast<std::int64_t>(revision);
+        if (r.creates == 0) continue;
+        n.stat.czxid = n.stat.mzxid;
+        n.path = paths[r.first_create];
+        for (std::size_t i = 1; i < r.creates; ++i) k.twins.push_back(paths[r.first_create + i]);
     }
     return all;
 }

@@ -6,56 +6,32 @@
 // nodes are read again. For adapt/zookeeper.hpp.
 
 #include <zookeeper/zookeeper.h>
-#include <zookeeper/zookeeper.jute.h>
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
-
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/detail/zookeeper_key.hpp>
+#include <coterie/adapt/detail/zookeeper_names.hpp>
+#include <coterie/adapt/detail/zookeeper_session.hpp>
 #include <coterie/adapt/zookeeper_connection.hpp>
 #include <coterie/adapt/zookeeper_path.hpp>
 #include <coterie/coordination/request.hpp>
-#include <coterie/coordination/transaction.hpp>
 
 namespace coterie::inline v0::adapt::detail {
-
-/// The session that a node ends with; 0: none. The server also reports 0 for containers and for nodes with a time to live.
-[[nodiscard]] inline std::uint64_t owner_of(const Stat& s) noexcept {
-    return static_cast<std::uint64_t>(s.ephemeralOwner);
-}
-/// A key as a node has it. A node without data is no key: it is a folder, or the key was removed.
-[[nodiscard]] inline coordination::key_value key_of(std::string key, const Stat& s,
-                                                    const std::optional<std::string>& data) {
-    if (!data) return {.key = std::move(key)};
-    return {.key = std::move(key),
-            .value = *data,
-            .created = static_cast<std::uint64_t>(s.czxid),
-            .modified = static_cast<std::uint64_t>(s.mzxid),
-            .lease = owner_of(s)};
-}
 
 /// Nodes and their watches. It lives as long as its session. Thread safety: none.
 class zookeeper_view {
 public:
-    /// Keys of a range, or why there are none. Its revision is that of the last change of what it has looked at.
-    struct picture {
-        coordination::store_errc error{};
-        std::uint64_t revision = 0;
-        // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
-        std::vector<coordination::key_value> keys{};
-        std::vector<std::string> paths{};  // of `keys`
-        std::vector<Stat> stats{};         // of `keys`
-                                           // NOLINTEND(readability-redundant-member-init)
-
-        std::size_t nodes = 0;  // that were looked at
-    };
+    /// The sorted keys of a range, or an error. Its revision is that of the last change of what was looked at.
+    using picture = coordination::reply;
 
     zookeeper_view(zookeeper_connection& from, std::size_t max_keys)
         : from_(&from), max_keys_(max_keys) {}
@@ -63,9 +39,10 @@ public:
     /// Nothing, where something is missing: it is asked for, and `answered()` reaches today's `asked()` when it is
     /// there.
     [[nodiscard]] std::optional<picture> look_below(const std::string& prefix);
-    /// The same for one key, whose path is known. `may_come`: it is watched as well when it is not there.
-    [[nodiscard]] std::optional<picture> look_at(const std::string& key, const std::string& path,
-                                                 bool may_come);
+    /// The same for one key, whose paths are known. A place is gone when one of its twins is. It is not watched then.
+    [[nodiscard]] std::optional<picture> look_at(const std::string& key, const zookeeper_key& at);
+    /// Returns the folders that have all keys with this beginning: the escaped one, and perhaps a natural one.
+    [[nodiscard]] std::vector<std::string> folders_of(std::string_view prefix) const;
     /// Has the server catch up with the others.
     void sync() {
         ++asked_;
@@ -77,8 +54,10 @@ public:
     /// Forgets what a watch says that has fired.
     void forget(const zookeeper_event& e);
 
-    /// Forgets all, and ends the watches.
-    void forget_all() {
+    /// A node that was read keeps its watches until it changes. This ends them all when there are too many.
+    void trim() {
+        if (nodes_.size() / 2 <= max_keys_) return;
+        ++trims_;
         std::erase_if(nodes_, [this](const auto& n) {
             if (n.second.has_data == state::asked || n.second.has_names == state::asked)
                 return false;
@@ -86,7 +65,12 @@ public:
             return true;
         });
     }
-    [[nodiscard]] std::size_t size() const noexcept { return nodes_.size(); }  ///< nodes
+    /// Ends the watches of a lost connection. libzookeeper would set them again in one request, which may exceed the
+    /// server's jute.maxbuffer. The server would then close each new connection until the session has expired.
+    void drop_watches() {
+        for (const auto& [path, n] : nodes_) from_->unwatch_locally(path);
+    }
+    [[nodiscard]] std::uint64_t trims() const noexcept { return trims_; }
 
     [[nodiscard]] std::uint64_t asked() const noexcept { return asked_; }        ///< requests
     [[nodiscard]] std::uint64_t answered() const noexcept { return answered_; }  ///< in order
@@ -99,30 +83,41 @@ private:
         asked,
         known
     };
-    struct node {
+    struct node : zookeeper_node {
         state has_data = state::unknown;
         std::uint64_t request = 0;  // of the data; answers to earlier ones do not count
         state has_names = state::unknown;
-        bool is_denied = false;  // this user may not read it
-        bool exists = false;
-        Stat stat{};
-        std::optional<std::string> data;
+        bool is_denied = false;   // this user may not read it
+        bool is_watched = false;  // A node that is not there has a watch only on demand.
         std::uint64_t since = 0;  // it has not been there since then at the latest
         std::vector<std::string> names;
         std::uint64_t names_changed = 0;
     };
 
+    /// The state of `look_below`.
+    struct walk {
+        std::string_view prefix;
+        bool has_paths_as_keys = false;
+        // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
+        std::map<std::string, std::array<const zookeeper_node*, 2>> nodes{};  // escaped, natural
+        picture found{};
+        // NOLINTEND(readability-redundant-member-init)
+        std::size_t keys = 0;
+        std::size_t missing = 0;
+    };
+
     // Forgets a node that may not be read: there is no watch on it.
-    bool refuse(const std::string& path, picture& found) {
+    picture refuse(const std::string& path) {
         nodes_.erase(path);
-        found.error = coordination::store_errc::denied;
-        return true;
+        return zookeeper_session::failure(ZNOAUTH, false, path);
     }
+    [[nodiscard]] bool has_chroot() const noexcept { return !from_->chroot().empty(); }
     const node* data_of(const std::string& path, bool may_come);
     const node* names_of(const std::string& path);
     // Counts a request for the data of a node.
     std::uint64_t begin(const std::string& path) {
         node& n = nodes_[path];
+        n.path = path;
         n.has_data = state::asked;
         return n.request = ++asked_;
     }
@@ -138,8 +133,8 @@ private:
     void ask(const std::string& path, bool may_come);
     void ask_absent(const std::string& path);
     void ask_folder(const std::string& path, const std::string& folder);
-    bool look_in(const std::string& path, const std::string& key, std::string_view prefix,
-                 picture& found);
+    void look_in(const std::string& folder, walk& w);
+    [[nodiscard]] static bool is_in_range(std::string_view key, std::string_view prefix);
 
     zookeeper_connection* from_;
     std::size_t max_keys_;
@@ -147,6 +142,7 @@ private:
     std::uint64_t asked_ = 0;
     std::uint64_t answered_ = 0;
     std::uint64_t failed_ = 0;
+    std::uint64_t trims_ = 0;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -161,6 +157,7 @@ inline void zookeeper_view::ask(const std::string& path, bool may_come) {
         n->has_data = state::known;
         n->is_denied = a.code == ZNOAUTH;
         n->exists = a.code == ZOK;
+        n->is_watched = n->exists;
         n->since = 0;
         n->stat = a.stat;
         n->data = std::move(a.data);
@@ -181,16 +178,18 @@ inline void zookeeper_view::ask_folder(const std::string& path, const std::strin
         node* const n = end(path, r, a);
         if (n == nullptr) return;
         if (a.code == ZNONODE && folder != "/") return ask_folder(path, zookeeper_folder(folder));
-        if (a.code != ZOK && a.code != ZNONODE) return;
+        if (a.code != ZOK && a.code != ZNONODE && a.code != ZNOAUTH) return;
         n->has_data = state::known;
-        n->exists = false;
+        n->exists = n->is_denied = false;
+        n->is_watched = true;
         n->since = static_cast<std::uint64_t>(a.stat.pzxid);
     });
 }
 
 inline auto zookeeper_view::data_of(const std::string& path, bool may_come) -> const node* {
     const node& n = nodes_[path];
-    if (n.has_data == state::unknown) ask(path, may_come);
+    const bool may_have_come = n.has_data == state::known && !n.is_watched && !n.is_denied;
+    if (n.has_data == state::unknown || (may_come && may_have_come)) ask(path, may_come);
     return n.has_data == state::known ? &n : nullptr;
 }
 
@@ -234,71 +233,105 @@ inline void zookeeper_view::forget(const zookeeper_event& e) {
     if (n.has_data == state::unknown && n.has_names == state::unknown) nodes_.erase(at);
 }
 
-inline auto zookeeper_view::look_at(const std::string& key, const std::string& path, bool may_come)
+inline auto zookeeper_view::look_at(const std::string& key, const zookeeper_key& at)
     -> std::optional<picture> {
-    const node* const n = data_of(path, may_come);
-    if (n == nullptr) return std::nullopt;
-    picture found{.revision = n->exists ? static_cast<std::uint64_t>(n->stat.mzxid) : n->since};
-    if (n->is_denied) {
-        refuse(path, found);
-        return found;
+    std::vector<const node*> all{data_of(at.escaped.path, !at.is_place())};
+    if (at.natural && (all[0] == nullptr || !all[0]->is_key()))
+        all.push_back(data_of(at.natural->path, true));
+    for (const std::string& twin : at.twins) all.push_back(data_of(twin, false));
+    if (std::ranges::count(all, nullptr) != 0) return std::nullopt;
+    picture found;
+    for (const node* n : all) {
+        if (n->is_denied) return refuse(std::string(n->path));
+        found.revision = std::max(found.revision,
+                                  n->exists ? static_cast<std::uint64_t>(n->stat.mzxid) : n->since);
+        if (!n->exists && at.is_place()) {
+            nodes_.erase(std::string(n->path));
+            return found;
+        }
     }
-    if (!n->exists || !n->data) return found;
-    found.keys.push_back(key_of(key, n->stat, n->data));
-    found.paths.push_back(path);
-    found.stats.push_back(n->stat);
+    if (const zookeeper_node* n = holder_of(all[0], at.natural ? all.back() : nullptr))
+        found.keys.push_back(n->as_key(key));
     return found;
 }
 
-/// Returns: whether all was known. It goes on where something was not, so that all is asked for at once.
-inline bool zookeeper_view::look_in(const std::string& path, const std::string& key,
-                                    std::string_view prefix, picture& found) {
-    const node* const folder = names_of(path);
-    if (folder == nullptr) return false;
-    if (folder->is_denied) return refuse(path, found);
-    found.revision = std::max(found.revision, folder->names_changed);
-    bool is_all = true;
-    for (const std::string& name : folder->names) {
-        const auto parsed = parse_zookeeper_name(name);
-        if (!parsed) continue;
-        std::string child_key = path == "/" ? std::string() : key + '/';
-        child_key += parsed->part;
-        if (!child_key.starts_with(prefix)) continue;
-        if (++found.nodes > max_keys_) {
-            found.error = coordination::store_errc::too_large;
-            return is_all;
-        }
-        const std::string child = zookeeper_child(path, name);
-        const node* const n = data_of(child, false);
-        if (n != nullptr && n->is_denied) return refuse(child, found);
-        if (n == nullptr || !n->exists) {
-            if (n != nullptr) nodes_.erase(child);  // it is not watched, and may have come again
-            is_all = false;
-            continue;
-        }
-        found.revision = std::max(found.revision, static_cast<std::uint64_t>(n->stat.mzxid));
-        if (n->data) {
-            found.keys.push_back(key_of(child_key, n->stat, n->data));
-            found.paths.push_back(child);
-            found.stats.push_back(n->stat);
-        }
-        if (owner_of(n->stat) == 0) is_all = look_in(child, child_key, {}, found) && is_all;
+/// The queue of a lock also has the places of other programs.
+inline bool zookeeper_view::is_in_range(std::string_view key, std::string_view prefix) {
+    if (key.starts_with(prefix)) return true;
+    const std::string_view folder = prefix.substr(0, prefix.size() - 1);
+    return prefix.ends_with("/~") && key.starts_with(folder) &&
+           foreign_place_number(key.substr(folder.size()));
+}
+
+/// It goes on where a node is not known, so that many are asked for at once.
+inline void zookeeper_view::look_in(const std::string& folder, walk& w) {
+    constexpr std::size_t most_in_flight = 10'000;
+    const node* const list = names_of(folder);
+    w.missing += list == nullptr ? 1 : 0;
+    if (list == nullptr) return;
+    if (list->is_denied) {
+        w.found = refuse(folder);
+        return;
     }
-    return is_all;
+    w.found.revision = std::max(w.found.revision, list->names_changed);
+    for (const std::string& name : list->names) {
+        if (w.found.error != coordination::store_errc::none || w.missing >= most_in_flight) return;
+        const std::string path = zookeeper_child(folder, name);
+        const auto escaped = w.has_paths_as_keys ? std::nullopt : key_of_escaped_path(path);
+        const std::string key = escaped.value_or(path.substr(w.has_paths_as_keys ? 0 : 1));
+        if (!is_in_range(key, w.prefix) || is_zookeeper_helper(name)) continue;
+        // The locks "/x" and "x" differ, so the places of one are not listed with those of the other.
+        if (!escaped && (own_place_number(name) || is_reserved_folder(path, has_chroot())))
+            continue;
+        const node* const n = data_of(path, false);
+        if (n != nullptr && n->is_denied) {
+            w.found = refuse(path);
+        } else if (n == nullptr || !n->exists) {
+            if (n != nullptr) ask(path, false);  // It has come again since.
+            ++w.missing;
+        } else if (n->is_key() && ++w.keys > max_keys_) {
+            w.found = {.error = coordination::store_errc::too_large,
+                       .reason = "more keys than max_keys, " + std::to_string(max_keys_) +
+                                 ", begin with \"" + std::string(w.prefix) + '"'};
+        } else {
+            w.found.revision =
+                std::max(w.found.revision, static_cast<std::uint64_t>(n->stat.mzxid));
+            if (n->is_key() || n->is_erased()) w.nodes[key][escaped ? 0 : 1] = n;
+            if (n->owner() == 0) look_in(path, w);
+        }
+    }
+}
+
+inline std::vector<std::string> zookeeper_view::folders_of(std::string_view prefix) const {
+    std::vector<std::string> folders{zookeeper_folder_of(prefix)};
+    const std::size_t end = prefix.rfind('/');
+    if (end == 0) folders.emplace_back("/");
+    if (end == 0 || end == prefix.npos) return folders;
+    if (auto natural = natural_path(prefix.substr(0, end), has_chroot()))
+        folders.push_back(*std::move(natural));
+    return folders;
 }
 
 inline auto zookeeper_view::look_below(const std::string& prefix) -> std::optional<picture> {
-    const std::string folder = zookeeper_folder_of(prefix);
-    const node* const n = data_of(folder, true);
-    if (n == nullptr) return std::nullopt;
-    picture found{.revision = n->exists ? 0 : n->since};
-    if (n->is_denied) {
-        refuse(folder, found);
-        return found;
+    walk w{.prefix = prefix};
+    for (const std::string& folder : folders_of(prefix)) {
+        const node* const n = data_of(folder, true);
+        if (n == nullptr)
+            ++w.missing;
+        else if (n->is_denied)
+            return refuse(folder);
+        else if (n->exists)
+            look_in(folder, w);
+        else
+            w.found.revision = std::max(w.found.revision, n->since);
+        if (w.found.error != coordination::store_errc::none) return std::move(w.found);
+        w.has_paths_as_keys = prefix.starts_with('/');
     }
-    if (!n->exists) return found;
-    if (!look_in(folder, prefix.substr(0, prefix.rfind('/')), prefix, found)) return std::nullopt;
-    return found;
+    if (w.missing != 0) return std::nullopt;
+    for (const auto& [key, nodes] : w.nodes)
+        if (const zookeeper_node* n = holder_of(nodes[0], nodes[1]))
+            w.found.keys.push_back(n->as_key(key));
+    return std::move(w.found);
 }
 
 }  // namespace coterie::inline v0::adapt::detail
