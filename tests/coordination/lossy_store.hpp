@@ -93,8 +93,6 @@ public:
                     serve(m);
             }
             client_.tick(now_);
-            has_outlived_lease |=
-                client_.own().is_held(now_) && !leases_.contains(client_.own().number());
             settle();
         }
     }
@@ -102,7 +100,6 @@ public:
     [[nodiscard]] const coordination::session& client() const noexcept { return client_; }
 
     std::map<std::uint64_t, outcome> outcomes;
-    bool has_outlived_lease = false;
 
 private:
     bool chance(std::uint64_t percent) { return random_() % 100 < percent; }
@@ -176,7 +173,6 @@ inline std::string run_lossy_store(std::uint64_t seed, const trouble& t,
     // Everything arrives, however late.
     s.calm();
     s.run_for(std::chrono::minutes(3));
-    if (s.has_outlived_lease) return "holds a lease that the store has ended";
     for (const auto& [number, o] : s.outcomes) {
         const std::string about = ": " + std::to_string(number);
         if (o.told.size() != 1) return "told " + std::to_string(o.told.size()) + " times" + about;

@@ -4,6 +4,7 @@
 // way to the store finds each of them, and finds nothing where there is none.
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <cstdio>
 #include <map>
@@ -11,6 +12,9 @@
 #include <string_view>
 
 #include <coterie/coordination/request.hpp>
+#include <coterie/coordination/session.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/random.hpp>
 
 #include "coordination/lossy_store.hpp"
 #include "coordination/storm.hpp"
@@ -31,13 +35,30 @@ std::string run_storm(std::uint64_t seed) {
 
 std::string run_session(std::uint64_t seed) {
     std::map<coordination::store_errc, int> counts;
-    // Where most messages are lost, a late response can be the last one before the lease ends.
-    const std::uint64_t lost = seed % 3 == 2 ? 70 : 20;
-    return run_lossy_store(seed, {.lost = lost, .repeated = 20, .late = 20, .odd = 20}, counts);
+    return run_lossy_store(seed, {.lost = 20, .repeated = 20, .late = 20, .odd = 20}, counts);
+}
+
+/// A renewal whose response takes three seconds, and is the last that the client hears. Storms seldom have one.
+bool outlives_slow_renewal() {
+    using std::chrono::seconds;
+    coordination::session s({.servers = {"a"}}, rng(1));
+    const auto respond = [&s](steady_time now) {
+        s.receive({.number = s.messages().back().message.number,
+                   .is_answer = true,
+                   .answer = {.lease = 1, .ttl = seconds(10)}},
+                  now);
+    };
+    const steady_time renewed(seconds(4));
+    s.want_lease({});
+    respond({});
+    s.tick(renewed);
+    respond(renewed + seconds(3));
+    return s.own().is_held(renewed + seconds(10));
 }
 
 /// What the first seed that finds something has found. Sessions are tried first: they cost little.
 std::string find(std::uint64_t most) {
+    if (outlives_slow_renewal()) return "script: the holder outlives its lease";
     for (std::uint64_t seed = 1; seed <= most; ++seed)
         if (std::string found = run_session(seed); !found.empty())
             return "session " + std::to_string(seed) + ": " + found;
