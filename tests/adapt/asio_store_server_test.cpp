@@ -5,6 +5,9 @@
 #include <coterie/adapt/asio_store_server.hpp>
 #include <coterie/adapt/server_link.hpp>
 
+#include <unistd.h>
+
+#include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
@@ -45,7 +48,9 @@
 #include "support/coordination_suite.hpp"
 #include "support/thread_bench.hpp"
 
+#include "adapt/asio_peers.hpp"
 #include "adapt/frame.hpp"
+#include "core/child.hpp"
 
 using namespace std::chrono_literals;
 using namespace coterie;
@@ -62,6 +67,7 @@ class served_store {
 public:
     explicit served_store(adapt::store_server_options options = {}, chosen_seal seal = {}) {
         node_ = adapt::asio_host::open(io_, {.name = "s", .listen = "127.0.0.1:0"}).value();
+        node_address_ = node_->address();
         options.listen = "127.0.0.1:0";
         front_ = adapt::store_server::open(node_->executor(), options, std::move(seal)).value();
         auto* const store = node_->add("coordination", coordination::server()).value();
@@ -77,6 +83,7 @@ public:
     }
 
     [[nodiscard]] const std::string& address() const { return front_->listens_at(); }
+    [[nodiscard]] const std::string& node_address() const { return node_address_; }
     adapt::store_server_status status() {
         adapt::store_server_status found;
         do_there([&] { found = front_->status(); });
@@ -104,6 +111,7 @@ private:
 
     asio::io_context io_{1};
     std::unique_ptr<adapt::asio_host> node_;
+    std::string node_address_;
     std::unique_ptr<adapt::store_server> front_;
     std::thread thread_;
 };
@@ -161,6 +169,12 @@ coordination::request list(std::string key) {
 }
 coordination::request poll(std::string key, std::uint64_t after) {
     return {.what = request_kind::poll, .revision = after, .keys = {.key = std::move(key)}};
+}
+
+void check_error(const coordination::reply& answer, store_errc error, const std::string& reason) {
+    CAPTURE(answer.reason, reason);
+    CHECK(answer.error == error);
+    CHECK(answer.reason.find(reason) != std::string::npos);
 }
 
 /// One end of a connection, in the hands of a test.
@@ -363,11 +377,16 @@ TEST_CASE("Clients, their requests and the bytes of these have limits") {
     served_store store({.max_clients = 2, .max_requests = 2, .max_request_bytes = 2000});
     asker first;
     CHECK(first.ask(store.address(), put_value("key", std::string(3000, 'x'))).error ==
-          store_errc::unavailable);
+          store_errc::too_large);
     const std::uint64_t now = first.ask(store.address(), put_value("first", "1")).revision;
+    const std::uint64_t lease =
+        first.ask(store.address(), {.what = request_kind::grant, .lease = 1, .ttl = 1h}).lease;
     const std::uint64_t waiting = first.send(store.address(), poll("a", now));
     first.send(store.address(), poll("b", now));
-    CHECK(first.ask(store.address(), poll("c", now)).error == store_errc::unavailable);
+    check_error(first.ask(store.address(), poll("c", now)), store_errc::unavailable,
+                "too many requests");
+    CHECK(first.ask(store.address(), {.what = request_kind::renew, .lease = lease}).error ==
+          store_errc::none);
     // Who has not said who it is makes room, the others do not.
     raw_client silent(store.address());
     asker second;
@@ -375,6 +394,9 @@ TEST_CASE("Clients, their requests and the bytes of these have limits") {
     silent.wait_for_end();
     raw_client third(store.address());
     third.wait_for_end();
+    asker fourth({}, {.connect_timeout = 10min});
+    check_error(fourth.ask(store.address(), list("a")), store_errc::unavailable,
+                "too many clients");
     CHECK(second.ask(store.address(), put_value("a", "1")).error == store_errc::none);
     CHECK(first.wait_for(waiting).keys.size() == 1);
 }
@@ -384,8 +406,8 @@ TEST_CASE("A client with another key is denied, and one with the same is served"
     asker same(chosen_seal::with<numbered_seal>('a')), other(chosen_seal::with<numbered_seal>('b')),
         none;
     CHECK(same.ask(store.address(), list("key")).error == store_errc::none);
-    CHECK(other.ask(store.address(), list("key")).error == store_errc::denied);
-    CHECK(none.ask(store.address(), list("key")).error == store_errc::denied);
+    check_error(other.ask(store.address(), list("key")), store_errc::denied, "another key");
+    check_error(none.ask(store.address(), list("key")), store_errc::denied, "needs a key");
 }
 
 TEST_CASE("A link says what has become of questions that nobody answers") {
@@ -396,9 +418,9 @@ TEST_CASE("A link says what has become of questions that nobody answers") {
     const std::uint64_t asked = client.send(at, poll("key", now));
     REQUIRE(client.ask(at, list("key")).error == store_errc::none);
     store->close();
-    CHECK(client.wait_for(asked).error == store_errc::no_answer);
-    CHECK(client.ask(at, list("key")).error == store_errc::unavailable);
-    CHECK(client.ask("no address", list("key")).error == store_errc::unavailable);
+    check_error(client.wait_for(asked), store_errc::no_answer, at);
+    check_error(client.ask(at, list("key")), store_errc::unavailable, "refused");
+    check_error(client.ask("no address", list("key")), store_errc::misconfigured, "host:port");
 }
 
 TEST_CASE("A link finds a server by the name of its machine") {
@@ -415,11 +437,16 @@ TEST_CASE("What no server sends ends the connection, and is no answer") {
     asker client;
     SECTION("before it has said who it is") {
         for (const auto& bytes :
-             {bytes_of("-ERR unknown command\r\n"), std::vector<std::byte>(2000)}) {
+             {bytes_of("-ERR unknown command\r\n"), test::framed(bytes_of("other frames")),
+              std::vector<std::byte>(2000)}) {
             const std::uint64_t asked = client.send(at, list("key"));
             raw_server server(hostile);
+            // A server of a text protocol responds only to a whole line.
+            CHECK(std::ranges::count(server.read_frame().value(), std::byte{'\n'}) > 0);
             server.send_raw(bytes);
-            CHECK(client.wait_for(asked).error != store_errc::none);
+            const bool is_refusal = bytes.front() == std::byte{0};
+            check_error(client.wait_for(asked),
+                        is_refusal ? store_errc::denied : store_errc::misconfigured, at);
         }
     }
     SECTION("after that") {
@@ -449,6 +476,39 @@ TEST_CASE("What no server sends ends the connection, and is no answer") {
     }
 }
 
+TEST_CASE("A link tells the port for nodes from the port for clients") {
+    served_store store;
+    asker client;
+    coordination::reply answer;
+    // On a busy machine the node may be too slow for the link to be sure.
+    for (int tries = 0; tries < 10 && answer.error != store_errc::misconfigured; ++tries)
+        answer = client.ask(store.node_address(), list("key"));
+    check_error(answer, store_errc::misconfigured, "another protocol");
+}
+
+TEST_CASE("A program that the process starts inherits no socket") {
+    const auto inherited = [] {
+        return test::in_child([](int output) {
+                   ::dup2(output, STDOUT_FILENO);
+                   ::close(output);
+                   ::execlp("ls", "ls", "/proc/self/fd", nullptr);
+               })
+            .output;
+    };
+    const std::string before = inherited();
+    REQUIRE(before.find("1\n") != std::string::npos);
+    served_store store;
+    asker client;
+    REQUIRE(client.ask(store.address(), list("key")).error == store_errc::none);
+    asio::io_context io;
+    test::node a(io, {.name = "a"});
+    test::node b(io, {.name = "b", .peers = {{"a", a.host->address()}}});
+    b.send("a", "text", channel::stream);
+    REQUIRE(test::run_until(io, [&] { return !a.texts().empty(); }));
+    // The listing has its own descriptor under the first free number.
+    CHECK(std::ranges::count(inherited(), '\n') == std::ranges::count(before, '\n'));
+}
+
 TEST_CASE("A link ends though its server is silent") {
     asio::io_context io;
     asio::ip::tcp::acceptor silent(io, {asio::ip::address_v4::loopback(), 0});
@@ -458,14 +518,22 @@ TEST_CASE("A link ends though its server is silent") {
         patient.send(at, list("key"));
     }
     asker client({}, {.connect_timeout = 100ms});
-    CHECK(client.ask(at, list("key")).error == store_errc::unavailable);
+    check_error(client.ask(at, list("key")), store_errc::unavailable, "timed out");
 }
 
 TEST_CASE("A question that no store takes is refused by the link") {
     served_store store;
     asker client;
-    const auto large = std::size_t{5} << 20;
-    CHECK(client.ask(store.address(), put_value("k", std::string(large, 'x'))).error ==
-          store_errc::too_large);
-    CHECK(client.ask(store.address(), list("k")).error == store_errc::none);
+    const std::uint64_t now = client.ask(store.address(), put_value("first", "1")).revision;
+    const std::uint64_t waiting = client.send(store.address(), poll("k", now));
+    check_error(client.ask(store.address(), put_value("k", std::string(2 << 20, 'x'))),
+                store_errc::too_large, "max_request_bytes");
+    check_error(client.ask(store.address(), put_value("k", std::string(5 << 20, 'x'))),
+                store_errc::too_large, "4 MiB");
+    // These take few bytes on the wire, but more memory than a server decodes.
+    coordination::request many = put_value("k", "");
+    many.changes.then.resize(500'000);
+    check_error(client.ask(store.address(), std::move(many)), store_errc::too_large, "4 MiB");
+    CHECK(client.ask(store.address(), put_value("k", "v")).error == store_errc::none);
+    CHECK(client.wait_for(waiting).keys.size() == 1);
 }

@@ -14,8 +14,10 @@
 #include <vector>
 
 #include <asio/buffer.hpp>
+#include <asio/error.hpp>
 #include <asio/error_code.hpp>
 #include <asio/ip/tcp.hpp>
+#include <asio/post.hpp>  // IWYU pragma: keep
 
 #include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
@@ -41,13 +43,17 @@ public:
 
     /// Connects, calls `connected`, and receives.
     void connect(const asio::ip::tcp::endpoint& to, callback<void()> connected) {
-        socket_.async_connect(to, [self = shared_from_this(),
-                                   connected = std::move(connected)](asio::error_code e) mutable {
+        auto done = [self = shared_from_this(),
+                     connected = std::move(connected)](asio::error_code e) mutable {
             if (self->is_closed_) return;
-            if (e) return self->on_.ended();
+            if (e) return self->end(e);
             self->receive();
             connected();
-        });
+        };
+        const asio::error_code error = open_socket(socket_, to.protocol());
+        if (!error) return socket_.async_connect(to, std::move(done));
+        // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
+        asio::post(socket_.get_executor(), [f = std::move(done), error]() mutable { f(error); });
     }
 
     /// Begins to receive on a socket that is connected.
@@ -97,6 +103,9 @@ public:
     /// Since when the frame that is arriving is under way.
     [[nodiscard]] std::optional<steady_time> frame_since() const noexcept { return frame_since_; }
 
+    /// Why `ended` was called; message_size for a frame that is too large.
+    [[nodiscard]] asio::error_code error() const noexcept { return error_; }
+
     /// Ends the connection.
     void close() {
         is_closed_ = true;
@@ -115,6 +124,11 @@ private:
         if (buffer.capacity() > kept) buffer = std::vector<std::byte>();
     }
 
+    void end(asio::error_code why) {
+        error_ = why;
+        on_.ended();
+    }
+
     void read() {
         socket_.async_read_some(
             asio::buffer(arrived_.data() + end_, arrived_.size() - end_),
@@ -123,7 +137,7 @@ private:
 
     void read(asio::error_code error, std::size_t size) {
         if (is_closed_) return;
-        if (error) return on_.ended();
+        if (error) return end(error);
         has_received_ = true;
         end_ += size;
         std::size_t begin = 0;
@@ -131,7 +145,7 @@ private:
         while (end_ - begin >= header) {
             const auto length =
                 coterie::detail::load<std::uint32_t, std::endian::little>(arrived_.data() + begin);
-            if (length > max_frame_) return on_.ended();
+            if (length > max_frame_) return end(asio::error::message_size);
             needed = header + length;
             if (end_ - begin < needed) break;
             frame_since_.reset();
@@ -167,7 +181,7 @@ private:
 
     void wrote(asio::error_code error, std::size_t size) {
         if (is_closed_) return;
-        if (error) return on_.ended();
+        if (error) return end(error);
         written_ += size;
         sent_ += size;
         if (written_ < writing_.size()) return write();
@@ -181,6 +195,7 @@ private:
     std::size_t max_frame_;
     handlers on_;
     bool is_closed_ = false;
+    asio::error_code error_;
 
     std::vector<std::byte> arrived_;
     std::size_t end_ = 0;  // of what has come

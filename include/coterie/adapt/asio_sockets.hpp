@@ -2,7 +2,17 @@
 #pragma once
 
 // Sockets on one strand, and addresses as texts: "10.0.0.7:7101", "[::1]:7101", "db-3.example.com:7101".
+//
+// Asio opens and accepts sockets without close-on-exec, so a program that the process starts would keep its ports and
+// connections open. Every socket therefore comes from `open_socket`, `listen_at` or `accept_socket`.
 
+#include <sys/socket.h>
+#include <unistd.h>
+#ifndef SOCK_CLOEXEC
+#include <fcntl.h>
+#endif
+
+#include <cerrno>
 #include <expected>
 #include <memory>
 #include <optional>
@@ -15,6 +25,7 @@
 #include <asio/basic_datagram_socket.hpp>
 #include <asio/basic_socket_acceptor.hpp>
 #include <asio/basic_stream_socket.hpp>
+#include <asio/error.hpp>
 #include <asio/error_code.hpp>
 #include <asio/io_context.hpp>
 #include <asio/ip/address.hpp>
@@ -52,6 +63,61 @@ inline std::string endpoint_text(const udp::endpoint& at) {
     return (at.address().is_v6() ? '[' + host + ']' : host) + ':' + std::to_string(at.port());
 }
 
+/// Gives a closed socket the descriptor that a system call has just returned, or returns the error of that call.
+template <class Socket>
+asio::error_code adopt(Socket& socket, const typename Socket::protocol_type& protocol, int fd) {
+    if (fd < 0) return {errno, asio::error::get_system_category()};
+#ifndef SOCK_CLOEXEC
+    ::fcntl(fd, F_SETFD, FD_CLOEXEC);
+#endif
+#ifdef SO_NOSIGPIPE
+    const int on = 1;
+    ::setsockopt(fd, SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof on);
+#endif
+    asio::error_code error;
+    socket.assign(protocol, fd, error);
+    if (error) ::close(fd);
+    return error;
+}
+
+/// Opens a closed socket or acceptor with close-on-exec.
+template <class Socket>
+asio::error_code open_socket(Socket& socket, const typename Socket::protocol_type& protocol) {
+#ifdef SOCK_CLOEXEC
+    const int type = protocol.type() | SOCK_CLOEXEC;
+#else
+    const int type = protocol.type();
+#endif
+    return adopt(socket, protocol, ::socket(protocol.family(), type, protocol.protocol()));
+}
+
+/// Opens an acceptor for `accept_socket`, binds it and listens.
+template <class Acceptor>
+asio::error_code listen_at(Acceptor& acceptor, const asio::ip::tcp::endpoint& at) {
+    asio::error_code error = open_socket(acceptor, at.protocol());
+    if (!error) acceptor.set_option(asio::socket_base::reuse_address(true), error);
+    if (!error) acceptor.non_blocking(true, error);
+    if (!error) acceptor.bind(at, error);
+    if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
+    return error;
+}
+
+/// Accepts a connection with close-on-exec, once the acceptor is readable. If the peer has given up meanwhile, the
+/// socket stays closed and there is no error.
+template <class Acceptor, class Socket>
+asio::error_code accept_socket(Acceptor& acceptor, Socket& socket) {
+    asio::ip::tcp::endpoint peer;
+    auto size = static_cast<socklen_t>(peer.capacity());
+#ifdef SOCK_CLOEXEC
+    const int fd = ::accept4(acceptor.native_handle(), peer.data(), &size, SOCK_CLOEXEC);
+#else
+    const int fd = ::accept(acceptor.native_handle(), peer.data(), &size);
+#endif
+    if (fd < 0 && (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED || errno == EPROTO))
+        return {};
+    return adopt(socket, peer.protocol(), fd);
+}
+
 /// Both sockets of a host, on one port.
 struct bound_sockets {
     tcp_acceptor acceptor;
@@ -65,15 +131,10 @@ inline std::expected<bound_sockets, asio::error_code> bind(const strand& on,
     asio::error_code error;
     for (int i = 0; i < tries; ++i) {
         bound_sockets bound{tcp_acceptor(on), udp_socket(on)};
-        const asio::ip::tcp::endpoint listen(at.address(), at.port());
-        bound.acceptor.open(listen.protocol(), error);
-        if (error) break;
-        bound.acceptor.set_option(asio::socket_base::reuse_address(true), error);
-        if (!error) bound.acceptor.bind(listen, error);
-        if (!error) bound.acceptor.listen(asio::socket_base::max_listen_connections, error);
+        error = listen_at(bound.acceptor, {at.address(), at.port()});
         if (error) break;
         const udp::endpoint chosen(at.address(), bound.acceptor.local_endpoint(error).port());
-        if (!error) bound.datagrams.open(chosen.protocol(), error);
+        if (!error) error = open_socket(bound.datagrams, chosen.protocol());
         if (!error) bound.datagrams.bind(chosen, error);
         if (!error) return bound;
         if (at.port() != 0) break;

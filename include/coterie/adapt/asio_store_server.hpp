@@ -195,11 +195,7 @@ inline auto store_server::open(const executor_type& on, store_server_options opt
 }
 
 inline asio::error_code store_server::listen(const asio::ip::tcp::endpoint& at) {
-    asio::error_code error;
-    acceptor_.open(at.protocol(), error);
-    if (!error) acceptor_.set_option(asio::socket_base::reuse_address(true), error);
-    if (!error) acceptor_.bind(at, error);
-    if (!error) acceptor_.listen(asio::socket_base::max_listen_connections, error);
+    asio::error_code error = detail::listen_at(acceptor_, at);
     if (error) return error;
     const auto bound = acceptor_.local_endpoint(error);
     options_.listen = detail::endpoint_text({bound.address(), bound.port()});
@@ -207,17 +203,18 @@ inline asio::error_code store_server::listen(const asio::ip::tcp::endpoint& at) 
 }
 
 inline void store_server::accept() {
-    acceptor_.async_accept([this, life = life_](asio::error_code error, detail::tcp_socket socket) {
-        if (*life == nullptr || !acceptor_.is_open()) return;
-        if (!error) {
-            accepted(std::move(socket));
-            return accept();
-        }
-        retry_.expires_after(std::chrono::milliseconds(100));  // no descriptor is left, perhaps
-        retry_.async_wait([this, life](asio::error_code stopped) {
-            if (*life != nullptr && !stopped) accept();
+    acceptor_.async_wait(
+        asio::socket_base::wait_read, [this, life = life_](asio::error_code error) {
+            if (*life == nullptr || !acceptor_.is_open()) return;
+            detail::tcp_socket socket(on_);
+            if (!error) error = detail::accept_socket(acceptor_, socket);
+            if (socket.is_open()) accepted(std::move(socket));
+            if (!error) return accept();
+            retry_.expires_after(std::chrono::milliseconds(100));  // no descriptor is left, perhaps
+            retry_.async_wait([this, life](asio::error_code stopped) {
+                if (*life != nullptr && !stopped) accept();
+            });
         });
-    });
 }
 
 inline void store_server::accepted(detail::tcp_socket socket) {
@@ -289,8 +286,12 @@ inline void store_server::receive(std::uint64_t from, message&& m) {
         return end(asker);
     }
     const std::size_t bytes = sizeof(message) + m.asked.held_bytes();
-    if (asker->second.questions.size() >= options_.max_requests ||
-        request_bytes_ + bytes > options_.max_request_bytes)
+    if (bytes > options_.max_request_bytes)
+        return send(asker, m.number, {.error = store_errc::too_large});
+    // Renewals have twice the room, so that polls and large requests cost no client its lease.
+    const std::size_t room = m.asked.what == coordination::request_kind::renew ? 2 : 1;
+    if (asker->second.questions.size() / room >= options_.max_requests ||
+        (request_bytes_ + bytes) / room > options_.max_request_bytes)
         return send(asker, m.number, {.error = store_errc::unavailable});
     // Before the call ends: then the answer may come.
     store_->call([&](coordination::server& s, steady_time now, coordination::server::output& out) {

@@ -7,6 +7,9 @@
 // The client opens the connection and begins a handshake (adapt/session.hpp). A server that does not accept the
 // client's key answers with an empty frame and closes. Later both ends send empty messages while there is nothing else,
 // to show that they are alive.
+//
+// A server with too many clients closes a connection without a word, and so do many servers of other protocols. The
+// first closes it at once, the others when they have read the hello. A probe tells them apart: it pauses before its hello.
 
 #include <algorithm>
 #include <chrono>
@@ -18,8 +21,11 @@
 #include <utility>
 #include <vector>
 
+#include <asio/error.hpp>
+#include <asio/error_code.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>  // IWYU pragma: keep
+#include <asio/steady_timer.hpp>
 
 #include <coterie/adapt/asio_frame_socket.hpp>
 #include <coterie/adapt/asio_network.hpp>
@@ -27,6 +33,7 @@
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/chosen_seal.hpp>
 #include <coterie/adapt/introduction.hpp>
+#include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/session.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/core/callback.hpp>
@@ -65,7 +72,10 @@ namespace detail {
 /// Why a connection has ended.
 enum class stream_end : std::uint8_t {
     lost,
-    refused,  ///< the server does not accept the client's key
+    timed_out,
+    refused,  ///< one end does not accept the other's key
+    hung_up,  ///< the server has closed it before the handshake
+    foreign,  ///< the server speaks another protocol
 };
 
 /// One end of it. `ended` is called once, and nothing after that or after `close`.
@@ -93,7 +103,8 @@ public:
                  .via = channel::stream,
                  .peer = is_client ? "server" : "client"},
                 std::move(seal)),
-          tell_(std::move(tell)) {}
+          tell_(std::move(tell)),
+          pause_(on) {}
     store_stream(const store_stream&) = delete;
     store_stream& operator=(const store_stream&) = delete;
     ~store_stream() { close(); }
@@ -104,17 +115,23 @@ public:
         socket_->receive();
     }
     /// Begins as a client.
-    void connect(const asio::ip::tcp::endpoint& to) {
+    void connect(const asio::ip::tcp::endpoint& to, bool is_probe) {
         use(tcp_socket(on_));
-        socket_->connect(to, [this] {
-            const auto self = shared_from_this();
-            socket_->add([this](std::vector<std::byte>& frame) {
-                [[maybe_unused]] const auto begun = talk_.begin(frame);
+        socket_->connect(to, [this, is_probe] {
+            is_connected_ = true;
+            if (!is_probe) return say_hello();
+            const auto pause = times_.connect_timeout / 10;
+            pause_.expires_after(pause);
+            pause_.async_wait([self = shared_from_this(), pause](asio::error_code) {
+                if (self->at_ != stage::greeting) return;
+                self->foreign_until_ = boottime_clock::now() + pause;
+                self->say_hello();
             });
-            socket_->flush();
         });
     }
 
+    /// What the system has said about its end, if anything.
+    [[nodiscard]] asio::error_code error() const noexcept { return socket_->error(); }
     [[nodiscard]] bool is_open() const noexcept { return at_ == stage::open; }
     /// Bytes that the system has taken so far, and those that wait for it.
     [[nodiscard]] std::uint64_t sent() const noexcept { return socket_->sent(); }
@@ -125,6 +142,8 @@ public:
     /// Sends a message soon, together with others of this moment. Returns: false where it is too large. Requires:
     /// is_open().
     bool send(const message& m) {
+        // Many short keys take little room in a message, but more memory than the server decodes.
+        if (m.asked.held_bytes() > max_request) return false;
         text_.clear();
         writer w(text_);
         encode_to(w, m);
@@ -144,9 +163,9 @@ public:
         const auto self = shared_from_this();
         for (steady_time* t : {&since_, &heard_at_, &sent_at_}) by.forgive(*t, now);
         if (at_ == stage::greeting && now - since_ >= times_.connect_timeout)
-            return end(stream_end::lost);
+            return end(stream_end::timed_out);
         if (at_ != stage::open) return;
-        if (is_stuck(by, now)) return end(stream_end::lost);
+        if (is_stuck(by, now)) return end(stream_end::timed_out);
         if (!socket_->is_idle() || now - sent_at_ < times_.silence / 3) return;
         put({});
         socket_->flush();
@@ -169,23 +188,46 @@ private:
             std::move(socket), handshake_size,
             frame_socket::handlers{.frame = [this](auto frame) { receive(frame); },
                                    .drained = [] {},
-                                   .ended = [this] { end(stream_end::lost); }});
+                                   .ended = [this] { end(why_socket_ended()); }});
+    }
+
+    [[nodiscard]] stream_end why_socket_ended() const {
+        if (!is_connected_ || at_ != stage::greeting) return stream_end::lost;
+        const bool is_foreign =
+            error() == asio::error::message_size || boottime_clock::now() < foreign_until_;
+        return is_foreign ? stream_end::foreign : stream_end::hung_up;
+    }
+
+    // A server of a text protocol, such as HTTP, waits for the end of a line before it shows itself. So the hello is
+    // drawn again until its random bytes contain one. About one in eleven does, or nearly each one under a key.
+    void say_hello() {
+        const auto self = shared_from_this();
+        std::vector<std::byte> hello;
+        for (int draws = 0; draws < 1000 && std::ranges::count(hello, std::byte{'\n'}) == 0;
+             ++draws) {
+            hello.clear();
+            if (!talk_.begin(hello).has_value()) break;
+        }
+        send_greeting(hello);
+    }
+
+    void send_greeting(std::span<const std::byte> packet) {
+        socket_->add(
+            [&](std::vector<std::byte>& to) { to.insert(to.end(), packet.begin(), packet.end()); });
+        socket_->flush();
     }
 
     void receive(std::span<const std::byte> frame) {
         const auto self = shared_from_this();
         if (frame.empty() && is_client_ && at_ == stage::greeting) return end(stream_end::refused);
         const auto r = talk_.receive(frame, reply_);
-        if (!r.has_value()) return refuse();
+        if (!r.has_value()) return refuse(r.error());
         const bool is_payload = r->kind == packet_kind::payload;
         if (is_payload != is_open()) return end(stream_end::lost);  // a stream has one handshake
         if (is_payload) return receive_payload(r->payload);
         if (!reply_.empty()) {
             if (!socket_->is_idle()) return end(stream_end::lost);  // it reads no answers
-            socket_->add([this](std::vector<std::byte>& to) {
-                to.insert(to.end(), reply_.begin(), reply_.end());
-            });
-            socket_->flush();
+            send_greeting(reply_);
         }
         if (r->kind == packet_kind::handshake) return;
         at_ = stage::open;
@@ -204,12 +246,14 @@ private:
         tell_.received(*std::move(m));
     }
 
-    void refuse() {
-        if (!is_client_ && at_ == stage::greeting) {
-            socket_->add([](std::vector<std::byte>&) {});
-            socket_->flush();
+    void refuse(session_errc why) {
+        if (at_ != stage::greeting || why == session_errc::no_entropy) return end(stream_end::lost);
+        if (!is_client_) {
+            send_greeting({});
+            return end(stream_end::lost);
         }
-        end(stream_end::lost);
+        const bool is_key = why == session_errc::broken_seal || why == session_errc::unknown_key;
+        end(is_key ? stream_end::refused : stream_end::foreign);
     }
 
     void end(stream_end why) {
@@ -240,6 +284,10 @@ private:
     store_stream_times times_;
     session<chosen_seal> talk_;
     handlers tell_;
+    asio::steady_timer pause_;
+    // A server that hangs up on a probe before this time has reacted to its hello.
+    steady_time foreign_until_ = steady_time::min();
+    bool is_connected_ = false;  // as a client
     std::shared_ptr<frame_socket> socket_;
     stage at_ = stage::greeting;
     bool will_flush_ = false;

@@ -167,19 +167,21 @@ private:
         if (!acceptor_.is_open()) return;
         is_accepting_ = accepts_.try_take(now);
         if (!is_accepting_) return net_.wake_by(accepts_.ready_at(now));
-        acceptor_.async_accept(
-            [this, is_destroyed = is_destroyed_](asio::error_code error, tcp_socket socket) {
-                if (!*is_destroyed && acceptor_.is_open()) accepted(error, std::move(socket));
-            });
+        acceptor_.async_wait(tcp_acceptor::wait_read,
+                             [this, is_destroyed = is_destroyed_](asio::error_code error) {
+                                 if (!*is_destroyed && acceptor_.is_open()) accept_waiting(error);
+                             });
     }
 
-    void accepted(asio::error_code error, tcp_socket socket) {
+    void accept_waiting(asio::error_code error) {
         const steady_time now = boottime_clock::now();
+        tcp_socket socket(net_.on());
+        if (!error) error = accept_socket(acceptor_, socket);
         if (error) {  // no descriptors are left, as a rule
             is_accepting_ = false;
             return net_.wake_by(now + accept_retry);
         }
-        if (has_room()) add(std::move(socket), {}, false)->socket->receive();
+        if (socket.is_open() && has_room()) add(std::move(socket), {}, false)->socket->receive();
         accept(now);
     }
 

@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include <asio/error.hpp>
 #include <asio/error_code.hpp>
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
@@ -31,6 +32,7 @@
 #include <coterie/adapt/asio_store_stream.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/chosen_seal.hpp>
+#include <coterie/adapt/detail/address_text.hpp>
 #include <coterie/adapt/store_link.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/core/assert.hpp>
@@ -81,13 +83,20 @@ private:
         std::string server;
         message text;
     };
+    struct sent_request {
+        coordination::request_kind what;
+        std::uint64_t before;  // how many bytes the stream had to send before it
+    };
     struct connection {
-        std::shared_ptr<store_stream> stream;  // null: there is none
-        std::vector<udp::endpoint> others;     // that this server may have as well
-        bool is_looked_up = false;             // its address, now
-        std::vector<message> waiting;          // until the stream is open
-        // By number, how many bytes the stream had to send before it.
-        std::map<std::uint64_t, std::uint64_t> asked;
+        std::string server;
+        std::shared_ptr<store_stream> stream;         // null: there is none
+        std::vector<udp::endpoint> others;            // that this server may have as well
+        bool is_looked_up = false;                    // its address, now
+        std::vector<message> waiting;                 // until the stream is open
+        std::map<std::uint64_t, sent_request> asked;  // by number
+        udp::endpoint at;                             // of the stream
+        bool is_probe = false;                        // the stream
+        bool was_open = false;                        // ever, so the server speaks this protocol
     };
 
     void send_questions() {
@@ -108,61 +117,117 @@ private:
     }
 
     void look_up(connection& c, const std::string& server) {
+        c.server = server;
+        if (!split_address(server).has_value())
+            return refuse_waiting(c, store_errc::misconfigured, "expected host:port");
         c.is_looked_up = true;
         resolver_.resolve(server, [this, &c](const std::vector<udp::endpoint>& found) {
             c.is_looked_up = false;
             c.others.assign(found.rbegin(), found.rend());
-            connect(c);
+            connect_next(c, "the name has no address");
         });
     }
 
-    /// Tries the next endpoint of a server.
-    void connect(connection& c) {
-        if (c.others.empty()) return refuse_waiting(c, store_errc::unavailable);
-        const udp::endpoint to = c.others.back();
+    /// Tries the next endpoint of a server. `otherwise` is the reason if none is left.
+    void connect_next(connection& c, const std::string& otherwise) {
+        if (c.others.empty()) return refuse_waiting(c, store_errc::unavailable, otherwise);
+        c.at = c.others.back();
         c.others.pop_back();
+        connect(c, false);
+    }
+
+    void connect(connection& c, bool is_probe) {
+        c.is_probe = is_probe;
         c.stream = std::make_shared<store_stream>(
             true, on_, times_, seal_,
             store_stream::handlers{
                 .opened = [this, &c] { opened(c); },
                 .received = [this, &c](message&& m) { receive(c, std::move(m)); },
                 .ended = [this, &c](stream_end why) { end(c, why); }});
-        c.stream->connect({to.address(), to.port()});
+        c.stream->connect({c.at.address(), c.at.port()}, is_probe);
         check_later();
     }
 
     void opened(connection& c) {
         c.others.clear();
+        c.was_open = true;
         for (const message& m : std::exchange(c.waiting, {})) ask(c, m);
     }
 
     void ask(connection& c, const message& m) {
         const std::uint64_t before = c.stream->sent() + c.stream->waiting();
         if (c.stream->send(m))
-            c.asked.emplace(m.number, before);
+            c.asked.emplace(m.number, sent_request{m.asked.what, before});
         else
-            answer(m.number, store_errc::too_large);
+            answer(c, m.number, store_errc::too_large, "a request has at most 4 MiB");
     }
 
     void receive(connection& c, message&& m) {
-        if (c.asked.erase(m.number) != 0) on_answer_(std::move(m));
+        const auto asked = c.asked.extract(m.number);
+        if (asked.empty()) return;
+        if (const char* const why = explain(m.answer.error, asked.mapped().what))
+            m.answer.reason = c.server + ": " + why;
+        on_answer_(std::move(m));
+    }
+
+    /// The wire format has no text for an error, so this names its possible causes. Returns null if it has just one.
+    static const char* explain(store_errc error, coordination::request_kind what) noexcept {
+        switch (error) {
+            case store_errc::unavailable: return "the server has no leader, or too many requests";
+            case store_errc::no_answer: return "the server has lost track of the request";
+            case store_errc::invalid: return "an empty key, or a key that is changed twice";
+            case store_errc::too_large: break;
+            default: return nullptr;
+        }
+        if (what == coordination::request_kind::grant) return "the server has max_leases leases";
+        if (what == coordination::request_kind::commit)
+            return "the transaction exceeds the server's max_request_bytes or max_changes, or the "
+                   "store is full (max_bytes)";
+        return "the response exceeds the server's max_answer_bytes, or the request its "
+               "max_request_bytes";
     }
 
     void end(connection& c, stream_end why) {
         const auto stream = std::exchange(c.stream, nullptr);
-        for (const auto& [number, before] : std::exchange(c.asked, {}))
-            answer(number,
-                   before < stream->sent() ? store_errc::no_answer : store_errc::unavailable);
-        if (why == stream_end::refused) return refuse_waiting(c, store_errc::denied);
-        if (!c.waiting.empty()) connect(c);
+        const std::string reason = explain(why, stream->error());
+        for (const auto& [number, sent] : std::exchange(c.asked, {}))
+            answer(c, number,
+                   sent.before < stream->sent() ? store_errc::no_answer : store_errc::unavailable,
+                   reason);
+        if (why == stream_end::refused) return refuse_waiting(c, store_errc::denied, reason);
+        if (why == stream_end::foreign && c.others.empty())
+            return refuse_waiting(c, store_errc::misconfigured, reason);
+        if (c.waiting.empty()) return;
+        if (why == stream_end::hung_up && !c.was_open && !c.is_probe) return connect(c, true);
+        connect_next(c, reason);
     }
 
-    void refuse_waiting(connection& c, store_errc why) {
-        for (const message& m : std::exchange(c.waiting, {})) answer(m.number, why);
+    [[nodiscard]] std::string explain(stream_end why, asio::error_code error) const {
+        switch (why) {
+            case stream_end::lost: break;
+            case stream_end::timed_out: return "the connection timed out";
+            case stream_end::refused:
+                return seal_.has_key() ? "the server has another key, or none"
+                                       : "the server needs a key";
+            case stream_end::hung_up:
+                return "the server closed the connection at once; it may have too many clients";
+            case stream_end::foreign:
+                return "the port speaks another protocol; expected that of a store_server, such as "
+                       "kv --coordination";
+        }
+        if (error == asio::error::eof) return "the server closed the connection";
+        return error ? error.message() : "the server sent a malformed message";
     }
 
-    void answer(std::uint64_t number, store_errc why) {
-        on_answer_({.number = number, .is_answer = true, .answer = {.error = why}});
+    void refuse_waiting(connection& c, store_errc why, const std::string& reason) {
+        for (const message& m : std::exchange(c.waiting, {})) answer(c, m.number, why, reason);
+    }
+
+    void answer(const connection& c, std::uint64_t number, store_errc why,
+                const std::string& reason) {
+        on_answer_({.number = number,
+                    .is_answer = true,
+                    .answer = {.error = why, .reason = c.server + ": " + reason}});
     }
 
     /// Looks after the connections as long as there are some.
@@ -200,7 +265,9 @@ private:
 /// The connection of a coordinator to a cluster of this library.
 ///
 /// Servers are "host:port". Each server that is asked gets one connection, which stays open. If a server does not
-/// accept the key, the answer is `denied`. The link has one thread. Thread safety: any number of threads.
+/// accept the key, the answer is `denied`. A port that speaks another protocol is `misconfigured`, and a server with too
+/// many clients is `unavailable`. `reply::reason` names the server and the cause. The link has one thread. Thread
+/// safety: any number of threads.
 class server_link final : public store_link {
 public:
     explicit server_link(chosen_seal seal = {}, const store_stream_times& times = {})
