@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSL-1.0
 #include "common/file.hpp"
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
+#include <cstddef>
+#include <cstdio>
 #include <filesystem>
-#include <fstream>
-#include <sstream>
 #include <stdexcept>
 #include <system_error>
 
@@ -19,14 +21,20 @@ std::string text_of(int error) { return std::generic_category().message(error); 
 
 }  // namespace
 
-std::optional<std::string> read_file(const std::string& path) {
-    std::ifstream file(path, std::ios::binary);
-    if (!file) return std::nullopt;
-    // An empty file has nothing to copy, a folder fails at the first look.
-    std::ostringstream text;
-    const bool is_empty = file.peek() == std::ifstream::traits_type::eof();
-    if (file.bad() || (!is_empty && !(text << file.rdbuf()))) return std::nullopt;
-    return text.str();
+// The mode "e" is close-on-exec, which a std::fstream cannot have.
+std::optional<std::string> read_file(const std::string& path, std::size_t most) {
+    std::FILE* const file = std::fopen(path.c_str(), "rbe");
+    if (file == nullptr) return std::nullopt;
+    std::string text;
+    std::array<char, 4096> block{};
+    while (text.size() < most && std::feof(file) == 0 && std::ferror(file) == 0) {
+        const std::size_t wanted = std::min(block.size(), most - text.size());
+        text.append(block.data(), std::fread(block.data(), 1, wanted, file));
+    }
+    const bool is_read = std::ferror(file) == 0;
+    std::fclose(file);
+    if (!is_read) return std::nullopt;
+    return text;
 }
 
 std::optional<std::string> why_not_writable(const std::string& path) {
@@ -45,10 +53,16 @@ std::optional<std::string> why_not_writable(const std::string& path) {
     return std::nullopt;
 }
 
-void write_file(const std::string& path, std::string_view text) {
-    std::ofstream file(path, std::ios::binary);
+bool try_write_file(const std::string& path, std::string_view text) {
     errno = 0;
-    if (file << text << std::flush) return;
+    std::FILE* const file = std::fopen(path.c_str(), "wbe");
+    if (file == nullptr) return false;
+    const bool is_written = std::fwrite(text.data(), 1, text.size(), file) == text.size();
+    return std::fclose(file) == 0 && is_written;
+}
+
+void write_file(const std::string& path, std::string_view text) {
+    if (try_write_file(path, text)) return;
     const int error = errno;
     throw std::runtime_error(path + ": cannot be written" +
                              (error != 0 ? ": " + text_of(error) : ""));

@@ -128,7 +128,7 @@ std::string decode_text(std::string bytes) {
 std::string read_text(const std::string& path) {
     const bool is_stdin = path == "-";
     const std::string name = is_stdin ? "standard input" : path;
-    std::FILE* const file = is_stdin ? stdin : std::fopen(path.c_str(), "rb");
+    std::FILE* const file = is_stdin ? stdin : std::fopen(path.c_str(), "rbe");
     int error = file == nullptr ? errno : 0;
     std::string bytes;
     if (file != nullptr) {

@@ -2,15 +2,16 @@
 #include "kv/address_book.hpp"
 
 #include <algorithm>
-#include <fstream>
 #include <map>
 #include <set>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/host.hpp>
 
+#include "common/file.hpp"
 #include "kv/members.hpp"
 #include "kv/node.hpp"
 #include "kv/store_folder.hpp"
@@ -59,7 +60,7 @@ bool agrees(const std::map<std::string, std::string>& book, const node_options& 
 
 address_book::address_book(const node_options& options)
     : path_(options.store + "/nodes"), setup_(describe_setup(options, named_addresses(options))) {
-    std::ifstream file(path_);
+    std::istringstream file(examples::read_file(path_).value_or(""));
     for (std::string name, address; file >> name >> address;) addresses_[name] = address;
     const auto setup = addresses_.extract(setup_line);
     is_saved_ = setup && setup.mapped() == setup_;

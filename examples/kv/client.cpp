@@ -14,12 +14,13 @@
 #include <utility>
 
 #include <asio/buffer.hpp>
-#include <asio/connect.hpp>
 #include <asio/error.hpp>
 #include <asio/error_code.hpp>
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/write.hpp>
+
+#include <coterie/adapt/asio_sockets.hpp>
 
 #include "kv/operation.hpp"
 #include "kv/reply.hpp"
@@ -113,10 +114,13 @@ std::expected<client, std::string> client::connect(const std::string& address,
     std::string host = address.substr(0, colon);
     if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
     const auto found = tcp::resolver(made->io).resolve(host, address.substr(colon + 1), error);
-    if (!error) {
-        asio::async_connect(made->socket, found,
-                            [&](const asio::error_code& e, const tcp::endpoint&) { error = e; });
+    for (const auto& entry : found) {
+        made->socket.close(error);
+        error = coterie::adapt::detail::open_socket(made->socket, entry.endpoint().protocol());
+        if (error) continue;
+        made->socket.async_connect(entry.endpoint(), [&](const asio::error_code& e) { error = e; });
         error = made->wait(error);
+        if (!error || error == asio::error::timed_out) break;
     }
     if (error) return std::unexpected(address + ": " + error.message());
     made->socket.set_option(tcp::no_delay(true), error);

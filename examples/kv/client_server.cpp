@@ -123,15 +123,7 @@ public:
         : shared_(std::move(shared)), max_clients_(max_clients), acceptor_(io), timer_(io) {}
 
     asio::error_code listen(const tcp::endpoint& at) {
-        asio::error_code error;
-        const auto step = [&](auto&& f) {
-            if (!error) f();
-        };
-        step([&] { acceptor_.open(at.protocol(), error); });
-        step([&] { acceptor_.set_option(tcp::acceptor::reuse_address(true), error); });
-        step([&] { acceptor_.bind(at, error); });
-        step([&] { acceptor_.listen(asio::socket_base::max_listen_connections, error); });
-        return error;
+        return coterie::adapt::detail::listen_at(acceptor_, at);
     }
 
     void start(const member_view& members) override {
@@ -169,15 +161,17 @@ private:
     }
 
     void accept() {
-        acceptor_.async_accept([this](const asio::error_code& error, tcp::socket socket) {
+        acceptor_.async_wait(tcp::acceptor::wait_read, [this](asio::error_code error) {
             if (!acceptor_.is_open()) return;
+            tcp::socket socket(acceptor_.get_executor());
+            if (!error) error = coterie::adapt::detail::accept_socket(acceptor_, socket);
             if (error) {  // no descriptor is left, perhaps
                 timer_.expires_after(std::chrono::milliseconds(100));
                 return timer_.async_wait([this](const asio::error_code& stopped) {
                     if (!stopped) accept();
                 });
             }
-            take(std::move(socket));
+            if (socket.is_open()) take(std::move(socket));
             accept();
         });
     }

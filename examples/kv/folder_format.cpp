@@ -3,8 +3,6 @@
 
 #include <cstddef>
 #include <filesystem>
-#include <fstream>
-#include <ios>
 #include <optional>
 #include <sstream>
 #include <string>
@@ -14,6 +12,8 @@
 #include <fmt/core.h>
 
 #include <coterie/core/record_frame.hpp>
+
+#include "common/file.hpp"
 
 namespace kv {
 
@@ -29,9 +29,8 @@ std::string newer_format_message(const std::filesystem::path& file, std::string_
 
 std::optional<std::string> check_folder_version(const std::filesystem::path& file) {
     constexpr std::string_view prefix = "format=";
-    std::string line;
-    std::getline(std::ifstream(file), line);
-    std::istringstream fields(line);
+    const std::string text = examples::read_file(file).value_or("");
+    std::istringstream fields(text.substr(0, text.find('\n')));
     for (std::string field; fields >> field;) {
         if (!field.starts_with(prefix)) continue;
         const std::string version = field.substr(prefix.size());
@@ -47,9 +46,10 @@ std::optional<std::string> check_log_version(const std::filesystem::path& file) 
     using header = coterie::detail::log_file_header;
     constexpr std::size_t version_offset = 7;
     header::bytes bytes{};
-    std::ifstream in(file, std::ios::binary);
-    in.read(reinterpret_cast<char*>(bytes.data()), header::size);
-    if (!in || !header::is_whole(bytes) || bytes[version_offset] <= header::version)
+    const std::string text = examples::read_file(file, header::size).value_or("");
+    text.copy(reinterpret_cast<char*>(bytes.data()), header::size);
+    if (text.size() < header::size || !header::is_whole(bytes) ||
+        bytes[version_offset] <= header::version)
         return std::nullopt;
     return newer_format_message(file,
                                 std::to_string(std::to_integer<unsigned>(bytes[version_offset])),

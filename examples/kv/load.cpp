@@ -11,7 +11,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
-#include <fstream>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -35,6 +34,7 @@
 #include <coterie/retry/retry_state.hpp>
 
 #include "common/arguments.hpp"
+#include "common/file.hpp"
 #include "common/program.hpp"
 #include "common/text_input.hpp"
 #include "kv/cluster_view.hpp"
@@ -343,8 +343,7 @@ int run_load(load_options options, const std::vector<load_type>& types) {
     show_table(sum, all, took.count());
     std::fflush(stdout);
     if (!options.history.empty()) {
-        std::ofstream file(options.history, std::ios::binary);
-        if (!(file << history_text(sum.records) << std::flush)) {
+        if (!examples::try_write_file(options.history, history_text(sum.records))) {
             return fail("--history " + options.history + ": cannot be written");
         }
     }

@@ -15,7 +15,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
-#include <fstream>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -47,6 +46,7 @@
 #include <coterie/core/text.hpp>
 
 #include "common/arguments.hpp"
+#include "common/file.hpp"
 #include "common/intervals.hpp"
 #include "common/program.hpp"
 #include "common/text_input.hpp"
@@ -117,8 +117,7 @@ public:
                        s > 0 ? static_cast<double>(operations_) / s : 0);
         }
         if (!given_->svg.empty()) {
-            std::ofstream out(given_->svg);
-            if (!(out << examples::draw_svg(pictures_) << std::flush))
+            if (!examples::try_write_file(given_->svg, examples::draw_svg(pictures_)))
                 refuse("cannot write " + given_->svg);
         }
         if (has_refused_) return bad_input;

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <expected>
 #include <filesystem>
-#include <fstream>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +23,7 @@
 #include <coterie/trace/trace.hpp>
 #include <coterie/trace/trace_window.hpp>
 
+#include "common/file.hpp"
 #include "common/text_input.hpp"
 #include "tour/chapters.hpp"
 
@@ -183,9 +183,9 @@ void a_lost_leader(const telling& how) {
 
     const std::string path =
         std::filesystem::absolute(how.diagram.empty() ? "leader.svg" : how.diagram).string();
-    std::ofstream file(path, std::ios::binary);
-    if (file << to_svg(recorder, {.title = "A leader is lost, and the next term begins",
-                                  .part = {.from = crash, .until = elected + 20ms}}))
+    if (examples::try_write_file(
+            path, to_svg(recorder, {.title = "A leader is lost, and the next term begins",
+                                    .part = {.from = crash, .until = elected + 20ms}})))
         fmt::print("The election, with its terms, is drawn in {}.\n", examples::for_terminal(path));
     else
         fmt::print("{} cannot be written, or the election would be drawn in it.\n",

@@ -2,7 +2,6 @@
 
 #include <chrono>
 #include <filesystem>
-#include <fstream>
 #include <string>
 
 #include <fmt/core.h>
@@ -13,6 +12,7 @@
 #include <coterie/trace/trace.hpp>
 #include <coterie/trace/trace_window.hpp>
 
+#include "common/file.hpp"
 #include "common/partition.hpp"
 #include "common/text_input.hpp"
 #include "tour/chapters.hpp"
@@ -46,9 +46,9 @@ void a_partition(const telling& how) {
         examples::example_fault_script, report);
     const std::string path =
         std::filesystem::absolute(how.diagram.empty() ? "tour.svg" : how.diagram).string();
-    std::ofstream file(path, std::ios::binary);
-    if (file << to_svg(recorder,
-                       {.title = "A partition down the middle, seed 1", .part = end_of_partition}))
+    if (examples::try_write_file(path,
+                                 to_svg(recorder, {.title = "A partition down the middle, seed 1",
+                                                   .part = end_of_partition})))
         fmt::print("The last second of the partition, and what follows, is drawn in {}.\n",
                    examples::for_terminal(path));
     else

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include <fcntl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -197,6 +198,7 @@ template <class F>
 std::string from_child(F&& f) {
     int ends[2] = {};
     if (::pipe(ends) != 0) return {};
+    for (const int end : ends) ::fcntl(end, F_SETFD, FD_CLOEXEC);
     std::fflush(nullptr);
     const pid_t child = ::fork();
     if (child == 0) {

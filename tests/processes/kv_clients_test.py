@@ -5,6 +5,7 @@ COTERIE_ATTACKS is how many hostile bytes there are. COTERIE_TEST_SEED repeats t
 """
 
 import asyncio
+import contextlib
 import os
 import pathlib
 import random
@@ -123,6 +124,21 @@ class Clients(nodes.NodeTest):
         await self.stop()
         for _, writer in idle:
             writer.close()
+
+    async def test_a_child_would_inherit_no_descriptor(self):
+        reader, writer = await self.connect()
+        writer.write(b"PING\r\n")
+        await reader.readline()
+        process = pathlib.Path(f"/proc/{self.node.process.pid}")
+        flags = {}
+        for entry in (process / "fd").iterdir():
+            with contextlib.suppress(FileNotFoundError):  # The node has closed it meanwhile.
+                text = (process / "fdinfo" / entry.name).read_text()
+                if int(entry.name) > 2:
+                    flags[os.readlink(entry)] = int(re.search(r"flags:\s*(\d+)", text)[1], 8)
+        writer.close()
+        self.assertGreaterEqual(sum(name.startswith("socket:") for name in flags), 4)
+        self.assertEqual([name for name, bits in flags.items() if not bits & os.O_CLOEXEC], [])
 
     async def test_redis_cli(self):
         self.assertEqual(await self.run_tool("redis-cli", "set", "colour", "red"), "OK\n")
