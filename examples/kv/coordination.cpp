@@ -57,7 +57,6 @@ public:
                        coterie::coordination::replicated_server store,
                        std::unique_ptr<store_server> front)
         : node_(&node), store_(store), commands_(std::move(commands)), front_(std::move(front)) {
-        if (followed().is_stopped) stop();
         follow();
     }
     ~coordinated_engine() override { *life_ = nullptr; }
@@ -146,7 +145,7 @@ private:
 
     void follow_now() {
         const membership m = followed();
-        if (m.is_stopped) return stop();
+        if (m.is_stopped) return;
         // A lone founder founds this store after the keys: see founding_guard.hpp.
         if (m.voters == name_list{m.leader} && m.leader == node_->name() && !has_entries(log()))
             lead_alone();

@@ -37,6 +37,8 @@ struct raft_engine_options {
     std::function<bool(founding_state)> save_founding = [](founding_state) { return true; };
     /// Writes a line to the log of the node.
     std::function<void(const std::string&)> tell = [](const std::string&) {};
+    /// Called when the node finds that it has founded a second cluster, before it tells anybody.
+    std::function<void()> before_stop = [] {};
 };
 
 /// Adds its protocols to the node. Errors: those of host::add.

@@ -93,7 +93,10 @@ bool founding_guard::proves_mistake(const std::string& from, const cluster_claim
 void founding_guard::become(founding_state state) {
     if (state == state_) return;
     state_ = state;
-    if (state == founding_state::mistaken) options_->tell(describe_mistake(node_->name()));
+    if (state == founding_state::mistaken) {
+        options_->before_stop();
+        options_->tell(describe_mistake(node_->name()));
+    }
     if (state == founding_state::joins)
         options_->tell("a running cluster has reached this node, so it founds none; see kv status");
     save();

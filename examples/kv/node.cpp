@@ -115,12 +115,15 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
         const auto save = [folder = options.store](founding_state state) {
             return save_founding(folder, state).has_value();
         };
+        // The engine with the coordination port owns this one, and is set before the host runs.
+        const auto outer = std::make_shared<engine*>();
         auto made = start_raft_engine(
             node, {.first_voters = names,
                    .reads = options.reads_by_lease ? read_mode::by_lease : read_mode::by_index,
                    .founding = *founding,
                    .save_founding = save,
-                   .tell = tell});
+                   .tell = tell,
+                   .before_stop = [outer] { (*outer)->stop(); }});
         if (!made.has_value()) return std::unexpected(coterie::to_string(made.error()));
         // Both logs are made before either has an entry. Without this one the node would count for keys, but not for locks.
         const std::string store = options.store + "/coordination-keys";
@@ -128,11 +131,14 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
             field_of(**made, "last") != "0" && !std::filesystem::exists(store, ignored))
             return std::unexpected(store + " is missing; treat the whole folder as a lost disk");
         if (!is_founded(*founding)) names.clear();
-        return add_coordination(process, *std::move(made),
-                                {.listen = options.coordination,
-                                 .max_clients = options.max_coordination_clients,
-                                 .key_file = options.key_file,
-                                 .first_voters = names});
+        const bool is_stopped = *founding == founding_state::mistaken;
+        auto whole = add_coordination(process, *std::move(made),
+                                      {.listen = is_stopped ? "" : options.coordination,
+                                       .max_clients = options.max_coordination_clients,
+                                       .key_file = options.key_file,
+                                       .first_voters = names});
+        if (whole.has_value()) *outer = whole->get();
+        return whole;
     }
     std::error_code error;
     std::filesystem::create_directory(options.store, error);

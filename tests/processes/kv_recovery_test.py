@@ -248,22 +248,21 @@ class LostDisks(kv_operate_test.OperatorTest):
             site.running[name].send_signal(signal.SIGSTOP)
         await site.start("a")
         await site.answers("a", "SET other 1", "OK")
+        address = (await site.status("a"))["coordination"].split(":")
         for name in "bc":
             site.running[name].send_signal(signal.SIGCONT)
         mistake = "founded a second cluster"
+        async with asyncio.timeout(60):  # Without a pause, so that the port has no time to close later.
+            while mistake not in await self.ask(site.running["a"], "GET", "other"):
+                pass
+        with self.assertRaises(ConnectionRefusedError):
+            await asyncio.open_connection(*address)
         await site.answers("a", "GET other", f"^-CLUSTERDOWN .*{mistake}")
         await site.shows("[bc] leads", "2 of 3 voters answer", f"a has {mistake}")
         await site.answers("b", "EXISTS lock other", "^:1")
         self.assertIn(mistake, await site.members("add", "a", status=1))
-        address = (await site.status("a"))["coordination"].split(":")
-
-        async def connect():  # The coordination store follows the keys ten times a second.
-            try:
-                (await asyncio.open_connection(*address))[1].close()
-            except ConnectionRefusedError:
-                return "refused"
-            return "accepted"
-        await self.until(connect, ["refused"])
+        with self.assertRaises(ConnectionRefusedError):
+            await asyncio.open_connection(*(await site.status("a"))["coordination"].split(":"))
         self.assertIn(mistake, await site.stop("abc"))
 
         await site.start("a")
