@@ -7,7 +7,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <mutex>
@@ -22,7 +21,9 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
+#include "adapt/etcd_asker.hpp"
 #include "support/catch.hpp"
+#include "support/child_process.hpp"
 
 using namespace coterie;
 using coordination::request;
@@ -101,19 +102,13 @@ private:
     std::thread accepting_;
 };
 
-/// Asks once. Returns: the error.
-store_errc answer_of(const hostile_server& server, request::kind what) {
-    std::binary_semaphore has_come(0);
-    coordination::reply found;
-    adapt::etcd_link link(
-        {.protocol = {.patience = std::chrono::milliseconds(500)}, .security = {}});
-    link.open([&](adapt::store_link::message&& m) {
-        found = std::move(m.answer);
-        has_come.release();
-    });
-    link.send(server.address(), {.number = 1, .asked = {.what = what, .keys = {.key = "a"}}});
-    has_come.acquire();
-    return found.error;
+coordination::reply answer_of(const std::string& server, request::kind what,
+                              const char* user = "") {
+    test::etcd_asker link(server, {.protocol = {.user = user,
+                                                .password = "secret",
+                                                .patience = std::chrono::milliseconds(500)},
+                                   .security = {}});
+    return link.ask({.what = what, .keys = {.key = "a"}});
 }
 
 const std::string ok = "HTTP/1.1 200 OK\r\n";
@@ -141,8 +136,32 @@ TEST_CASE("A client gets over every answer", "[concurrent]") {
     }));
     CAPTURE(text.substr(0, 40));
     const hostile_server server(text, endless);
-    const store_errc error = answer_of(server, request::list);
-    CHECK((error == store_errc::no_answer || error == store_errc::too_large));
+    const store_errc error = answer_of(server.address(), request::list).error;
+    CHECK((error == store_errc::no_answer || error == store_errc::too_large ||
+           error == store_errc::misconfigured));
+}
+
+TEST_CASE("A server of another kind is final, and a proxy without a backend is not") {
+    const auto [text, error, words] = GENERATE(table<std::string, store_errc, std::string>({
+        {ok + "\r\n<html>It works</html>", store_errc::misconfigured, "not etcd"},
+        {ok + "\r\n{\"password\":\"secret\"}", store_errc::misconfigured,
+         "HTTP 200 (the server is not etcd"},
+        {"HTTP/1.0 501 Unsupported method\r\n\r\n", store_errc::misconfigured, "HTTP 501"},
+        {"HTTP/1.1 404 Not Found\r\n\r\n{\"code\":404,\"message\":\"no\"}",
+         store_errc::misconfigured, "HTTP 404"},
+        {"SSH-2.0-OpenSSH_9.2\r\n", store_errc::misconfigured, "does not speak HTTP"},
+        {"HTTP/1.1 403 Forbidden\r\n\r\nnot from here\n", store_errc::denied,
+         "HTTP 403: not from here"},
+        {"HTTP/1.1 503 Unavailable\r\n\r\nno healthy upstream", store_errc::no_answer,
+         "no healthy upstream"},
+    }));
+    CAPTURE(text);
+    const hostile_server server(text);
+    for (const auto what : {request::list, request::poll})
+        test::check_refusal(
+            test::etcd_asker(server.address()).ask({.what = what, .keys = {.key = "a"}}), error,
+            words);
+    CHECK_FALSE(answer_of(server.address(), request::list, "user").reason.contains("secret"));
 }
 
 TEST_CASE("A watch ends when it is no watch", "[concurrent]") {
@@ -179,19 +198,12 @@ TEST_CASE("A link ends though a server never answers", "[concurrent]") {
     server.wait();
 }
 
-TEST_CASE("Addresses that are none are not reached", "[concurrent]") {
-    adapt::etcd_link link;
-    std::binary_semaphore has_come(0);
-    std::atomic<store_errc> error{};
-    link.open([&](adapt::store_link::message&& m) {
-        error = m.answer.error;
-        has_come.release();
-    });
-    for (const char* address :
-         {"", "http://", "a:b", "a:99999999999", "127.0.0.1:1", "https://127.0.0.1:1", "[::1]:1"}) {
-        CAPTURE(address);
-        link.send(address, {.number = 1, .asked = {.what = request::list, .keys = {.key = "a"}}});
-        has_come.acquire();
-        CHECK(error == store_errc::unavailable);
-    }
+TEST_CASE("An address that is none is final, and a closed port is not", "[concurrent]") {
+    for (const char* address : {"", "http://", "127.0.0.1:b", "127.0.0.1:99999999999"})
+        test::check_refusal(answer_of(address, request::list), store_errc::misconfigured,
+                            "expected host:port");
+    const std::string port = std::to_string(test::find_free_port());
+    for (const char* host : {"127.0.0.1:", "https://127.0.0.1:"})
+        test::check_refusal(test::etcd_asker(host + port).list({"a"}), store_errc::unavailable,
+                            "cannot connect");
 }

@@ -54,6 +54,8 @@ TEST_CASE("options of the etcd protocol") {
     SET_ALONE(good, idle_time) = test::no_time_limit;
     SET_ALONE(good, max_history_bytes) = 0;
     SET_ALONE(good, max_history_bytes) = test::no_size_limit;
+    SET_ALONE(good, max_request_bytes) = test::no_size_limit;
+    SET_ALONE(good, max_read_bytes) = test::no_size_limit;
     test::check_good(good, [](const options& o) {
         // The server never answers. Each request must fail, and then nothing is left to do.
         adapt::etcd_protocol p(o);
@@ -75,6 +77,8 @@ TEST_CASE("options of the etcd protocol") {
     SET_ALONE(bad, patience) = seconds(0);
     SET_ALONE(bad, poll_time) = seconds(0);
     SET_ALONE(bad, look_time) = seconds(0);
+    SET_ALONE(bad, max_request_bytes) = 0;
+    SET_ALONE(bad, max_read_bytes) = 0;
     test::check_aborts(bad, [](const options& o) { (void)adapt::etcd_protocol(o); });
 }
 

@@ -100,7 +100,92 @@ TEST_CASE("A lease that is there already is renewed") {
     x.tell(x.sent_one("/v3/lease/grant"), R"({"error":"etcdserver: lease already exists"})");
     x.tell(x.sent_one("/v3/lease/keepalive"),
            R"({"result":{"header":{"revision":"7"},"ID":"5","TTL":"2"}})");
+    CHECK(x.answers().empty());
+    x.tell(x.sent_one("/v3/kv/range"), done);
     CHECK(x.answer_to(1) == reply{.revision = 7, .lease = 5, .ttl = 2s});
+}
+
+TEST_CASE("A renewal counts only if a linearizable read shows the same term") {
+    const auto renew = [](const std::string& ttl, const std::string& read) {
+        exchange x;
+        x.ask(1, {.what = request::renew, .lease = 5, .keys = {.key = "app/"}});
+        x.tell(x.sent_one("/v3/lease/keepalive"),
+               R"({"result":{"header":{"revision":"7","raft_term":"2"},"ID":"5","TTL":")" + ttl +
+                   "\"}}");
+        const auto proof = x.sent_one("/v3/kv/range");
+        CHECK(proof.text == R"({"count_only":true,"key":")" + adapt::to_base64("app/5/0") + "\"}");
+        if (read.empty())
+            x.pass(2s);
+        else
+            x.tell(proof, read);
+        return x.answer_to(1);
+    };
+    const std::string same = R"({"header":{"revision":"9","raft_term":"2"}})";
+    const std::string later = R"({"header":{"revision":"9","raft_term":"3"}})";
+    CHECK(renew("2", same) == reply{.revision = 9, .lease = 5, .ttl = 2s});
+    CHECK(renew("2", later).error == store_errc::unavailable);
+    CHECK(renew("2", "").error == store_errc::no_answer);
+    CHECK(renew("0", same).error == store_errc::no_lease);
+    CHECK(renew("0", later).error == store_errc::unavailable);
+}
+
+TEST_CASE("A transaction that finds no space is too large only if it was not done") {
+    const auto commit = [](bool has_mark, const std::string& mark) {
+        exchange x;
+        request q{.what = request::commit, .changes = {.then = {coordination::put("m", "2", 5)}}};
+        if (has_mark) q.changes.when = {{.key = "m", .modified = 3}};
+        x.ask(1, q);
+        x.tell(x.sent_one("/v3/kv/txn"),
+               R"({"code":8,"message":"etcdserver: mvcc: database space exceeded"})");
+        x.tell(x.sent_one("/v3/kv/range"), mark);
+        return x.answer_to(1);
+    };
+    const std::string mark =
+        R"({"header":{"revision":"9"},"kvs":[{"key":"bQ==","create_revision":"2",)";
+    const std::string as_it_was = mark + R"("mod_revision":"3","value":"MQ=="}]})";
+    const std::string moved = mark + R"("mod_revision":"8","value":"Mg=="}]})";
+    CHECK(commit(true, as_it_was).error == store_errc::too_large);
+    CHECK(commit(true, moved) == reply{.revision = 8});
+    CHECK(commit(true, done).error == store_errc::no_answer);
+    CHECK(commit(true, "").error == store_errc::no_answer);
+    CHECK(commit(false, as_it_was).error == store_errc::too_large);
+    CHECK(commit(false, moved).error == store_errc::no_answer);
+}
+
+TEST_CASE("All pages of a read are of one revision, and shorter after one that was too long") {
+    exchange x({.max_read_bytes = 2});
+    const auto second_page = [&x] {
+        x.ask(1, {.what = request::list, .keys = coordination::all_below("")});
+        x.tell(x.sent_one("/v3/kv/range"), "", http_kind::too_long);
+        const auto first = x.sent_one("/v3/kv/range");
+        CHECK(first.text.contains(R"("limit":"1")"));
+        x.tell(first, R"({"header":{"revision":"7"},"kvs":[{"key":"YQ=="}],"more":true})");
+        return x.sent_one("/v3/kv/range");
+    };
+    const auto second = second_page();
+    CHECK(second.text == R"({"key":"YQA=","limit":"16","range_end":"AA==","revision":"7"})");
+    x.tell(second, R"({"header":{"revision":"9"},"kvs":[{"key":"Yg=="}]})");
+    CHECK(x.answer_to(1) == reply{.revision = 7, .keys = {{.key = "a"}, {.key = "b"}}});
+    x.tell(second_page(),
+           R"({"code":11,"message":"etcdserver: mvcc: required revision has been compacted"})");
+    CHECK(x.answer_to(1).error == store_errc::unavailable);
+    x.tell(second_page(), R"({"header":{"revision":"9"},"kvs":[{"key":"YmI="}]})");
+    CHECK(x.answer_to(1).error == store_errc::too_large);
+}
+
+TEST_CASE("A long read is not slowed by its copies") {
+    exchange x;
+    const request all{.what = request::list, .keys = coordination::all_below("")};
+    x.ask(1, all);
+    x.pass(1s);
+    x.tell(x.sent_one("/v3/kv/range"),
+           R"({"header":{"revision":"7"},"kvs":[{"key":"YQ=="}],"more":true})");
+    x.pass(1s);
+    x.ask(2, all);
+    x.tell(x.sent_one("/v3/kv/range"), done);
+    CHECK(x.answer_to(1).keys.size() == 1);
+    x.pass(2s);
+    CHECK(x.answer_to(2).error == store_errc::unavailable);
 }
 
 TEST_CASE("A request that gets no answer may have been done, one that waited was not") {
@@ -198,10 +283,65 @@ TEST_CASE("A watch remembers whole revisions, and as much as it may") {
     CHECK(all[1].text.find(R"("start_revision":"5")") != std::string::npos);
 }
 
-TEST_CASE("Above the number of watches keys are read now and then") {
+TEST_CASE("A poll gets whole revisions, and all of them however short the history is") {
+    exchange x({.max_history_bytes = 1});
+    x.poll(1, 4);
+    const auto watch = x.sent_one("/v3/watch");
+    const auto change = [](char revision) {
+        return R"({"kv":{"mod_revision":")" + std::string(1, revision) + "\"}}";
+    };
+    x.tell(watch,
+           R"({"result":{"fragment":true,"events":[)" + change('5') + ',' + change('6') + ',' +
+               change('7') + "]}}",
+           http_kind::line);
+    const reply first = x.answer_to(1);
+    CHECK(first.revision == 6);
+    CHECK(first.keys.size() == 2);
+    x.poll(2, 6);
+    CHECK(x.answers().empty());
+    x.tell_change(watch, 7);
+    CHECK(x.answer_to(2).keys.size() == 2);
+}
+
+TEST_CASE("A broken stream fails the next poll and leaves no changes behind") {
+    exchange x;
+    x.poll(1, 4);
+    const auto watch = x.sent_one("/v3/watch");
+    x.tell_change(watch, 5);
+    x.tell_change(watch, 6);
+    CHECK(x.answer_to(1).revision == 5);
+    x.tell(watch, "", http_kind::lost);
+    x.poll(2, 5);
+    CHECK(x.answer_to(2).error == store_errc::no_answer);
+    x.poll(3, 5);
+    CHECK(x.answers().empty());
+    x.tell(x.sent_one("/v3/watch"), R"({"result":{"header":{"revision":"3"},"created":true}})",
+           http_kind::line);
+    CHECK(x.answer_to(3).error == store_errc::unavailable);
+}
+
+TEST_CASE("Ranges share a stream above the limit, and one that is denied fails alone") {
     exchange x({.max_watches = 1});
     x.poll(1, 4, "a", "first");
-    const auto watch = x.sent_one("/v3/watch");
+    (void)x.sent_one("/v3/watch");
+    x.poll(2, 4);
+    const auto all = x.sent();
+    REQUIRE(all.size() == 2);
+    CHECK(all[0].what == http_kind::close);
+    CHECK(all[1].text.starts_with(R"({"create_request":{"fragment":true,"key":"aw==")"));
+    x.tell(all[1], R"({"result":{"created":true}})", http_kind::line);
+    x.tell(
+        all[1],
+        R"({"result":{"watch_id":"-1","created":true,"canceled":true,"cancel_reason":"etcdserver: permission denied"}})",
+        http_kind::line);
+    CHECK(x.answer_to(1).error == store_errc::denied);
+    x.tell_change(all[1], 5);
+    CHECK(x.answer_to(2).revision == 5);
+    CHECK(x.sent().empty());
+}
+
+TEST_CASE("Without any watches keys are read now and then") {
+    exchange x({.max_watches = 0});
     x.poll(2, 4, "a", "k");
     CHECK(x.sent().empty());
     x.pass(1s);
@@ -212,14 +352,6 @@ TEST_CASE("Above the number of watches keys are read now and then") {
     x.pass(1s);
     x.tell(x.sent_one("/v3/kv/range"), done);
     CHECK(x.answer_to(2).is_whole);
-    // A watch that nobody polls makes room.
-    x.tell_change(watch, 5);
-    CHECK(x.answer_to(1).revision == 5);
-    x.poll(3, 7, "a", "k");
-    const auto all = x.sent();
-    REQUIRE(all.size() == 2);
-    CHECK(all[0].what == http_kind::close);
-    CHECK(all[1].path == "/v3/watch");
 }
 
 TEST_CASE("A poll without news is answered when etcd still has a majority") {

@@ -149,6 +149,40 @@ TEST_CASE("Only what was surely not done is said not to be done") {
     CHECK(adapt::etcd_reply_to({.what = request::commit}, error(text, 14)).error == expected);
 }
 
+TEST_CASE("An error is known by its code, in the shapes of etcd 3.4, 3.5 and 3.6") {
+    const auto [code, name, expected] = GENERATE(table<std::string, std::string, store_errc>({
+        {"2", "Unknown", store_errc::no_answer},
+        {"3", "InvalidArgument", store_errc::invalid},
+        {"4", "DeadlineExceeded", store_errc::no_answer},
+        {"5", "NotFound", store_errc::misconfigured},
+        {"7", "PermissionDenied", store_errc::denied},
+        {"8", "ResourceExhausted", store_errc::too_large},
+        {"9", "FailedPrecondition", store_errc::unavailable},
+        {"14", "Unavailable", store_errc::no_answer},
+        {"15", "DataLoss", store_errc::denied},
+        {"16", "Unauthenticated", store_errc::denied},
+    }));
+    const std::string why =
+        "open /data: permission denied";  // which is not what etcd says of a user
+    const std::string fields = R"(code":)" + code + R"(,"message":")" + why + "\"}";
+    for (const std::string& text :
+         {error(why, std::stoi(code)), "{\"" + fields, R"({"error":{"grpc_)" + fields + '}',
+          R"({"error":{")" + fields + '}'}) {
+        CAPTURE(text);
+        CHECK(adapt::etcd_reply_to({.what = request::commit}, text) ==
+              reply{.error = expected, .reason = why});
+        CHECK(adapt::etcd_news_of(text).error == expected);
+        CHECK(adapt::etcd_wants_login(text) == (code == "16"));
+    }
+    const auto cancelled =
+        adapt::etcd_news_of(R"({"result":{"canceled":true,"cancel_reason":"rpc error: code = )" +
+                            name + " desc = " + why + "\"}}");
+    CHECK(cancelled.error == expected);
+    CHECK(cancelled.reason == why);
+    CHECK_FALSE(
+        adapt::etcd_wants_login(header + R"(,"kvs":[{"key":"etcdserver: invalid auth token"}]})"));
+}
+
 TEST_CASE("A watch begins after a revision") {
     CHECK(is_call(
         adapt::etcd_watch_for({.key = "a"}, 6), "/v3/watch",

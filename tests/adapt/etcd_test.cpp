@@ -9,32 +9,27 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include <coterie/adapt/base64.hpp>
 #include <coterie/coordination/client.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
+#include "adapt/etcd_proxy.hpp"
 #include "adapt/etcd_servers.hpp"
 #include "support/catch.hpp"
 #include "support/child_process.hpp"
 #include "support/coordination_suite.hpp"
-#include "support/skip.hpp"
 #include "support/thread_bench.hpp"
 
 using namespace coterie;
 using event = coordination::client_event;
 
 namespace {
-
-/// Says why there is nothing to see where etcd is not installed.
-bool has(const char* program) {
-    if (!test::is_installed(program)) test::skip_without(program);
-    return test::is_installed(program);
-}
 
 test::thread_bench clients_of(const test::etcd_servers& etcd, adapt::etcd_options options = {}) {
     return {[options = std::move(options)] { return std::make_unique<adapt::etcd_link>(options); },
@@ -49,6 +44,21 @@ void check_all(std::size_t servers) {
     if (servers > 1) SECTION("lost holders") {
             check_lost_holder(b);
         }
+}
+
+adapt::etcd_options user(const char* name) {
+    return {.protocol = {.user = name, .password = "word"}, .security = {}};
+}
+
+/// Puts the leader first.
+std::vector<std::size_t> by_rank(const test::etcd_servers& etcd) {
+    std::vector<std::size_t> all{0, 1, 2};
+    std::ranges::stable_partition(all, [&](std::size_t i) {
+        const auto status =
+            nlohmann::json::parse(etcd.ask(i, {.path = "/v3/maintenance/status", .text = "{}"}));
+        return status.at("leader") == status.at("header").at("member_id");
+    });
+    return all;
 }
 
 /// Waits for what comes of a call.
@@ -66,16 +76,16 @@ event outcome(test::coordination_bench& b, const std::string& name, std::uint64_
 }  // namespace
 
 TEST_CASE("One etcd does what every store must", "[concurrent]") {
-    if (has("etcd")) check_all(1);
+    if (test::has_programs({"etcd"})) check_all(1);
 }
 
 TEST_CASE("Three etcd do what every store must", "[concurrent]") {
-    if (has("etcd")) check_all(3);
+    if (test::has_programs({"etcd"})) check_all(3);
 }
 
 TEST_CASE("Writes under a lock are counted right while servers end, stand still and come back",
           "[concurrent]") {
-    if (!has("etcd")) return;
+    if (!test::has_programs({"etcd"})) return;
     test::etcd_servers etcd(3);
     test::thread_bench b = clients_of(etcd);
     b.add("a");
@@ -127,7 +137,7 @@ TEST_CASE("Writes under a lock are counted right while servers end, stand still 
 }
 
 TEST_CASE("A watch that etcd has no changes for any more is told of all keys", "[concurrent]") {
-    if (!has("etcd")) return;
+    if (!test::has_programs({"etcd"})) return;
     const test::etcd_servers etcd(1);
     test::thread_bench b = clients_of(etcd);
     b.add("a");
@@ -147,58 +157,19 @@ TEST_CASE("A watch that etcd has no changes for any more is told of all keys", "
 }
 
 TEST_CASE("Clients and servers of etcd prove by certificates who they are", "[concurrent]") {
-    if (!has("etcd") || !has("openssl")) return;
+    if (!test::has_programs({"etcd", "openssl"})) return;
     const test::temporary_folder folder;
-    const adapt::http_security files{.authorities = folder.path() / "certificate.pem",
-                                     .certificate = folder.path() / "certificate.pem",
-                                     .key = folder.path() / "key.pem"};
-    test::child_process openssl({"openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                                 "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2", "-subj",
-                                 "/CN=127.0.0.1", "-addext", "subjectAltName=IP:127.0.0.1",
-                                 "-keyout", files.key, "-out", files.certificate});
-    openssl.wait();
+    const adapt::http_security files = test::self_signed(folder.path() / "both");
     const test::etcd_servers etcd(1, files);
 
     test::thread_bench known = clients_of(etcd, {.protocol = {}, .security = files});
     check_transactions(known);
-
-    const auto state_of_first_request = [&](adapt::http_security security,
-                                            std::chrono::milliseconds timeout =
-                                                std::chrono::milliseconds(300)) {
-        test::thread_bench b = clients_of(etcd, {.protocol = {}, .security = std::move(security)});
-        b.add("a", {.timeout = timeout});
-        const auto read = b.begin("a", [](auto& c, steady_time now, auto& out) {
-            return c.read({.key = "k"}, now, out);
-        });
-        return outcome(b, "a", read).what;
-    };
-    CHECK(state_of_first_request(files, std::chrono::seconds(30)) == event::listed);
-    CHECK(state_of_first_request({.authorities = files.authorities}) == event::failed);
-    CHECK(state_of_first_request({.certificate = files.certificate, .key = files.key}) ==
-          event::failed);
 }
 
 TEST_CASE("Users of etcd have tokens, and new ones when these are forgotten", "[concurrent]") {
-    if (!has("etcd")) return;
-    test::etcd_servers etcd(1);
-    const auto manage = [&](const char* path, const char* text) {
-        const std::string answer = etcd.ask(0, {.path = path, .text = text});
-        INFO(path << ' ' << answer);
-        REQUIRE(answer.starts_with("{\"header\""));
-    };
-    manage("/v3/auth/user/add", R"({"name":"root","password":"secret"})");
-    manage("/v3/auth/user/grant", R"({"user":"root","role":"root"})");
-    manage("/v3/auth/user/add", R"({"name":"mail","password":"word"})");
-    manage("/v3/auth/role/add", R"({"name":"mail"})");
-    for (const char* folder : {"limits/", "coterie/clients/"}) {
-        const auto range = adapt::etcd_call_for(
-            {.what = coordination::request_kind::list, .keys = coordination::all_below(folder)});
-        manage("/v3/auth/role/grant",
-               (R"({"name":"mail","perm":{"permType":"READWRITE",)" + range.text.substr(1) + '}')
-                   .c_str());
-    }
-    manage("/v3/auth/user/grant", R"({"user":"mail","role":"mail"})");
-    manage("/v3/auth/enable", "{}");
+    if (!test::has_programs({"etcd", "etcdctl"})) return;
+    test::etcd_servers etcd(1, {}, {"--bcrypt-cost", "4"});
+    etcd.add_user("mail", {"limits/", "coterie/clients/"});
 
     test::thread_bench b =
         clients_of(etcd, {.protocol = {.user = "mail", .password = "word"}, .security = {}});
@@ -223,4 +194,140 @@ TEST_CASE("Users of etcd have tokens, and new ones when these are forgotten", "[
     stranger.add("a");
     const auto first = stranger.commit("a", {.then = {coordination::put("limits/x", "1")}});
     CHECK(stranger.wait_for("a", first, event::failed).error == coordination::store_errc::denied);
+}
+
+TEST_CASE("An etcd with users and short tokens does what every store must, beside etcdctl") {
+    if (!test::has_programs({"etcd", "etcdctl"})) return;
+    test::etcd_servers etcd(1, {}, {"--bcrypt-cost", "4", "--auth-token-ttl", "1"});
+    etcd.add_user("app", {"coterie/clients/", "jobs/", "limits/", "door/", "window/", "workers/",
+                          "other door/", "written"});
+    const std::string version = GENERATE("3.4", "3.6");
+    CAPTURE(version);
+    const test::etcd_proxy proxy(etcd.addresses()[0], version);
+    test::foreign_client etcdctl{
+        .put = [&](const std::string& key,
+                   const std::string& value) { etcd.etcdctl({"put", key, value}); },
+        .erase_below =
+            [&](const std::string& prefix) { etcd.etcdctl({"del", "--prefix", prefix}); }};
+    const auto run = [&](auto check) {
+        {
+            test::thread_bench b([] { return std::make_unique<adapt::etcd_link>(user("app")); },
+                                 {proxy.address()});
+            check(b);
+        }
+        etcdctl.erase_below("");
+    };
+    run(test::check_lock);
+    run(test::check_transactions);
+    run([&](auto& b) { check_foreign_writer(b, etcdctl); });
+    run([&](auto& b) { check_removed_keys(b, etcdctl); });
+    if (version == "3.4") run(test::check_lost_holder);
+}
+
+TEST_CASE("Users with rights on their own prefixes share one etcd") {
+    if (!test::has_programs({"etcd", "etcdctl"})) return;
+    test::etcd_servers etcd(1, {}, {"--bcrypt-cost", "4"});
+    etcd.add_user("mail", {"mail/"});
+    etcd.add_user("shop", {"shop/"});
+    test::thread_bench mail = clients_of(etcd, user("mail"));
+    test::thread_bench shop = clients_of(etcd, user("shop"));
+    mail.add("a", {.marks = "mail/clients/"});
+    shop.add("a", {.marks = "shop/clients/"});
+    const auto held = mail.lock("a", "mail/door");
+    mail.wait_for("a", held, event::acquired);
+    shop.wait_for("a", shop.lock("a", "shop/door"), event::acquired);
+    const event other = mail.wait_for("a", mail.lock("a", "shop/door"), event::failed);
+    CHECK(other.error == coordination::store_errc::denied);
+    CHECK(other.reason.contains("permission denied"));
+    CHECK(mail.holds("a", held));
+    mail.add("default");
+    CHECK(mail.wait_for("default", mail.lock("default", "mail/door"), event::failed)
+              .reason.contains("coterie/clients/"));
+}
+
+TEST_CASE("Our locks and those of etcdctl exclude each other") {
+    if (!test::has_programs({"etcd", "etcdctl"})) return;
+    const test::etcd_servers etcd(1);
+    const auto words = GENERATE(std::vector<std::string>{"lock", "job"},
+                                std::vector<std::string>{"elect", "job", "me"});
+    test::thread_bench b = clients_of(etcd);
+    b.add("a");
+    const auto is_etcdctl_in = [&] { return test::text_of(etcd.file("place")).contains("job/"); };
+    const auto first = b.lock("a", "job");
+    b.wait_for("a", first, event::acquired);
+    test::child_process etcdctl = etcd.start_etcdctl(words, etcd.file("place"));
+    b.wait_for_queue("a", "job", 2);
+    const auto third = b.lock("a", "job");
+    b.wait_for_queue("a", "job", 3);
+    CHECK_FALSE(is_etcdctl_in());
+    b.end("a", first);
+    REQUIRE(b.run_until([&] { return is_etcdctl_in(); }));
+    b.wait_for("a", b.lock("a", "job", {.wait = std::chrono::milliseconds(300)}), event::timed_out);
+    CHECK_FALSE(b.holds("a", third));
+    const std::string place = test::text_of(etcd.file("place"));
+    etcd.etcdctl({"lease", "revoke", place.substr(4, place.find('\n') - 4)});
+    b.wait_for("a", third, event::acquired);
+}
+
+TEST_CASE("A watch and a holder are told that etcd was restored from a snapshot") {
+    if (!test::has_programs({"etcd", "etcdctl"})) return;
+    test::etcd_servers etcd(1);
+    test::thread_bench b = clients_of(etcd);
+    b.add("holder", {.lease = {.ttl = std::chrono::minutes(5)}});
+    b.add("watcher");
+    b.wait_for("holder", b.commit("holder", {.then = {coordination::put("s/a", "saved")}}),
+               event::committed);
+    etcd.etcdctl({"snapshot", "save", etcd.file("snapshot")});
+    const auto held = b.lock("holder", "door");
+    b.wait_for("holder", held, event::acquired);
+    etcd.etcdctl({"put", "s/a", "later"});
+    const auto watch = b.begin("watcher", [](auto& c, steady_time now, auto& out) {
+        return c.watch(coordination::all_below("s/"), 0, now, out);
+    });
+    b.wait_for("watcher", watch, event::listed);
+    etcd.restore(etcd.file("snapshot"));
+    REQUIRE(
+        b.run_until([&] { return std::ranges::any_of(b.events("watcher"), &event::is_restored); }));
+    CHECK(b.watched("watcher", watch).keys().at("s/a").value == "saved");
+    b.wait_for("holder", held, event::lost);
+}
+
+TEST_CASE("A leader of etcd without a majority renews no lease", "[.sweep]") {
+    if (!test::has_programs({"etcd", "strace"})) return;
+    const std::string fault = GENERATE("stalled disk", "stopped leader", "stopped followers");
+    CAPTURE(fault);
+    test::etcd_servers etcd(3);
+    const std::vector<std::size_t> rank = by_rank(etcd);
+    const auto client_at = [&](std::size_t i) {
+        return test::thread_bench([] { return std::make_unique<adapt::etcd_link>(); },
+                                  {etcd.addresses()[rank[i]]});
+    };
+    test::thread_bench at_leader = client_at(0);
+    test::thread_bench at_follower = client_at(1);
+    at_leader.add("a", {.lease = {.ttl = std::chrono::seconds(3)}});
+    at_follower.add("b");
+    const auto old = at_leader.lock("a", "door");
+    at_leader.wait_for("a", old, event::acquired);
+    const auto next = at_follower.lock("b", "door");
+    at_follower.wait_for_queue("b", "door", 2);
+
+    std::optional<test::child_process> strace;
+    if (fault == "stalled disk") {
+        strace.emplace(std::vector<std::string>{"strace", "-f", "-p",
+                                                std::to_string(etcd.process(rank[0]).id()), "-e",
+                                                "trace=fdatasync", "-e",
+                                                "inject=fdatasync:delay_enter=100000000"},
+                       etcd.file("strace"));
+        REQUIRE(at_leader.run_until(
+            [&] { return test::text_of(etcd.file("strace")).contains("attached"); }));
+        at_leader.commit("a", {.then = {coordination::put("k", "reaches the disk")}});
+    } else if (fault == "stopped leader") {
+        etcd.process(rank[0]).stop();
+    } else {
+        for (const std::size_t i : {rank[1], rank[2]}) etcd.process(i).stop();
+        at_leader.wait_for("a", old, event::lost);
+        for (const std::size_t i : {rank[1], rank[2]}) etcd.process(i).resume();
+    }
+    at_follower.wait_for("b", next, event::acquired);
+    CHECK_FALSE(at_leader.holds("a", old));
 }

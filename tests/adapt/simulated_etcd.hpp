@@ -12,6 +12,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -73,7 +74,13 @@ public:
             });
             return {};
         }
-        begin({.from = from, .number = m.number, .path = m.path, .text = json::parse(m.text)}, now);
+        std::istringstream lines(m.text);  // a stream has one for each watch
+        for (std::string line; std::getline(lines, line);) {
+            call c{.from = from, .number = m.number, .path = m.path, .text = json::parse(line)};
+            if (m.what == adapt::http_kind::stream)
+                say(c, {{"result", {{"created", true}}}}, adapt::http_kind::line, out);
+            begin(std::move(c), now);
+        }
         answer(now, out);
         return {};
     }
@@ -102,8 +109,23 @@ private:
     static std::string bytes(const json& in, const char* name) {
         return adapt::from_base64(in.value(name, "")).value();
     }
+    /// Returns a prefix that covers the range. `within` drops the other keys.
     static coordination::key_range range(const json& in) {
-        return {.key = bytes(in, "key"), .is_prefix = in.contains("range_end")};
+        const std::string key = bytes(in, "key");
+        if (!in.contains("range_end")) return {.key = key};
+        const std::string end = bytes(in, "range_end");
+        return coordination::all_below({key.begin(), std::ranges::mismatch(key, end).in1});
+    }
+    static std::vector<coordination::key_value> within(const json& in,
+                                                       std::vector<coordination::key_value> keys) {
+        const std::string from = bytes(in, "key");
+        const std::string end = in.contains("range_end") ? bytes(in, "range_end") : from + '\0';
+        std::erase_if(keys, [&](const auto& k) { return k.key < from || k.key >= end; });
+        return keys;
+    }
+    /// Whether it is the transaction that only reads a queue.
+    static bool is_look(const json& t) {
+        return t.contains("compare") && !t["compare"].empty() && t["compare"][0].contains("lease");
     }
     static request question(const call& c) {
         const json& t = c.text;
@@ -122,6 +144,7 @@ private:
                     .keys = range(create)};
         }
         if (c.path == "/v3/kv/range") return {.what = request::list, .keys = range(t)};
+        if (is_look(t)) return {.what = request::list, .keys = range(t["compare"][0])};
         request q{.what = request::commit};
         for (const json& w : t.at("compare"))
             q.changes.when.push_back({bytes(w, "key"), number(w, "mod_revision")});
@@ -139,7 +162,7 @@ private:
     void begin(call c, steady_time now) {
         c.asked = question(c);
         if (c.asked.what == request::grant && keys_.keys().leases().contains(c.asked.lease)) {
-            refusals_.emplace_back(std::move(c), "lease already exists");
+            refusals_.emplace_back(std::move(c), "etcdserver: lease already exists");
             return;
         }
         const request q = c.asked;
@@ -154,8 +177,9 @@ private:
                 if (at == asked_.end()) continue;
                 call c = std::move(at->second);
                 asked_.erase(at);
-                const reply& r = e.event.answer;
+                reply& r = e.event.answer;
                 const bool is_watch = c.asked.what == request::poll;
+                if (is_watch) r.keys = within(c.text["create_request"], std::move(r.keys));
                 if (!is_watch || !r.keys.empty())
                     say(c, text_of(c, r),
                         is_watch ? adapt::http_kind::line : adapt::http_kind::answer, out);
@@ -189,8 +213,19 @@ private:
                 if (r.error == coordination::store_errc::none)
                     j["TTL"] = std::to_string(r.ttl / std::chrono::seconds(1));
                 return c.asked.what == request::grant ? j : json{{"result", j}};
-            case request::list: j["kvs"] = found(c.text, r.keys); return j;
+            case request::list:
+                if (!is_look(c.text)) {
+                    j["kvs"] = found(c.text, r.keys);
+                    return j;
+                }
+                j["succeeded"] = std::ranges::none_of(within(c.text["compare"][0], r.keys),
+                                                      &coordination::key_value::lease);
+                for (const json& read : c.text["success"])
+                    j["responses"].push_back(
+                        {{"response_range", {{"kvs", found(read["request_range"], r.keys)}}}});
+                return j;
             case request::poll:
+                j["watch_id"] = c.text["create_request"]["watch_id"];
                 for (const auto& k : r.keys)
                     j["events"].push_back(
                         {{"type", k.exists() ? "PUT" : "DELETE"}, {"kv", key(k)}});
@@ -207,8 +242,9 @@ private:
         }
         return j;
     }
-    /// Only places in queues are sorted and filtered.
+    /// Only places in queues are sorted. A range is one page.
     static json found(const json& asked, std::vector<coordination::key_value> keys) {
+        keys = within(asked, std::move(keys));
         if (asked.contains("max_create_revision")) {
             std::erase_if(keys, [most = number(asked, "max_create_revision")](const auto& k) {
                 return k.created > most;

@@ -40,6 +40,7 @@ public:
         const std::string_view text = line.substr(1);
         switch (what) {
             case 'a': return answer(http_kind::answer, text);
+            case 'n': return answer(http_kind::answer, text, 404);
             case 'l': return answer(http_kind::line, text);
             case 'u': return answer(http_kind::unreachable, {});
             case 'x': return answer(http_kind::lost, {});
@@ -60,7 +61,7 @@ public:
 private:
     void ask(char what, std::string_view text) {
         const auto revision = static_cast<std::uint64_t>(what & 7);
-        const std::string key(text.substr(0, 1));
+        const std::string key = text.starts_with('~') ? "a/~" : std::string(text.substr(0, 1));
         open_.insert(next_);
         protocol_.ask(what < 'A' ? "a" : "b",
                       {.number = next_++,
@@ -75,12 +76,13 @@ private:
         carry_out();
     }
     /// The oldest request that is under way is told.
-    void answer(http_kind what, std::string_view text) {
+    void answer(http_kind what, std::string_view text, int status = 0) {
         if (sent_.empty()) return;
         const std::uint64_t number = sent_.front();
         if (what != http_kind::line) sent_.pop_front();
-        (void)protocol_.receive({}, {.what = what, .number = number, .text = std::string(text)},
-                                now_, out_);
+        (void)protocol_.receive(
+            {}, {.what = what, .number = number, .text = std::string(text), .status = status}, now_,
+            out_);
         carry_out();
     }
     void pass(std::chrono::nanoseconds d) {

@@ -98,6 +98,7 @@ public:
     void wait() {
         if (id_ != 0) ::waitpid(std::exchange(id_, 0), nullptr, 0);
     }
+    [[nodiscard]] pid_t id() const noexcept { return id_; }
     /// Whether it has not ended.
     [[nodiscard]] bool is_running() {
         if (id_ != 0 && ::waitpid(id_, nullptr, WNOHANG) == id_) id_ = 0;

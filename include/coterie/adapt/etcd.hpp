@@ -7,8 +7,9 @@
 //                        {.servers = {"etcd-1:2379", "etcd-2:2379", "etcd-3:2379"}});
 //   auto lock = c.lock("jobs/nightly");
 //
-// With TLS a server is "https://etcd-1:2379". The user needs the right to read and write all keys that the program
-// names, and those that begin with client_options::marks.
+// A server is "etcd-1:2379" or "http://etcd-1:2379", and with TLS "https://etcd-1:2379". The user needs the right to
+// read and write all keys that the program names, all below the names of its locks, and those that begin with
+// client_options::marks.
 
 #include <algorithm>
 #include <cstddef>
@@ -41,10 +42,12 @@ struct etcd_options {
 /// The connection of a coordinator to etcd, by an HTTP transport of your choice.
 ///
 /// Guarantee: what etcd has confirmed survives as long as a majority of its servers keeps its disks. Reads see all that
-/// was confirmed before. A lease lasts for whole seconds, and by default for at least two.
+/// was confirmed before. A lease lasts for whole seconds, and by default for at least two. Its renewal counts only
+/// once a majority has confirmed the leader. Locks exclude those of `etcdctl lock` and `etcdctl elect`.
 ///
-/// It has a thread, and another one with a connection for each request and each watch under way. With the default
-/// limits that is at most 34 threads and 33 connections, and usually three. Unused connections are kept, at most 33.
+/// It has a thread, and another one with a connection for each request in flight and each stream of watches. With the
+/// default limits that is at most 34 threads and 33 connections, for any number of watches, and usually three. Unused
+/// connections are kept, at most 33.
 template <http_transport Transport>
 class basic_etcd_link final : public store_link {
 public:

@@ -7,28 +7,25 @@
 //   const etcd_call call = etcd_call_for(question);             // POST call.text to call.path
 //   const coordination::reply answer = etcd_reply_to(question, text);
 //
-// The status of an HTTP answer is not needed, because the text says the same. An answer that is not etcd's gives
-// `no_answer`.
+// An answer that is not etcd's gives `no_answer`. Each function is one exchange. adapt/etcd_protocol.hpp adds those
+// that a request needs besides: further pages, the proof of a quorum for a renewal, and the places of etcdctl in a
+// queue.
 //
-// Source: "gRPC gateway" and "API reference", etcd.io/docs/v3.4. Numbers of 64 bits are texts there. Fields that are 0
-// or false are missing.
+// Source: "gRPC gateway" and "API reference", etcd.io/docs/v3.4.
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <nlohmann/json.hpp>
-#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <utility>
 #include <vector>
 
 #include <coterie/adapt/base64.hpp>
+#include <coterie/adapt/detail/etcd_errors.hpp>
+#include <coterie/adapt/detail/etcd_json.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
@@ -49,8 +46,10 @@ struct etcd_news {
     /// Whether it has ended because etcd has deleted the requested changes.
     bool is_forgotten = false;
     std::uint64_t revision = 0;  ///< all changes up to this revision have been told; 0: not said
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
+    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::vector<coordination::key_value> keys{};  ///< the changed keys
+    std::string reason{};                         ///< etcd's text for `error`
+    // NOLINTEND(readability-redundant-member-init)
 };
 
 /// Returns the HTTP request for a request of a store. For a poll it asks for all keys of the range: see
@@ -76,128 +75,12 @@ struct etcd_news {
 [[nodiscard]] bool etcd_wants_login(std::string_view text);
 /// Returns whether etcd says that it has no users.
 [[nodiscard]] inline bool etcd_has_no_users(std::string_view text) {
-    return text.find("authentication is not enabled") != text.npos;
-}
-
-// --- details: JSON ---------------------------------------------------------------------------------
-
-namespace detail {
-
-using json = nlohmann::json;
-
-/// Reads a text. Answers of etcd have few levels: a text with many is not read, since each level takes memory.
-inline json parse_json(std::string_view text) {
-    constexpr int max_depth = 16;
-    int depth = 0;
-    bool is_quoted = false;
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        const char c = text[i];
-        if (c == '"') is_quoted = !is_quoted;
-        if (is_quoted) {
-            if (c == '\\') ++i;
-        } else if (c == '{' || c == '[') {
-            if (++depth > max_depth) return json(json::value_t::discarded);
-        } else if (c == '}' || c == ']') {
-            --depth;
-        }
-    }
-    return json::parse(text, nullptr, false);
-}
-
-/// A member, or null where there is none.
-inline const json& member(const json& in, const char* name) {
-    static const json null;
-    const auto at = in.find(name);
-    return at == in.end() ? null : *at;
-}
-
-/// A number of 64 bits; 0 where there is none.
-inline std::uint64_t number_in(const json& in, const char* name) {
-    const json& found = member(in, name);
-    if (found.is_number_unsigned()) return found.get<std::uint64_t>();
-    std::uint64_t number = 0;
-    if (const auto* const text = found.get_ptr<const std::string*>()) {
-        const auto [end, error] =
-            std::from_chars(text->data(), text->data() + text->size(), number);
-        if (error != std::errc{}) return 0;
-    }
-    return number;
-}
-
-/// A text; empty where there is none.
-inline std::string_view text_in(const json& in, const char* name) {
-    const auto* const text = member(in, name).get_ptr<const std::string*>();
-    return text == nullptr ? std::string_view() : *text;
-}
-
-inline std::string bytes_in(const json& in, const char* name) {
-    return from_base64(text_in(in, name)).value_or(std::string());
-}
-
-inline bool is_true(const json& in, const char* name) { return member(in, name) == true; }
-
-inline std::string text_of(const json& j) {
-    return j.dump(-1, ' ', false, json::error_handler_t::replace);
-}
-
-inline coordination::key_value key_value_in(const json& in) {
-    return {.key = bytes_in(in, "key"),
-            .value = bytes_in(in, "value"),
-            .created = number_in(in, "create_revision"),
-            .modified = number_in(in, "mod_revision"),
-            .lease = number_in(in, "lease")};
-}
-
-/// The keys of the answer to a range request.
-inline std::vector<coordination::key_value> keys_in(const json& in) {
-    std::vector<coordination::key_value> keys;
-    const json& found = member(in, "kvs");
-    if (found.is_array())
-        for (const json& k : found) keys.push_back(key_value_in(k));
-    return keys;
-}
-
-// --- details: errors -------------------------------------------------------------------------------
-
-/// What an error of etcd says, in words. Answers have a text, streams an object with a text.
-inline std::string_view error_in(const json& in) {
-    const json& error = member(in, "error");
-    return error.is_object() ? text_in(error, "message") : text_in(in, "error");
-}
-
-inline constexpr std::array<std::string_view, 3> etcd_old_token = {
-    "invalid auth token", "revision of auth store is old", "user name is empty"};
-
-/// `unavailable` is for what etcd refuses before it begins. All that is not here may have been done: a request that
-/// timed out, for example, or was interrupted by the end of a server.
-inline coordination::store_errc meaning_of(std::string_view error) {
-    using enum coordination::store_errc;
-    static constexpr std::array<std::pair<std::string_view, coordination::store_errc>, 18> known{{
-        {"requested lease not found", no_lease},
-        {"lease already exists", refused},
-        {"no leader", unavailable},
-        {"too many requests", unavailable},
-        {"not capable", unavailable},
-        {"not supported for learner", unavailable},
-        {etcd_old_token[0], denied},
-        {etcd_old_token[1], denied},
-        {"permission denied", denied},
-        {etcd_old_token[2], denied},
-        {"authentication failed", denied},
-        {"authentication is not enabled", denied},
-        {"too many operations", too_large},
-        {"request is too large", too_large},
-        {"database space exceeded", too_large},
-        {"too large lease TTL", too_large},
-        {"key is not provided", invalid},
-        {"duplicate key", invalid},
-    }};
-    const auto* const at = std::ranges::find_if(
-        known, [&](const auto& k) { return error.find(k.first) != error.npos; });
-    return at == known.end() ? no_answer : at->second;
+    return detail::etcd_error_in(detail::parse_json(text)).cause == detail::etcd_cause::no_users;
 }
 
 // --- details: requests -----------------------------------------------------------------------------
+
+namespace detail {
 
 /// The first key after all that begin with a text. The key of one byte 0 stands for the end of all.
 inline std::string end_of_prefix(std::string prefix) {
@@ -282,6 +165,63 @@ inline coordination::reply transaction_reply(const coordination::transaction& t,
     return refusal;
 }
 
+/// The response to a renewal is a stream of one line.
+inline const json& result_in(const coordination::request& q, const json& all) {
+    return q.what == coordination::request_kind::renew ? member(all, "result") : all;
+}
+
+/// Reads a response that is no error.
+inline coordination::reply etcd_reply_in(const coordination::request& q, const json& all) {
+    using coordination::request_kind;
+    const json& in = result_in(q, all);
+    const std::uint64_t revision = header_in(in, "revision");
+    if (revision == 0) return {.error = coordination::store_errc::no_answer};
+    switch (q.what) {
+        case request_kind::grant:
+        case request_kind::renew: return lease_reply(in, revision);
+        case request_kind::revoke: return {.revision = revision};
+        case request_kind::commit: return transaction_reply(q.changes, in, revision);
+        default:
+            return {.revision = revision,
+                    .is_whole = q.what == request_kind::poll,
+                    .keys = keys_in(in)};
+    }
+}
+
+/// Reads the result in a line of a watch that was not cancelled.
+inline etcd_news etcd_news_in(const json& in) {
+    etcd_news news;
+    const json& events = member(in, "events");
+    if (events.is_array()) {
+        for (const json& e : events) {
+            news.keys.push_back(key_value_in(member(e, "kv")));
+            news.revision = std::max(news.revision, news.keys.back().modified);
+        }
+    } else if (!is_true(in, "created")) {
+        // The first line has the revision of the store, though changes before it may still come.
+        news.revision = header_in(in, "revision");
+    }
+    return news;
+}
+
+/// Asks for the place before `q.keys.key` among those of this library.
+inline json preceding_of(const coordination::request& q) {
+    json range = range_of(siblings_of(q.keys.key));
+    range["max_create_revision"] =
+        std::to_string(std::max(q.revision, std::uint64_t{2}) - 1);  // 0 is no limit
+    range["sort_target"] = "CREATE";
+    range["sort_order"] = "DESCEND";
+    range["limit"] = "1";
+    return range;
+}
+
+/// Adds to a range what makes it the request for its changes after a revision.
+inline std::string watch_of(json range, std::uint64_t after) {
+    range["start_revision"] = std::to_string(after + 1);
+    range["progress_notify"] = true;
+    return text_of({{"create_request", std::move(range)}});
+}
+
 }  // namespace detail
 
 inline etcd_call etcd_call_for(const coordination::request& q) {
@@ -306,69 +246,31 @@ inline etcd_call etcd_call_for(const coordination::request& q) {
             path = "/v3/kv/txn";
             text = detail::transaction_of(q.changes);
             break;
-        case request_kind::preceding:
-            text = detail::range_of(detail::siblings_of(q.keys.key));
-            text["max_create_revision"] =
-                std::to_string(std::max(q.revision, std::uint64_t{2}) - 1);  // 0 is no limit
-            text["sort_target"] = "CREATE";
-            text["sort_order"] = "DESCEND";
-            text["limit"] = "1";
-            break;
+        case request_kind::preceding: text = detail::preceding_of(q); break;
         default: text = detail::range_of(q.keys);
     }
     return {.path = path, .text = detail::text_of(text)};
 }
 
 inline coordination::reply etcd_reply_to(const coordination::request& q, std::string_view text) {
-    using coordination::request_kind;
-    using coordination::store_errc;
     const detail::json all = detail::parse_json(text);
-    if (all.contains("error")) return {.error = detail::meaning_of(detail::error_in(all))};
-    // The answer to a renewal is a stream of one line.
-    const detail::json& in = q.what == request_kind::renew ? detail::member(all, "result") : all;
-    const std::uint64_t revision = detail::number_in(detail::member(in, "header"), "revision");
-    if (revision == 0) return {.error = store_errc::no_answer};
-    switch (q.what) {
-        case request_kind::grant:
-        case request_kind::renew: return detail::lease_reply(in, revision);
-        case request_kind::revoke: return {.revision = revision};
-        case request_kind::commit: return detail::transaction_reply(q.changes, in, revision);
-        default:
-            return {.revision = revision,
-                    .is_whole = q.what == request_kind::poll,
-                    .keys = detail::keys_in(in)};
-    }
+    const detail::etcd_error error = detail::etcd_error_in(all);
+    return error ? error.as_reply() : detail::etcd_reply_in(q, all);
 }
 
 inline etcd_call etcd_watch_for(const coordination::key_range& keys, std::uint64_t after) {
-    detail::json create = detail::range_of(keys);
-    create["start_revision"] = std::to_string(after + 1);
-    create["progress_notify"] = true;
-    return {.path = "/v3/watch", .text = detail::text_of({{"create_request", std::move(create)}})};
+    return {.path = "/v3/watch", .text = detail::watch_of(detail::range_of(keys), after)};
 }
 
 inline etcd_news etcd_news_of(std::string_view line) {
-    using coordination::store_errc;
     const detail::json all = detail::parse_json(line);
-    if (all.contains("error")) return {.error = detail::meaning_of(detail::error_in(all))};
     const detail::json& in = detail::member(all, "result");
-    if (!in.is_object()) return {.error = store_errc::no_answer};
-    if (detail::is_true(in, "canceled")) {
-        if (detail::number_in(in, "compact_revision") != 0) return {.is_forgotten = true};
-        return {.error = detail::meaning_of(detail::text_in(in, "cancel_reason"))};
-    }
-    etcd_news news;
-    const detail::json& events = detail::member(in, "events");
-    if (events.is_array()) {
-        for (const detail::json& e : events) {
-            news.keys.push_back(detail::key_value_in(detail::member(e, "kv")));
-            news.revision = std::max(news.revision, news.keys.back().modified);
-        }
-    } else if (!detail::is_true(in, "created")) {
-        // The first line has the revision of the store, though changes before it may still come.
-        news.revision = detail::number_in(detail::member(in, "header"), "revision");
-    }
-    return news;
+    if (in.is_object() && !detail::is_true(in, "canceled")) return detail::etcd_news_in(in);
+    detail::etcd_error error =
+        in.is_object() ? detail::etcd_cancel_error_in(in) : detail::etcd_error_in(all);
+    if (error.cause == detail::etcd_cause::compacted) return {.is_forgotten = true};
+    return {.error = error ? error.what : coordination::store_errc::no_answer,
+            .reason = std::move(error.reason)};
 }
 
 inline etcd_call etcd_probe_for(const coordination::key_range& keys) {
@@ -390,9 +292,7 @@ inline std::optional<std::string> etcd_token_of(std::string_view text) {
 }
 
 inline bool etcd_wants_login(std::string_view text) {
-    return std::ranges::any_of(detail::etcd_old_token, [text](std::string_view says) {
-        return text.find(says) != text.npos;
-    });
+    return detail::etcd_error_in(detail::parse_json(text)).cause == detail::etcd_cause::old_token;
 }
 
 }  // namespace coterie::inline v0::adapt

@@ -170,12 +170,14 @@ void http_threads<Transport>::run() {
             result.what = j.request.what == http_kind::stream
                               ? read_lines(*connection, j.request)
                               : carry_out(*connection, j.request, result.text);
+            if constexpr (requires { connection->explain(result); }) connection->explain(result);
             lock.lock();
         }
         const bool has_no_listener = has_ended(number);
         work_.erase(number);
         ended_.notify_one();
-        if (!has_no_listener && result.what == http_kind::answer)
+        if (!has_no_listener && result.what == http_kind::answer &&
+            j.request.what == http_kind::post)
             idle_.push_back({std::move(j.server), std::move(connection)});
         if (idle_.size() > limits_.max_threads) idle_.erase(idle_.begin());
         lock.unlock();

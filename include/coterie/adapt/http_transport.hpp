@@ -41,7 +41,12 @@ struct http_message {
     std::string path{};
     std::string text{};
     std::vector<std::pair<std::string, std::string>> headers{};
+    /// Why a request has failed, if the transport tells.
+    std::string reason{};
     // NOLINTEND(readability-redundant-member-init)
+    int status = 0;  ///< the HTTP status of an answer, such as 404; 0: not known
+    /// Of `unreachable`: the address or the TLS files are wrong, so another try does not help.
+    bool is_misconfigured = false;
 
     friend bool operator==(const http_message&, const http_message&) = default;
 
@@ -65,7 +70,8 @@ struct http_security {
 /// The server is "host:port", "http://host:port" or "https://host:port". `post(request, take)` waits for the answer,
 /// however long it takes. It calls `take(part)` for each part of the text until that returns false. It returns
 /// `answer`, `unreachable` or `lost`. Another thread may call `stop()`, also several times: then a waiting `post`
-/// returns soon. See adapt/httplib_transport.hpp.
+/// returns soon. A transport may also have `explain(result)`, which adds `reason`, `status` and `is_misconfigured` to
+/// the result of its last `post`. See adapt/httplib_transport.hpp.
 template <class T>
 concept http_transport =
     std::constructible_from<T, const std::string&, const http_security&> &&

@@ -18,18 +18,28 @@
 #include <cstddef>
 #include <functional>
 #include <string>
+#include <string_view>
 
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/types.h>
 #endif
 
 namespace coterie::inline v0::adapt::detail {
 
+/// What a client has seen of a server, beyond what the library tells.
+struct httplib_findings {
+    bool is_other_protocol = false;  ///< the first bytes of a response were not those of HTTP
+};
+
 #ifdef CPPHTTPLIB_MAX_LINE_LENGTH
 
 template <class Base>
-using httplib_client = Base;
+class httplib_client final : public Base, public httplib_findings {
+public:
+    using Base::Base;
+};
 
 #else
 
@@ -53,6 +63,8 @@ public:
             if (got <= 0) return got;
             at_ = 0;
             end_ = static_cast<std::size_t>(got);
+            if (first_bytes_.empty())
+                first_bytes_.assign(buffer_.data(), std::min(end_, http.size()));
         }
         const std::size_t count = std::min(size, end_ - at_);
         std::copy_n(buffer_.begin() + static_cast<std::ptrdiff_t>(at_), count, into);
@@ -64,8 +76,10 @@ public:
     void get_remote_ip_and_port(std::string& /*ip*/, int& /*port*/) const override {}
     void get_local_ip_and_port(std::string& /*ip*/, int& /*port*/) const override {}
     [[nodiscard]] socket_t socket() const override { return socket_; }
+    [[nodiscard]] bool is_other_protocol() const { return !http.starts_with(first_bytes_); }
 
 private:
+    static constexpr std::string_view http = "HTTP/";
     static constexpr std::size_t max_header_bytes = 8192;
 
     // Whether to try again what a call has not done.
@@ -86,6 +100,7 @@ private:
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
     SSL* secure_;
 #endif
+    std::string first_bytes_;
     std::size_t line_bytes_ = 0;  // read one by one
     std::size_t at_ = 0;
     std::size_t end_ = 0;
@@ -113,6 +128,11 @@ inline ssize_t httplib_stream::write(const char* data, std::size_t size) {
         int put = 0;
         do put = SSL_write(secure_, data, static_cast<int>(std::min<std::size_t>(size, INT_MAX)));
         while (put <= 0 && wants_more(put));
+        if (put <= 0) {
+            // With TLS 1.3 a server refuses the client's certificate after the handshake. Its alert says why.
+            ERR_clear_error();
+            SSL_read(secure_, buffer_.data(), 1);
+        }
         return put;
     }
 #endif
@@ -124,7 +144,7 @@ inline ssize_t httplib_stream::write(const char* data, std::size_t size) {
 
 /// httplib::ClientImpl or httplib::SSLClient, with this stream.
 template <class Base>
-class httplib_client final : public Base {
+class httplib_client final : public Base, public httplib_findings {
 public:
     using Base::Base;
 
@@ -137,7 +157,9 @@ private:
 #else
         httplib_stream s(c.sock, nullptr);
 #endif
-        return use(s);
+        const bool is_done = use(s);
+        is_other_protocol = s.is_other_protocol();
+        return is_done;
     }
 };
 

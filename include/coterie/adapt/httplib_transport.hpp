@@ -4,10 +4,12 @@
 // HTTP and HTTPS by cpp-httplib, as `http_transport` asks. Compile and link with the flags of `pkg-config cpp-httplib`,
 // as coterie::etcd does. Otherwise, if the library was built apart from its header, the program overwrites memory.
 
+#include <fcntl.h>
 #include <httplib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <charconv>
 #include <chrono>
 #include <cstddef>
@@ -21,46 +23,12 @@
 
 #include <coterie/adapt/broken_pipe.hpp>
 #include <coterie/adapt/descriptor.hpp>
+#include <coterie/adapt/detail/tls_errors.hpp>
 #include <coterie/adapt/http_transport.hpp>
 #include <coterie/adapt/httplib_client.hpp>
 #include <coterie/core/callback.hpp>
 
 namespace coterie::inline v0::adapt {
-
-/// A connection to one HTTP server, by cpp-httplib.
-///
-/// An invalid address is `unreachable`. So is an address with https:// if the library was built without OpenSSL. `stop`
-/// cannot end the search for a host's name: it takes as long as the system's resolver does.
-class httplib_transport {
-public:
-    /// Names the server. The default port is 80, or 443 with https://.
-    httplib_transport(const std::string& server, const http_security& security);
-    httplib_transport(const httplib_transport&) = delete;
-    httplib_transport& operator=(const httplib_transport&) = delete;
-    ~httplib_transport() {
-        const detail::without_broken_pipe guard;  // TLS says goodbye
-        client_.reset();
-    }
-
-    /// See `http_transport`.
-    http_kind post(const http_message& request, callback<bool(std::string_view)>& take);
-    void stop();
-
-private:
-    void know(int socket) {
-        const std::lock_guard lock(mutex_);
-        socket_ = detail::descriptor(::dup(socket));
-    }
-
-    std::unique_ptr<httplib::ClientImpl> client_;
-    std::mutex mutex_;  // of the rest
-    detail::descriptor socket_{
-        -1};  // the connection's own one may have another meaning when it is stopped
-};
-
-static_assert(http_transport<httplib_transport>);
-
-// --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
 
@@ -92,6 +60,7 @@ struct http_address {
             if (error != std::errc{} || end != port.data() + port.size() || number == 0) return {};
             a.port = number;
         }
+        if (host.contains('/')) return {};
         if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
         a.host = host;
         return a;
@@ -100,59 +69,195 @@ struct http_address {
 
 }  // namespace detail
 
-inline httplib_transport::httplib_transport(const std::string& server,
-                                            const http_security& security) {
-    const auto at = detail::http_address::parse(server);
-    if (at.host.empty()) return;
-    if (at.is_secure) {
-#ifdef CPPHTTPLIB_OPENSSL_SUPPORT
-        auto secure = std::make_unique<detail::httplib_client<httplib::SSLClient>>(
-            at.host, at.port, security.certificate, security.key);
-        if (!security.authorities.empty()) secure->set_ca_cert_path(security.authorities);
-        client_ = std::move(secure);
-#else
-        (void)security;
-        return;
-#endif
-    } else {
-        client_ = std::make_unique<detail::httplib_client<httplib::ClientImpl>>(at.host, at.port);
+/// A connection to one HTTP server, by cpp-httplib.
+///
+/// An invalid address is `unreachable` and misconfigured. So are TLS files that cannot be read, a certificate that one
+/// side refuses, a server of another protocol, and https:// if the library was built without OpenSSL. `stop` cannot
+/// end the search for a host's name: it takes as long as the system's resolver does.
+class httplib_transport {
+public:
+    /// Names the server. The default port is 80, or 443 with https://.
+    httplib_transport(const std::string& server, const http_security& security);
+    httplib_transport(const httplib_transport&) = delete;
+    httplib_transport& operator=(const httplib_transport&) = delete;
+    ~httplib_transport() {
+        const detail::without_broken_pipe guard;  // TLS says goodbye
+        client_.reset();
     }
-    client_->set_keep_alive(true);
-    client_->set_tcp_nodelay(true);
-    client_->set_connection_timeout(std::chrono::seconds(2));
-    client_->set_read_timeout(std::chrono::hours(24));  // who waits sets the limit, and stops it
-    client_->set_write_timeout(std::chrono::seconds(10));
-    client_->set_socket_options([this](int socket) { know(socket); });
+
+    /// See `http_transport`.
+    http_kind post(const http_message& request, callback<bool(std::string_view)>& take);
+    void stop();
+    void explain(http_message& result) const {
+        result.reason = last_.reason;
+        result.status = last_.status;
+        result.is_misconfigured = last_.is_misconfigured;
+    }
+
+private:
+    template <class Client>
+    void prepare(Client& client);
+    void know(int socket) {
+        const std::lock_guard lock(mutex_);
+        socket_ = detail::descriptor(::fcntl(socket, F_DUPFD_CLOEXEC, 0));
+    }
+    http_kind fail(http_kind what, std::string reason) {
+        last_.reason = std::move(reason);
+        return what;
+    }
+    http_kind refuse(std::string reason) {
+        last_.is_misconfigured = true;
+        return fail(http_kind::unreachable, std::move(reason));
+    }
+    http_kind diagnose(httplib::Error error);
+    [[nodiscard]] bool wants_other_scheme();
+
+    detail::http_address at_;
+    std::string authorities_;
+    std::unique_ptr<httplib::ClientImpl> client_;
+    const detail::httplib_findings* findings_ = nullptr;  // of client_
+    http_message last_;
+    bool has_answered_ = false;
+    std::atomic<bool> is_stopped_ = false;
+    std::mutex mutex_;  // of the rest
+    detail::descriptor socket_{
+        -1};  // the connection's own one may have another meaning when it is stopped
+};
+
+static_assert(http_transport<httplib_transport>);
+
+// --- details ---------------------------------------------------------------------------------------
+
+inline httplib_transport::httplib_transport(const std::string& server,
+                                            const http_security& security)
+    : at_(detail::http_address::parse(server)), authorities_(security.authorities) {
+    const auto take = [this](auto client) {
+        prepare(*client);
+        findings_ = client.get();
+        client_ = std::move(client);
+    };
+    if (at_.host.empty()) {
+        refuse("expected host:port, http://host:port or https://host:port");
+    } else if (!at_.is_secure) {
+        take(std::make_unique<detail::httplib_client<httplib::ClientImpl>>(at_.host, at_.port));
+    } else {
+#ifdef CPPHTTPLIB_OPENSSL_SUPPORT
+        detail::clear_tls_errors();
+        auto secure = std::make_unique<detail::httplib_client<httplib::SSLClient>>(
+            at_.host, at_.port, security.certificate, security.key);
+        if (!authorities_.empty()) secure->set_ca_cert_path(authorities_);
+        if (secure->is_valid())
+            take(std::move(secure));
+        else
+            refuse("cannot use the certificate " + security.certificate + " with the key " +
+                   security.key + ": " + detail::take_tls_error().text);
+#else
+        refuse("cpp-httplib was built without OpenSSL");
+#endif
+    }
+}
+
+template <class Client>
+void httplib_transport::prepare(Client& client) {
+    client.set_keep_alive(true);
+    client.set_tcp_nodelay(true);
+    client.set_connection_timeout(std::chrono::seconds(2));
+    client.set_read_timeout(std::chrono::hours(24));  // who waits sets the limit, and stops it
+    client.set_write_timeout(std::chrono::seconds(10));
+    client.set_socket_options([this](int socket) {
+        // Some versions of the library set the flag later, or not at all.
+        ::fcntl(socket, F_SETFD, FD_CLOEXEC);
+        know(socket);
+    });
 }
 
 inline http_kind httplib_transport::post(const http_message& request,
                                          callback<bool(std::string_view)>& take) {
     if (client_ == nullptr) return http_kind::unreachable;
+    last_ = {};
+    is_stopped_ = false;
     httplib::Request r;
     r.method = "POST";
     r.path = request.path;
     r.body = request.text;
     r.headers.emplace("Content-Type", "application/json");
     for (const auto& [name, value] : request.headers) r.headers.emplace(name, value);
+    r.response_handler = [this](const httplib::Response& response) {
+        last_.status = response.status;
+        return true;
+    };
     bool has_text = false;
     r.content_receiver = [&](const char* data, std::size_t size, std::uint64_t, std::uint64_t) {
         has_text = true;
         return take({data, size});
     };
     const detail::without_broken_pipe guard;
-    switch (client_->send(r).error()) {
-        case httplib::Error::Success: return http_kind::answer;
-        case httplib::Error::Connection:
-        case httplib::Error::ConnectionTimeout:
-        case httplib::Error::SSLConnection:
-        case httplib::Error::SSLLoadingCerts:
-        case httplib::Error::SSLServerVerification: return http_kind::unreachable;
-        // It does not understand the trailers after etcd's errors. Their text has come by then.
-        default: return has_text ? http_kind::answer : http_kind::lost;
+    detail::clear_tls_errors();
+    const httplib::Result result = client_->send(r);
+    if (result) last_.status = result->status;
+    has_answered_ = has_answered_ || last_.status != 0;
+    // The library does not understand the trailers after etcd's errors. Their text has come by then.
+    return result || has_text ? http_kind::answer : diagnose(result.error());
+}
+
+/// A server that refuses the handshake, or speaks another protocol, has not read the request.
+inline http_kind httplib_transport::diagnose(httplib::Error error) {
+    using httplib::Error;
+    const detail::tls_error tls = detail::take_tls_error();
+    if (error == Error::Connection || error == Error::ConnectionTimeout)
+        return fail(http_kind::unreachable, "cannot connect");
+    if (error == Error::SSLLoadingCerts)
+        return refuse("cannot read the certificate authorities " + authorities_ + ": " + tls.text);
+#ifdef CPPHTTPLIB_OPENSSL_SUPPORT
+    if (error == Error::SSLServerVerification)
+        return refuse("the server's certificate is not trusted: " +
+                      detail::tls_verdict(
+                          static_cast<httplib::SSLClient&>(*client_).get_openssl_verify_result()));
+#endif
+    if (!has_answered_ && !is_stopped_) {
+        if (tls.is_refusal)
+            return refuse("the server refuses the TLS handshake, or the client's certificate: " +
+                          tls.text);
+        if ((!at_.is_secure || error == Error::SSLConnection) && wants_other_scheme())
+            return refuse(at_.is_secure ? "the server does not use TLS: expected http://"
+                                        : "the server uses TLS: expected https://");
+        if (findings_->is_other_protocol) return refuse("the server does not speak HTTP");
     }
+    if (error == Error::SSLConnection)
+        return fail(http_kind::unreachable, "the TLS handshake has failed: " + tls.text);
+    return fail(http_kind::lost, "the connection has ended without a whole HTTP response");
+}
+
+/// etcd closes a connection of the wrong scheme without a word, as a proxy without a backend does. Only a request by
+/// the other scheme tells the two apart. It carries nothing of the user.
+inline bool httplib_transport::wants_other_scheme() {
+    if (at_.is_secure) {
+        detail::httplib_client<httplib::ClientImpl> plain(at_.host, at_.port);
+        prepare(plain);
+        int status = 0;
+        httplib::Request r;
+        r.method = "GET";
+        r.path = "/version";
+        r.response_handler = [&status](const httplib::Response& response) {
+            status = response.status;
+            return false;
+        };
+        plain.send(r);
+        return status != 0 && status != 400;  // servers with TLS may respond to plain HTTP with 400
+    }
+#ifdef CPPHTTPLIB_OPENSSL_SUPPORT
+    detail::httplib_client<httplib::SSLClient> secure(at_.host, at_.port);
+    prepare(secure);
+    const httplib::Result result = secure.Head("/version");
+    return result || result.error() == httplib::Error::SSLServerVerification ||
+           detail::take_tls_error().is_refusal;
+#else
+    return false;
+#endif
 }
 
 inline void httplib_transport::stop() {
+    is_stopped_ = true;
     const std::lock_guard lock(mutex_);
     if (socket_.is_open()) ::shutdown(socket_.get(), SHUT_RDWR);
 }
