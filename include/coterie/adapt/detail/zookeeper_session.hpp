@@ -251,13 +251,13 @@ inline void zookeeper_session::take(const zookeeper_event& e) {
     if (e.type != ZOO_SESSION_EVENT) return user_.on_watch(e);
     if (e.state == ZOO_EXPIRED_SESSION_STATE) return end(unavailable("the session has expired"));
     if (e.state == ZOO_AUTH_FAILED_STATE) return end(failure(ZAUTHFAILED, false));
+    // libzookeeper takes any 41 bytes for a handshake. Text reads as a read-only session, which was not asked for.
+    const bool is_connected = e.state == ZOO_CONNECTED_STATE;
+    if (e.state == ZOO_READONLY_STATE || (is_connected && e.timeout.count() <= 0))
+        return end({.error = store_errc::misconfigured,
+                    .reason = "a server at " + ensemble_.hosts + " is not ZooKeeper"});
     const steady_time now = boottime_clock::now();
-    if (e.state == ZOO_CONNECTED_STATE) {
-        // libzookeeper takes any 40 bytes for a handshake. Text reads as a timeout of two days or more.
-        if (e.timeout.count() <= 0 ||
-            e.timeout > std::max<nanoseconds>(s_.asked_timeout, std::chrono::days(1)))
-            return end({.error = store_errc::misconfigured,
-                        .reason = "a server at " + ensemble_.hosts + " is not ZooKeeper"});
+    if (is_connected) {
         s_.is_connected = true;
         s_.id = e.session;
         s_.timeout = e.timeout;
@@ -401,8 +401,10 @@ inline void zookeeper_session::try_marks(std::uint64_t number, const std::string
 /// pings it, twice a tick. So this renewal proves that an earlier one was reported: the ping came before the response to
 /// this `sync`, and the report travels ahead of the transaction. This assumes a timeout of three ticks or more.
 inline void zookeeper_session::renew(std::uint64_t number) {
-    if (s_.unreported && s_.unreported->reported_at <= boottime_clock::now())
-        s_.touched_at = std::exchange(s_.unreported, std::nullopt)->sent_at;
+    if (s_.unreported && s_.unreported->reported_at <= boottime_clock::now()) {
+        s_.touched_at = s_.unreported->sent_at;
+        s_.unreported.reset();
+    }
     const steady_time until = saturating_add(s_.touched_at, s_.timeout);
     s_.connection->sync([this, number, until](answer&& synced) {
         if (synced.code == ZCONNECTIONLOSS) return;  // The next server gets it.
