@@ -195,6 +195,7 @@ void check_refusals(const test::zookeeper_servers& servers) {
     const std::string printed = servers.cli(
         "create /acl\ncreate /acl/hidden 1 world:anyone:w\ncreate /acl/fixed 1 world:anyone:r\n"
         "create /acl/leaf\nsetAcl /acl/leaf world:anyone:rw\n"
+        "create /acl/shut\ncreate /acl/shut/x 1\nsetAcl /acl/shut world:anyone:r\n"
         "create /quota\nsetquota -B 100 /quota\ncreate /few\nsetquota -N 1 /few");
     INFO(printed);
     asker a(servers);
@@ -208,6 +209,8 @@ void check_refusals(const test::zookeeper_servers& servers) {
     refused("acl/fixed/folder/new", store_errc::denied, "/acl/fixed/folder");
     refused("quota/new", store_errc::too_large, "/quota/new");
     refused("few/folder/new", store_errc::too_large, "/few/folder");
+    CHECK(a.commit({.when = {absent("acl/shut/x")}, .then = {put("allowed", "")}}).error ==
+          store_errc::refused);
     CHECK(a.list({.key = "allowed"}).empty());
     for (const auto what : {request::list, request::poll})
         for (const key_range& keys : {key_range{.key = "acl/hidden"}, all_below("acl/")})
@@ -217,7 +220,7 @@ void check_refusals(const test::zookeeper_servers& servers) {
 
 }  // namespace
 
-TEST_CASE("Keys keep their meaning in a ZooKeeper that other programs use", "[concurrent]") {
+TEST_CASE("Keys keep their meaning in a ZooKeeper that other programs use") {
     if (!test::zookeeper_servers::are_installed()) return;
     const test::zookeeper_servers servers(
         1, {.config = "maxSessionTimeout=90000", .flags = {"-Dzookeeper.enforceQuota=true"}});
@@ -231,8 +234,7 @@ TEST_CASE("Keys keep their meaning in a ZooKeeper that other programs use", "[co
     check_refusals(servers);
 }
 
-TEST_CASE("A ZooKeeper with a small buffer refuses large requests and keeps the session",
-          "[concurrent]") {
+TEST_CASE("A ZooKeeper with a small buffer refuses large requests and keeps the session") {
     if (!test::zookeeper_servers::are_installed()) return;
     const test::zookeeper_servers servers(
         1, {.config = "maxSessionTimeout=90000", .flags = {"-Djute.maxbuffer=20000"}});

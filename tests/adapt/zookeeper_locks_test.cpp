@@ -143,7 +143,7 @@ void check_release(const test::zookeeper_servers& servers, adapt::zookeeper_lock
 
 }  // namespace
 
-TEST_CASE("Locks in ZooKeeper share their queues with other programs", "[concurrent]") {
+TEST_CASE("Locks in ZooKeeper share their queues with other programs") {
     if (!test::zookeeper_servers::are_installed()) return;
     using enum adapt::zookeeper_locks;
     const test::zookeeper_servers servers(1, {.config = "maxSessionTimeout=90000"});

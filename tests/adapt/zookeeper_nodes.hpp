@@ -28,10 +28,14 @@ class zookeeper_nodes {
 public:
     using data = std::optional<std::string>;
 
-    explicit zookeeper_nodes(const zookeeper_servers& servers) {
-        REQUIRE(session_->open({.hosts = servers.names(), .size = servers.size(), .chroot = {}}, "",
-                               std::chrono::minutes(1)));
+    explicit zookeeper_nodes(const zookeeper_servers& servers, const std::string& login = {}) {
+        REQUIRE(session_->open({.hosts = servers.names(), .size = servers.size(), .chroot = {}},
+                               login, std::chrono::minutes(1)));
     }
+    zookeeper_nodes(const zookeeper_nodes&) = delete;
+    zookeeper_nodes& operator=(const zookeeper_nodes&) = delete;
+    // The thread of libzookeeper must not be the last owner of the session.
+    ~zookeeper_nodes() { session_->close(); }
 
     /// Creates a node, and the missing folders above it.
     void create(const std::string& path, data value, int mode = ZOO_PERSISTENT) {

@@ -4,7 +4,6 @@
 // Answers the requests of coordination/request.hpp from ZooKeeper, on one thread. For adapt/zookeeper.hpp.
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <memory>

@@ -187,8 +187,9 @@ inline void zookeeper_commit::rejected(const zookeeper_plan& plan, const answer&
     const bool is_keeper_denied = a.code == ZNOAUTH && part.what == part.create &&
                                   part.path.ends_with(zookeeper_keeper) &&
                                   std::exchange(adds_keepers_, false);
+    // The server checks the right to create a node first, so a node that was assumed absent may exist all the same.
     const bool is_old = a.code == ZNONODE || a.code == ZNODEEXISTS || a.code == ZBADVERSION ||
-                        (a.code == ZNOTEMPTY && rounds_ == 0);
+                        ((a.code == ZNOTEMPTY || a.code == ZNOAUTH) && rounds_ == 0);
     if (!(is_old || is_keeper_denied) || ++rounds_ > max_rounds) {
         reply refusal = zookeeper_session::failure(a.code, !is_old, part.path);
         if (a.code == ZNOTEMPTY)

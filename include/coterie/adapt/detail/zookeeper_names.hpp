@@ -99,7 +99,7 @@ inline constexpr std::string_view zookeeper_twin_mark = "%+";
 /// The key "a%20b" has none, since /a%20b belongs to "a b". A key with a leading slash names any node literally.
 [[nodiscard]] inline std::optional<std::string> natural_path(std::string_view key,
                                                              bool has_chroot) {
-    const std::string path = std::string(key.starts_with('/') ? "" : "/").append(key);
+    std::string path = std::string(key.starts_with('/') ? "" : "/").append(key);
     if (!key.starts_with('/') && key_of_escaped_path(path)) return std::nullopt;
     if (is_reserved_folder(path.substr(0, path.find('/', 1)), has_chroot)) return std::nullopt;
     for (std::size_t from = 1; from <= path.size();) {

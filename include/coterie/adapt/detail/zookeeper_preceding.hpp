@@ -58,7 +58,8 @@ inline void zookeeper_preceding::advance() {
                 c_.remember(chosen_->key, std::move(chosen_->nodes));
             return finish(*std::move(found));
         }
-        skipped_.insert(std::exchange(chosen_, std::nullopt)->nodes.escaped.path);
+        skipped_.insert(chosen_->nodes.escaped.path);
+        chosen_.reset();
     }
     const std::string folder = zookeeper_folder(zookeeper_path(asked_.keys.key));
     server().children(folder, false,
