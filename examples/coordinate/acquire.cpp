@@ -77,7 +77,7 @@ private:
     }
 
     std::optional<int> after_attempt(store_errc error, bool has_waited) {
-        if (error == store_errc::timed_out && is_last_try()) return give_up("another has it");
+        if (error == store_errc::timed_out && is_last_try()) return give_up(what_.refusal);
         // When a wait is over, the next read shows whether another still has it or the store is silent.
         const bool is_over = has_waited && steady_clock::now() >= until_;
         if (error == store_errc::timed_out || (error == store_errc::unavailable && is_over))

@@ -33,6 +33,8 @@ struct wanted {
     std::function<void(const keys&)> announce;
     /// Asks the store for it, and waits at most so long for others.
     std::function<attempt(std::chrono::nanoseconds)> take;
+    std::string refusal =
+        "another has it";   ///< for a wait that has failed although no key showed a holder
     bool was_held = false;  ///< by this process, so the address of the store is right
 };
 

@@ -92,7 +92,8 @@ std::expected<coterie::adapt::holding, int> acquire_id(const worker_request& ask
                 if (are_all_taken(asked, *keys)) return held;
                 options.wait = 2 * options.max_clock_error;
                 return client->claim_worker(options, run.stopped());
-            }};
+            },
+        .refusal = "each id is taken, or still reserved for its last holder"};
     auto held = acquire(id, times, client, run);
     if (!held.has_value()) return held;
     // The record of an id keeps the next holder away from the last one. If somebody has removed the record during the
@@ -104,6 +105,20 @@ std::expected<coterie::adapt::holding, int> acquire_id(const worker_request& ask
             run.pause(times.lease.stop_time);
     }
     return held;
+}
+
+/// Runs the command, or prints the id and waits. Returns: the exit status.
+int use_id(const coterie::adapt::holding& held, bool has_command, runner& run) {
+    const std::uint64_t worker = held.acquired().worker;
+    const std::string loss = fmt::format("worker id {} was lost", worker);
+    if (has_command) {
+        const auto end = run.run(held, worker);
+        return end.has_value() ? status_after(*end, held, loss) : run.status();
+    }
+    fmt::print("{}\n", worker);
+    std::fflush(stdout);
+    run.wait(held);
+    return run.stopped().stop_requested() ? run.status() : fail(loss + why_ended(held), was_lost);
 }
 
 int claim(const worker_request& asked, const common_arguments& common) {
@@ -129,18 +144,14 @@ int claim(const worker_request& asked, const common_arguments& common) {
     runner run(command);
     const auto client = connection::open(*store, times->lease);
     if (!client.has_value()) return fail(client.error());
-    const auto held = acquire_id(asked, *times, *client, run);
+    auto held = acquire_id(asked, *times, *client, run);
     if (!held.has_value()) return held.error();
-    const std::uint64_t worker = held->acquired().worker;
-    const std::string loss = fmt::format("worker id {} was lost", worker);
-    if (command) {
-        const auto end = run.run(*held, worker);
-        return end.has_value() ? status_after(*end, *held, loss) : run.status();
-    }
-    fmt::print("{}\n", worker);
-    std::fflush(stdout);
-    run.wait(*held);
-    return run.stopped().stop_requested() ? run.status() : fail(loss + why_ended(*held), was_lost);
+    const int status = use_id(*held, common.has_command, run);
+    // If the lease ends before the store has the id back, the id stays reserved for half a minute.
+    if (held->is_held())
+        if (const auto released = held->release(); !released.has_value())
+            note(client->explain(released.error()));
+    return status;
 }
 
 }  // namespace
