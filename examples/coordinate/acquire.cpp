@@ -28,9 +28,6 @@ using coterie::steady_clock;
 using coterie::steady_time;
 using coterie::coordination::store_errc;
 
-/// Without --wait, a store that has worked gets this long to come back. That covers an election or a restart.
-constexpr std::chrono::minutes longest_outage(1);
-
 /// One call of `acquire`. Each step returns the exit status if it gives up.
 class acquisition {
 public:
@@ -91,9 +88,7 @@ private:
         }
         if (error != store_errc::no_lease) return after_error(error);
         has_queued_ = true;
-        // A lease that has lasted this long was renewed, so the store has worked in between.
-        if (steady_clock::now() - asked_at_ > times_.lease.ttl) outage_ends_ = steady_time::max();
-        if (is_last_try() || is_outage_too_long()) return fail(client_.explain(error));
+        if (is_last_try()) return fail(client_.explain(error));
         note(what_.name + ": the place in the queue was lost; waits again");
         // Whoever removed this place may have removed the holder's too, and its command needs time to stop.
         run_.pause(times_.lease.stop_time);
@@ -104,16 +99,9 @@ private:
         if (run_.stopped().stop_requested()) return run_.status();
         const bool is_silence = error == store_errc::unavailable || error == store_errc::no_answer;
         const std::string why = client_.explain(error);
-        if (!is_silence || !has_queued_ || steady_clock::now() >= until_ || is_outage_too_long())
-            return fail(why);
+        if (!is_silence || !has_queued_ || steady_clock::now() >= until_) return fail(why);
         if (std::exchange(told_, why) != why) note(why + "; tries again");
         return std::nullopt;
-    }
-
-    /// The first call begins the outage.
-    bool is_outage_too_long() {
-        outage_ends_ = std::min(outage_ends_, steady_clock::now() + longest_outage);
-        return !times_.wait.has_value() && steady_clock::now() >= outage_ends_;
     }
 
     const wanted& what_;
@@ -122,7 +110,6 @@ private:
     const runner& run_;
     steady_time until_;
     steady_time asked_at_;
-    steady_time outage_ends_ = steady_time::max();
     bool has_queued_;
     std::string told_;
 };
