@@ -32,6 +32,10 @@ struct zookeeper_setup {
     // NOLINTEND(readability-redundant-member-init)
 };
 
+/// The configuration of servers that close each session without a login.
+inline constexpr const char* zookeeper_requires_login =
+    "enforce.auth.enabled=true\nenforce.auth.schemes=digest";
+
 /// A cluster on free ports of this machine.
 class zookeeper_servers {
 public:
@@ -57,7 +61,7 @@ public:
             std::ofstream config(home / "zoo.cfg");
             config << "tickTime=200\ninitLimit=50\nsyncLimit=10\nminSessionTimeout=500\n"
                       "clientPortAddress=127.0.0.1\nadmin.enableServer=false\n"
-                      "4lw.commands.whitelist=srvr\nmaxClientCnxns=0\n"
+                      "4lw.commands.whitelist=srvr\nmaxClientCnxns=0\npreAllocSize=1024\n"
                    << "clientPort=" << all[i].client << "\ndataDir=" << (home / "data").string()
                    << '\n';
             for (std::size_t k = 0; n > 1 && k < n; ++k)
@@ -74,9 +78,11 @@ public:
     /// As zookeeper_options has them.
     [[nodiscard]] std::string names() const {
         std::string all;
-        for (const std::uint16_t port : clients_)
-            all += (all.empty() ? "127.0.0.1:" : ",127.0.0.1:") + std::to_string(port);
+        for (std::size_t i = 0; i < size(); ++i) all += (i == 0 ? "" : ",") + name(i);
         return all;
+    }
+    [[nodiscard]] std::string name(std::size_t i) const {
+        return "127.0.0.1:" + std::to_string(clients_[i]);
     }
     [[nodiscard]] child_process& operator[](std::size_t i) { return running_[i]; }
     [[nodiscard]] std::size_t size() const noexcept { return running_.size(); }
@@ -100,6 +106,21 @@ public:
         FAIL("No server leads");
         return 0;
     }
+    /// Copies the data of each server.
+    void back_up() const {
+        for (std::size_t i = 0; i < size(); ++i) copy(folder(i) / "data", folder(i) / "backup");
+    }
+    /// Starts all servers again from their copies. An epoch other than 0 is written as docs/coordination.md says.
+    void restore(int epoch = 0) {
+        for (child_process& server : running_) server.kill();
+        for (std::size_t i = 0; i < size(); ++i) {
+            copy(folder(i) / "backup", folder(i) / "data");
+            for (const char* file : {"acceptedEpoch", "currentEpoch"})
+                if (epoch != 0) std::ofstream(folder(i) / "data" / "version-2" / file) << epoch;
+            restart(i);
+        }
+        wait();
+    }
     /// Runs commands of zkCli, one a line, and returns what it has printed. Each call starts a JVM.
     std::string cli(const std::string& commands) const {
         const std::filesystem::path in = folder_.path() / "commands";
@@ -118,6 +139,10 @@ private:
 
     [[nodiscard]] std::filesystem::path folder(std::size_t i) const {
         return folder_.path() / std::to_string(i);
+    }
+    static void copy(const std::filesystem::path& from, const std::filesystem::path& to) {
+        std::filesystem::remove_all(to);
+        std::filesystem::copy(from, to, std::filesystem::copy_options::recursive);
     }
     [[nodiscard]] static std::vector<std::string> java(const std::vector<std::string>& flags,
                                                        const std::string& main) {

@@ -4,17 +4,22 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
+#include <future>
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include <coterie/adapt/coordinator.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
+#include "adapt/zookeeper_nodes.hpp"
 #include "adapt/zookeeper_servers.hpp"
 #include "support/catch.hpp"
+#include "support/child_process.hpp"
 #include "support/coordination_suite.hpp"
 #include "support/thread_bench.hpp"
 
@@ -35,33 +40,105 @@ const char* __tsan_default_suppressions() { return "race:vsprintf\nrace:__sprint
 
 namespace {
 
-/// Clients of a cluster.
-test::thread_bench bench_of(const test::zookeeper_servers& servers) {
-    return {[names = servers.names()]() -> std::unique_ptr<adapt::store_link> {
+using enum coterie::coordination::client_event_kind;
+
+/// Clients of some servers.
+test::thread_bench bench_of(const std::string& names, const std::string& login = {}) {
+    return {[names, login]() -> std::unique_ptr<adapt::store_link> {
                 return std::make_unique<adapt::zookeeper_link>(
-                    adapt::zookeeper_options{.servers = names});
+                    adapt::zookeeper_options{.servers = names, .login = login});
             },
             {"zookeeper"}};
 }
 
-/// The suite that every store passes.
-void check_all(std::size_t servers) {
+/// The suite that every store passes, on servers that require a login and remove empty containers five times a second.
+void check_all(std::size_t servers, const std::string& chroot) {
     if (!test::zookeeper_servers::are_installed()) return;
-    const test::zookeeper_servers all(servers);
+    const test::zookeeper_servers all(servers, {.config = test::zookeeper_requires_login});
+    const std::string login = "app:password";
     for (const auto check : {test::check_lock, test::check_lost_holder, test::check_transactions}) {
-        auto b = bench_of(all);
+        auto b = bench_of(all.names() + chroot, login);
         check(b);
     }
+    test::zookeeper_nodes other(all, login);
+    const std::string root = chroot + "/foreign/";
+    test::foreign_client foreign{
+        .put = [&](const std::string& key,
+                   const std::string& value) { other.create(root + key, value); },
+        .erase_below =
+            [&](const std::string& prefix) {
+                other.remove(root + prefix.substr(0, prefix.size() - 1));
+            }};
+    for (const auto check : {test::check_foreign_writer, test::check_removed_keys}) {
+        auto b = bench_of(all.names() + chroot + "/foreign", login);
+        check(b, foreign);
+    }
+}
+
+/// Each client takes a lock of its own name, with the default lease and the longest time to stop.
+std::vector<std::uint64_t> take_locks(test::thread_bench& b, std::size_t clients) {
+    std::vector<std::uint64_t> locks;
+    for (std::size_t i = 0; i < clients; ++i) {
+        const std::string name = std::to_string(i);
+        b.add(name, {.lease = {.stop_time = std::chrono::seconds(i % 2 * 3)}});
+        locks.push_back(b.lock(name, "door-" + name));
+        b.wait_for(name, locks.back(), acquired);
+    }
+    return locks;
+}
+
+/// Waits for longer than a lease, and returns how many clients still hold their locks.
+std::size_t count_kept(test::thread_bench& b, const std::vector<std::uint64_t>& locks) {
+    b.run_for(std::chrono::seconds(11));
+    std::size_t kept = 0;
+    for (std::size_t i = 0; i < locks.size(); ++i)
+        if (b.holds(std::to_string(i), locks[i])) ++kept;
+    return kept;
+}
+
+/// Restores the servers under a watch. Its session is in the backup only if they get a new epoch.
+void check_restore(test::zookeeper_servers& servers, int epoch) {
+    auto b = bench_of(servers.names());
+    const auto write = [&](const std::string& value) {
+        b.add("writer");
+        const auto lock = b.lock("writer", "door");
+        const auto token = b.wait_for("writer", lock, acquired).token;
+        b.wait_for("writer", b.commit("writer", {.then = {put("limit", value)}}), committed);
+        b.kill("writer");
+        return token;
+    };
+    write("old");
+    if (epoch == 0) servers.back_up();
+    b.add("reader");
+    const auto watch = b.begin("reader", [](auto& c, auto now, auto& out) {
+        return c.watch({.key = "limit"}, 0, now, out);
+    });
+    const auto sees = [&](const std::string& value) {
+        return b.run_until([&] {
+            const auto keys = b.watched("reader", watch);
+            return keys.find("limit") != nullptr && keys.find("limit")->value == value;
+        });
+    };
+    REQUIRE(sees("old"));
+    if (epoch != 0) servers.back_up();
+    write("lost");
+    const auto last = write("new");
+    REQUIRE(sees("new"));
+    servers.restore(epoch);
+    REQUIRE(sees("old"));
+    CHECK(b.events("reader").back().is_restored);
+    CHECK((write("next") > last) == (epoch != 0));
+    CHECK(sees("next"));
 }
 
 }  // namespace
 
 TEST_CASE("One server of ZooKeeper does what clients of a store rely on", "[concurrent]") {
-    check_all(1);
+    check_all(1, "");
 }
 
 TEST_CASE("Three servers of ZooKeeper do what clients of a store rely on", "[concurrent]") {
-    check_all(3);
+    check_all(3, "/apps/mail");
 }
 
 TEST_CASE("Each increment of a counter is there once, whichever server of three fails",
@@ -117,9 +194,8 @@ TEST_CASE("Each increment of a counter is there once, whichever server of three 
 TEST_CASE("A holder is told when ZooKeeper has hung for too long, and can take its lock again",
           "[concurrent]") {
     if (!test::zookeeper_servers::are_installed()) return;
-    using enum coterie::coordination::client_event_kind;
     test::zookeeper_servers servers(1);
-    auto b = bench_of(servers);
+    auto b = bench_of(servers.names());
     b.add("a", {.lease = {.ttl = std::chrono::seconds(1)}});
     const auto first = b.lock("a", "door");
     const auto token = b.wait_for("a", first, acquired).token;
@@ -167,4 +243,93 @@ TEST_CASE("Worker ids, elections and registrations work in ZooKeeper", "[concurr
     CHECK(b.lock("leader").has_value());
     CHECK_FALSE(a.commit_while(*lock, {.then = {put("written", "late")}}).has_value());
     CHECK(names_of("written") == "written=by a ");
+}
+
+TEST_CASE("A lock outlasts a restart of ZooKeeper, and can be given back afterwards",
+          "[concurrent]") {
+    if (!test::zookeeper_servers::are_installed()) return;
+    test::zookeeper_servers servers(1, {.config = "maxSessionTimeout=600000"});
+    // Of two addresses, libzookeeper alone would try one for ever.
+    auto b = bench_of(servers.names() + ",127.0.0.1:" + std::to_string(test::find_free_port()));
+    for (const char* name : {"a", "b"}) b.add(name, {.lease = {.ttl = std::chrono::minutes(2)}});
+    const auto held = b.lock("a", "door");
+    b.wait_for("a", held, acquired);
+    const auto next = b.lock("b", "door");
+    b.wait_for_queue("b", "door", 2);
+    servers[0].kill();
+    servers.restart(0);
+    b.wait_for("a", b.commit("a", {.then = {put("k", "1")}}), committed);
+    CHECK(b.holds("a", held));
+    b.end("a", held);
+    b.wait_for("b", next, acquired);
+}
+
+TEST_CASE("A new lease leaves the locks of the last one their time to stop", "[concurrent]") {
+    if (!test::zookeeper_servers::are_installed()) return;
+    const test::zookeeper_servers servers(1, {.config = "maxSessionTimeout=600000"});
+    using coterie::coordination::request;
+    std::promise<coterie::coordination::reply> response;
+    adapt::zookeeper_link link({.servers = servers.names()});
+    link.open([&](auto&& m) { std::exchange(response, {}).set_value(m.answer); });
+    const auto ask = [&](const request& q) {
+        auto next = response.get_future();
+        link.send("", {.number = 1, .asked = q});
+        const auto a = next.get();
+        REQUIRE(a.error == store_errc::none);
+        return a;
+    };
+    const auto first =
+        ask({.what = request::grant, .lease = 1, .ttl = std::chrono::minutes(2)}).lease;
+    ask({.what = request::commit, .changes = {.then = {put("k", "1", first)}}});
+    ask({.what = request::grant, .lease = 2, .ttl = std::chrono::minutes(2)});
+    CHECK(ask({.what = request::list, .keys = {.key = "k"}}).keys.size() == 1);
+    ask({.what = request::revoke, .lease = first});
+    CHECK(ask({.what = request::list, .keys = {.key = "k"}}).keys.empty());
+}
+
+TEST_CASE("A watch lists again after ZooKeeper was restored from a backup", "[concurrent]") {
+    if (!test::zookeeper_servers::are_installed()) return;
+    test::zookeeper_servers servers(1);
+    check_restore(servers, 0);
+}
+
+TEST_CASE("Tokens keep growing if an ensemble is restored with a new epoch", "[.sweep]") {
+    if (!test::zookeeper_servers::are_installed()) return;
+    test::zookeeper_servers servers(3, {.config = "maxSessionTimeout=40000"});
+    check_restore(servers, 1000);
+}
+
+TEST_CASE("A leader of ZooKeeper that is cut off from its followers renews no lease", "[.sweep]") {
+    if (!test::zookeeper_servers::are_installed()) return;
+    // This leader takes ten minutes to notice.
+    test::zookeeper_servers servers(3, {.config = "syncLimit=3000"});
+    const std::size_t leader = servers.leader();
+    auto b = bench_of(servers.name(leader) + "/open");
+    auto denied = bench_of(servers.name(leader));
+    const auto lock = take_locks(b, 1).front();
+    const auto others = take_locks(denied, 1);
+    // The transaction of a renewal now fails for the second client, which needs a quorum as well.
+    servers.cli("setAcl / world:anyone:a");
+    CHECK(count_kept(denied, others) == 1);
+    CHECK(b.holds("0", lock));
+    for (const std::size_t next : {leader + 1, leader + 2}) servers[next % 3].stop();
+    b.wait_for("0", lock, lost);
+    denied.wait_for("0", others.front(), lost);
+}
+
+TEST_CASE("No lock is lost if a follower of ZooKeeper hangs or the leader dies", "[.sweep]") {
+    if (!test::zookeeper_servers::are_installed()) return;
+    // These are the times of ZooKeeper's sample configuration.
+    test::zookeeper_servers servers(3, {.config = "tickTime=2000\ninitLimit=10\nsyncLimit=5"});
+    const std::size_t leader = servers.leader();
+    auto b = bench_of(servers.names());
+    const auto locks = take_locks(b, 9);
+    for (const std::size_t next : {leader + 1, leader + 2}) {
+        servers[next % 3].stop();
+        CHECK(count_kept(b, locks) == 9);
+        servers[next % 3].resume();
+        CHECK(count_kept(b, locks) == 9);
+    }
+    servers[leader].kill();
+    CHECK(count_kept(b, locks) == 9);
 }
