@@ -12,6 +12,7 @@
 #include <utility>
 
 #include <coterie/adapt/etcd.hpp>
+#include <coterie/adapt/etcd_protocol.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 

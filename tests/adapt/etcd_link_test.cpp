@@ -23,7 +23,6 @@
 #include "adapt/etcd_proxy.hpp"
 #include "adapt/etcd_servers.hpp"
 #include "support/catch.hpp"
-#include "support/child_process.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;
@@ -211,8 +210,8 @@ TEST_CASE("Each of 300 watches sees every change, on few connections", "[concurr
         return link.send(
             {.what = request::poll, .revision = after, .keys = {"k/" + std::to_string(1000 + i)}});
     };
-    std::vector<std::uint64_t> polls;
-    for (std::size_t i = 0; i < 300; ++i) polls.push_back(poll(i, 1));
+    std::vector<std::uint64_t> polls(300);
+    for (std::size_t i = 0; i < polls.size(); ++i) polls[i] = poll(i, 1);
     for (const char* value : {"1", "2", "3"}) put_many(writer, "k/", polls.size(), value);
     for (std::size_t i = 0; i < polls.size(); ++i) {
         std::string values;

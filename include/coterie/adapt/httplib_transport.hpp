@@ -7,7 +7,6 @@
 #include <fcntl.h>
 #include <httplib.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <atomic>
 #include <charconv>

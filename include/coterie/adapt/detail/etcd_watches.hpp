@@ -125,7 +125,7 @@ private:
     static void answer_polls(watch& w, const etcd_context& c, const Reply& reply_to);
     void fail(watch& w, reply why, const etcd_context& c);
     void list(watch& w);
-    void take_probe(const std::string& server, const probe& p, const etcd_response& r,
+    void take_probe(const std::string& server, const probe& asked, const etcd_response& r,
                     const etcd_context& c);
     static reply gone_back() {
         return {.error = store_errc::unavailable,
