@@ -44,7 +44,7 @@ public:
         apply({change::create, path, 0, std::move(value), mode});
     }
     void make_folder(const std::string& path, int mode) {
-        call([&](auto then) { session_->make_folder(path, mode, then); });
+        call([&](const auto& then) { session_->make_folder(path, mode, then); });
     }
     void set(const std::string& path, data value) {
         apply({change::set, path, -1, std::move(value)});
@@ -56,17 +56,17 @@ public:
             for (const std::string& name : children(all[i].path))
                 all.push_back({change::remove, all[i].path + '/' + name});
         std::ranges::reverse(all);
-        REQUIRE(call([&](auto then) { session_->commit(all, then); }).code == ZOK);
+        REQUIRE(call([&](const auto& then) { session_->commit(all, then); }).code == ZOK);
     }
 
     /// Returns the data of a node, "(null)" or "(no node)".
     std::string get(const std::string& path) {
-        const answer a = call([&](auto then) { session_->get(path, false, then); });
+        const answer a = call([&](const auto& then) { session_->get(path, false, then); });
         return a.code == ZOK ? a.data.value_or("(null)") : "(no node)";
     }
     /// Returns the sorted names in a folder.
     std::vector<std::string> children(const std::string& path) {
-        answer a = call([&](auto then) { session_->children(path, false, then); });
+        answer a = call([&](const auto& then) { session_->children(path, false, then); });
         std::ranges::sort(a.names);
         return std::move(a.names);
     }
@@ -103,7 +103,8 @@ private:
     }
     void apply(change c) {
         INFO(c.path);
-        REQUIRE(call([&](auto then) { session_->commit({std::move(c)}, then); }).code == ZOK);
+        REQUIRE(call([&](const auto& then) { session_->commit({std::move(c)}, then); }).code ==
+                ZOK);
     }
 
     // Only one request is in flight, so the thread of libzookeeper can take the response itself.
