@@ -203,6 +203,11 @@ TEST_CASE("Users share a ZooKeeper, and each refusal has its reason", "[concurre
         check_fails(client_of(at + "/site", "alice:secret").lock("k"), store_errc::denied, "marks");
         auto alice = client_of(at, "alice:secret", {.marks = "alice/marks/"});
         check_works(alice, "alice/k");
+        adapt::coordinator natural(
+            std::make_unique<adapt::zookeeper_link>(adapt::zookeeper_options{
+                .servers = at, .login = "alice:secret", .natural_names = true}),
+            {.marks = "/alice/own marks/"});
+        check_works(natural, "alice/k");
         auto rooted = client_of(at + "/alice", "alice:secret");
         check_works(rooted, "k");
     }

@@ -22,6 +22,7 @@
 
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/detail/zookeeper_ensemble.hpp>
+#include <coterie/adapt/detail/zookeeper_names.hpp>
 #include <coterie/adapt/zookeeper_connection.hpp>
 #include <coterie/adapt/zookeeper_path.hpp>
 #include <coterie/coordination/request.hpp>
@@ -376,7 +377,10 @@ inline void zookeeper_session::prepare() {
 
 /// Refuses the grant if the user cannot write its marks, since every transaction would fail for a hidden reason.
 inline void zookeeper_session::try_marks(std::uint64_t number, const std::string& marks) {
-    const std::string path = zookeeper_path(marks + std::to_string(s_.id));
+    const std::string key = marks + std::to_string(s_.id);
+    // Of a key with two paths, only the transaction knows which one it needs.
+    if (natural_path(key, !ensemble_.chroot.empty())) return;
+    const std::string path = zookeeper_path(key);
     auto is_closed = std::make_shared<bool>(false);
     for (std::size_t end = path.find('/', 1); end != path.npos; end = path.find('/', end + 1))
         s_.connection->make_folder(path.substr(0, end), ZOO_CONTAINER,
