@@ -60,6 +60,8 @@ std::expected<void, std::string> check_options(const store_arguments& a, const s
         if (!file->empty() && kind != "etcd")
             return refusal("{} {}: expected --etcd beside it; no other store is reached by TLS",
                            option, *file);
+    if (a.has_natural_names && kind != "zookeeper")
+        return refusal("--natural-names: expected --zookeeper beside it");
     if (!a.locks.empty() && kind != "zookeeper")
         return refusal("--locks {}: expected --zookeeper beside it", a.locks);
     return {};
@@ -97,6 +99,7 @@ std::expected<store_address, std::string> read_store_arguments(const store_argum
         at.chroot = std::move(found->chroot);
     }
     at.locks = a.locks;
+    at.has_natural_names = a.has_natural_names;
     at.marks = a.marks.empty() ? a.variable("COORDINATE_MARKS") : a.marks;
     if (!at.marks.empty() && !at.marks.ends_with('/')) at.marks += '/';
     auto checked = check_options(a, at.kind);

@@ -31,6 +31,7 @@ struct store_arguments {
     // NOLINTEND(readability-redundant-member-init)
     bool in_memory = false;           ///< of this process, for tests
     bool skips_verification = false;  ///< etcdctl's option, which is refused
+    bool has_natural_names = false;
 
     /// Returns a variable of the environment. It is empty if it is not set.
     [[nodiscard]] std::string variable(const std::string& name) const;
@@ -49,6 +50,7 @@ struct store_address {
     coterie::adapt::http_security tls;
     std::string marks;  ///< empty: the library's default
     std::string locks;
+    bool has_natural_names = false;
 
     /// "--etcd 127.0.0.1:2379"
     [[nodiscard]] std::string text() const;

@@ -19,6 +19,7 @@ link_or_error connect_zookeeper(const store_address& at) {
     options.servers = fmt::format("{}{}", fmt::join(at.servers, ","), at.chroot);
     if (at.locks == "curator") options.locks = coterie::adapt::zookeeper_locks::curator;
     if (at.locks == "kazoo") options.locks = coterie::adapt::zookeeper_locks::kazoo;
+    options.natural_names = at.has_natural_names;
     if (!at.user.empty()) options.login = at.user + ':' + at.password;
     return std::make_unique<coterie::adapt::zookeeper_link>(std::move(options));
 }

@@ -96,6 +96,14 @@ class OnZooKeeper(EveryStore, StoreTest):
         self.assertEqual(run(COORDINATE, "--zookeeper", f"{address},{address}/app", "config", "get", "x"),
                          (0, "7\n", ""))
 
+    def test_natural_names(self):
+        self.assert_ends(self.call("config", "set", "names/a b", "1"), 0)
+        self.assert_ends(self.call("--natural-names", "config", "set", "names/c d", "2"), 0)
+        # With a leading slash a key is a literal path.
+        self.assertEqual(self.call("config", "get", "/names/a%20b"), (0, "1\n", ""))
+        self.assertEqual(self.call("config", "get", "/names/c d"), (0, "2\n", ""))
+        self.assert_ends(self.call("config", "get", "/names/c%20d"), 3)
+
     def test_the_lock_of_another_recipe(self):
         for recipe, node in (("kazoo", "0a__lock__0000000000"), ("curator", "_c_0a-lock-0000000000")):
             self.assert_ends(self.call("config", "set", f"{recipe}/{node}", "other"), 0)
