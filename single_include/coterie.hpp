@@ -34753,6 +34753,112 @@ using replicated = basic_replicated<Machine>;
 #include <set>
 #include <variant>
 
+// <coterie/coordination/lease.hpp>
+namespace coterie::inline v0::coordination {
+
+struct lease_options {
+
+    std::chrono::nanoseconds ttl = std::chrono::seconds(10);
+
+    std::chrono::nanoseconds stop_time{0};
+
+    std::uint32_t max_drift_ppm = 10'000;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (ttl <= std::chrono::nanoseconds(0) || ttl > std::chrono::hours(24))
+            return "ttl: expected more than 0 and at most a day";
+        if (stop_time < std::chrono::nanoseconds(0) || stop_time > ttl / 3)
+            return "stop_time: expected 0 to a third of ttl";
+        if (max_drift_ppm >= 100'000) return "max_drift_ppm: expected less than 100000";
+        return nullptr;
+    }
+};
+
+class lease {
+public:
+
+    explicit constexpr lease(const lease_options& options) noexcept : options_(options) {
+        options_.ttl = std::chrono::hours(24);
+        COTERIE_DETAIL_REQUIRE_VALID(options_);
+    }
+
+    constexpr void grant(std::uint64_t number, std::chrono::nanoseconds ttl,
+                         steady_time asked_at) noexcept {
+        number_ = number;
+        asked_at_ = steady_time::min();
+        renew(ttl, asked_at);
+    }
+
+    constexpr void renew(std::chrono::nanoseconds ttl, steady_time asked_at) noexcept {
+        if (asked_at < asked_at_) return;
+        asked_at_ = asked_at;
+        lost_at_ = saturating_add(asked_at, shortened(ttl) - options_.stop_time);
+        renew_at_ = saturating_add(asked_at, ttl / 3);
+    }
+
+    constexpr void end() noexcept { number_ = 0; }
+
+    [[nodiscard]] constexpr std::uint64_t number() const noexcept { return number_; }
+
+    [[nodiscard]] constexpr bool is_held(steady_time now) const noexcept {
+        return number_ != 0 && now < lost_at_;
+    }
+
+    [[nodiscard]] constexpr steady_time lost_at() const noexcept { return lost_at_; }
+
+    [[nodiscard]] constexpr steady_time renew_at() const noexcept { return renew_at_; }
+
+private:
+
+    [[nodiscard]] constexpr std::chrono::nanoseconds shortened(
+        std::chrono::nanoseconds ttl) const noexcept {
+        const std::int64_t drift = options_.max_drift_ppm;
+        return ttl / (1'000'000 + drift) * (1'000'000 - drift);
+    }
+
+    lease_options options_;
+    std::uint64_t number_ = 0;
+    steady_time asked_at_;
+    steady_time lost_at_;
+    steady_time renew_at_;
+};
+
+}
+
+// <coterie/coordination/client_options.hpp>
+namespace coterie::inline v0::coordination {
+
+struct client_options {
+
+    std::vector<std::string> servers{};
+    lease_options lease{};
+
+    std::chrono::nanoseconds patience = std::chrono::seconds(2);
+
+    std::chrono::nanoseconds poll_patience = std::chrono::seconds(25);
+
+    std::chrono::nanoseconds timeout = std::chrono::seconds(30);
+    std::size_t max_transactions = 8;
+    std::size_t max_waiting =
+        100'000;
+
+    std::string marks = "coterie/clients/";
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (const char* bad = lease.find_bad()) return bad;
+        if (servers.empty()) return "servers: expected one at least";
+        if (patience.count() <= 0) return "patience: expected more than 0";
+        if (poll_patience.count() <= 0) return "poll_patience: expected more than 0";
+        if (timeout.count() <= 0) return "timeout: expected more than 0";
+        if (max_transactions == 0) return "max_transactions: expected more than 0";
+        if (max_waiting == 0) return "max_waiting: expected more than 0";
+        if (marks.empty()) return "marks: expected the beginning of a key";
+        return nullptr;
+    }
+};
+
+}
+
 // <coterie/coordination/fencing_token.hpp>
 namespace coterie::inline v0::coordination {
 
@@ -34986,6 +35092,8 @@ enum class store_errc : std::uint8_t {
     cancelled,
 
     in_handler,
+
+    misconfigured,
 };
 
 [[nodiscard]] constexpr const char* describe(store_errc code) noexcept {
@@ -35001,6 +35109,7 @@ enum class store_errc : std::uint8_t {
         case store_errc::timed_out: return "not to be had in time";
         case store_errc::cancelled: return "given up by the caller";
         case store_errc::in_handler: return "a handler must not wait for the store";
+        case store_errc::misconfigured: return "the options do not fit the store";
     }
     return "unknown error of a store";
 }
@@ -35016,6 +35125,10 @@ struct reply {
     bool is_whole = false;
 
     std::vector<key_value> keys{};
+
+    std::string reason{};
+
+    bool is_lower_bound = false;
 
     friend bool operator==(const reply&, const reply&) = default;
 };
@@ -35144,112 +35257,6 @@ struct coterie::codec<coterie::coordination::store_message> {
 };
 #include <deque>
 
-// <coterie/coordination/lease.hpp>
-namespace coterie::inline v0::coordination {
-
-struct lease_options {
-
-    std::chrono::nanoseconds ttl = std::chrono::seconds(10);
-
-    std::chrono::nanoseconds stop_time{0};
-
-    std::uint32_t max_drift_ppm = 10'000;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (ttl <= std::chrono::nanoseconds(0) || ttl > std::chrono::hours(24))
-            return "ttl: expected more than 0 and at most a day";
-        if (stop_time < std::chrono::nanoseconds(0) || stop_time > ttl / 3)
-            return "stop_time: expected 0 to a third of ttl";
-        if (max_drift_ppm >= 100'000) return "max_drift_ppm: expected less than 100000";
-        return nullptr;
-    }
-};
-
-class lease {
-public:
-
-    explicit constexpr lease(const lease_options& options) noexcept : options_(options) {
-        options_.ttl = std::chrono::hours(24);
-        COTERIE_DETAIL_REQUIRE_VALID(options_);
-    }
-
-    constexpr void grant(std::uint64_t number, std::chrono::nanoseconds ttl,
-                         steady_time asked_at) noexcept {
-        number_ = number;
-        asked_at_ = steady_time::min();
-        renew(ttl, asked_at);
-    }
-
-    constexpr void renew(std::chrono::nanoseconds ttl, steady_time asked_at) noexcept {
-        if (asked_at < asked_at_) return;
-        asked_at_ = asked_at;
-        lost_at_ = saturating_add(asked_at, shortened(ttl) - options_.stop_time);
-        renew_at_ = saturating_add(asked_at, ttl / 3);
-    }
-
-    constexpr void end() noexcept { number_ = 0; }
-
-    [[nodiscard]] constexpr std::uint64_t number() const noexcept { return number_; }
-
-    [[nodiscard]] constexpr bool is_held(steady_time now) const noexcept {
-        return number_ != 0 && now < lost_at_;
-    }
-
-    [[nodiscard]] constexpr steady_time lost_at() const noexcept { return lost_at_; }
-
-    [[nodiscard]] constexpr steady_time renew_at() const noexcept { return renew_at_; }
-
-private:
-
-    [[nodiscard]] constexpr std::chrono::nanoseconds shortened(
-        std::chrono::nanoseconds ttl) const noexcept {
-        const std::int64_t drift = options_.max_drift_ppm;
-        return ttl / (1'000'000 + drift) * (1'000'000 - drift);
-    }
-
-    lease_options options_;
-    std::uint64_t number_ = 0;
-    steady_time asked_at_;
-    steady_time lost_at_;
-    steady_time renew_at_;
-};
-
-}
-
-// <coterie/coordination/client_options.hpp>
-namespace coterie::inline v0::coordination {
-
-struct client_options {
-
-    std::vector<std::string> servers{};
-    lease_options lease{};
-
-    std::chrono::nanoseconds patience = std::chrono::seconds(2);
-
-    std::chrono::nanoseconds poll_patience = std::chrono::seconds(25);
-
-    std::chrono::nanoseconds timeout = std::chrono::seconds(30);
-    std::size_t max_transactions = 8;
-    std::size_t max_waiting =
-        100'000;
-
-    std::string marks = "coterie/clients/";
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (const char* bad = lease.find_bad()) return bad;
-        if (servers.empty()) return "servers: expected one at least";
-        if (patience.count() <= 0) return "patience: expected more than 0";
-        if (poll_patience.count() <= 0) return "poll_patience: expected more than 0";
-        if (timeout.count() <= 0) return "timeout: expected more than 0";
-        if (max_transactions == 0) return "max_transactions: expected more than 0";
-        if (max_waiting == 0) return "max_waiting: expected more than 0";
-        if (marks.empty()) return "marks: expected the beginning of a key";
-        return nullptr;
-    }
-};
-
-}
-
 // <coterie/coordination/detail/can_travel.hpp>
 namespace coterie::inline v0::coordination::detail {
 
@@ -35301,9 +35308,19 @@ public:
     [[nodiscard]] std::uint64_t sent() const noexcept { return sent_; }
     [[nodiscard]] std::size_t waiting() const noexcept { return calls_.size() + queue_.size(); }
 
+    [[nodiscard]] const std::string& reason() const noexcept { return reason_; }
+
+    [[nodiscard]] std::uint64_t highest_revision() const noexcept { return highest_; }
+
     void want_lease(steady_time now);
 
     std::uint64_t ask(std::uint64_t owner, request q, steady_time now);
+
+    std::uint64_t poll_once(std::uint64_t owner, request q, steady_time now) {
+        const std::uint64_t question = ask(owner, std::move(q), now);
+        if (const auto at = calls_.find(question); at != calls_.end()) at->second.is_once = true;
+        return question;
+    }
 
     void commit(std::uint64_t owner, transaction t, steady_time now);
 
@@ -35343,13 +35360,18 @@ private:
         bool is_sent = false;
         bool may_be_done = false;
         retry::exponential_backoff<>::state_type delays{};
+        bool is_once = false;
+        std::uint64_t misfits = 0;
+        std::uint64_t newest = 0;
     };
     using calls = std::map<std::uint64_t, call>;
 
     struct lane {
+        std::uint64_t name = 0;
         std::uint64_t mark = 0;
         std::uint64_t count = 0;
         bool is_busy = false;
+        bool has_leases = false;
         std::optional<reply> refusal;
     };
     struct queued {
@@ -35364,12 +35386,24 @@ private:
     static constexpr std::uint64_t sends = 1024;
 
     [[nodiscard]] std::string mark_key(std::size_t i) const {
-        return options_.marks + std::to_string(lease_.number()) + '/' + std::to_string(i);
+        return options_.marks + std::to_string(lease_.number()) + '/' +
+               std::to_string(lanes_[i].name);
     }
     void send(std::uint64_t question, call& c, steady_time now);
     std::uint64_t begin(call c, steady_time now);
     void retry_later(call& c, bool may_be_done, steady_time now);
+    [[nodiscard]] bool is_final(call& c, store_errc error) const noexcept;
     void retry_due(steady_time now);
+    void check_revision(const call& c, const reply& answer, steady_time now);
+
+    [[nodiscard]] bool is_too_short(std::chrono::nanoseconds ttl) const noexcept {
+        return ttl / 2 < options_.lease.stop_time;
+    }
+    void finish_grant(const call& c, reply answer, steady_time now);
+    [[nodiscard]] bool send_unmarked(std::uint64_t owner, transaction t, steady_time now);
+    [[nodiscard]] static bool has_leases(const transaction& t) noexcept {
+        return std::ranges::any_of(t.then, [](const change& c) { return c.lease != 0; });
+    }
     void finish(std::uint64_t question, const call& c, reply answer, steady_time now);
     void finish_transaction(const call& c, reply answer, steady_time now);
     [[nodiscard]] static bool read_mark(reply& answer, lane& l);
@@ -35379,10 +35413,12 @@ private:
         results_.push_back({owner, what, std::move(answer), question});
     }
     void report_commit(std::uint64_t owner, store_errc error) {
-        report(owner, request_kind::commit, {.error = error});
+        const bool is_lost = error == store_errc::unavailable || error == store_errc::no_answer;
+        report(owner, request_kind::commit, {.error = error, .reason = is_lost ? reason_ : ""});
     }
     void lose_lease();
     void abandon_lease(steady_time now);
+    void revoke(std::uint64_t number, steady_time when);
     void expect(steady_time t) noexcept { check_at_ = std::min(check_at_, t); }
 
     static constexpr retry::exponential_backoff<> backoff_{.base = std::chrono::milliseconds(50),
@@ -35403,6 +35439,12 @@ private:
     std::uint64_t sent_ = 0;
     std::uint64_t leases_ = 0;
     std::uint64_t lost_leases_ = 0;
+    std::uint64_t next_lane_ = 0;
+    std::uint64_t highest_ = 0;
+    std::uint64_t newest_ = 0;
+    std::uint64_t check_ = 0;
+    std::string reason_;
+    retry::exponential_backoff<>::state_type poll_delays_{};
     steady_time check_at_ = steady_time::max();
     bool is_asking_ = false;
     bool is_renewing_ = false;
@@ -35438,6 +35480,7 @@ inline std::uint64_t session::begin(call c, steady_time now) {
             coterie::detail::start_number("session", std::max<std::uint64_t>(host_.boot, 1), now);
         next_question_ = 1 + (next_question_ ^ salt_) % first_question;
     }
+    if (lease_.number() != 0) c.newest = newest_;
     const std::uint64_t question = next_question_++;
     send(question, calls_.emplace(question, std::move(c)).first->second, now);
     return question;
@@ -35448,7 +35491,9 @@ inline void session::retry_later(call& c, bool may_be_done, steady_time now) {
     c.may_be_done |= may_be_done;
 
     constexpr std::chrono::milliseconds together(8);
-    const steady_time due = saturating_add(now, backoff_.next(c.delays, random_) + together);
+
+    auto& delays = c.asked.what == request_kind::poll ? poll_delays_ : c.delays;
+    const steady_time due = saturating_add(now, backoff_.next(delays, random_) + together);
     c.retry_at = due - due.time_since_epoch() % together;
     expect(c.retry_at);
     if (c.server != server_) return;
@@ -35474,16 +35519,30 @@ inline void session::give_back(std::uint64_t owner, transaction t, steady_time n
     begin({.asked = {.what = request_kind::commit, .changes = std::move(t)}, .owner = owner}, now);
 }
 
+inline bool session::is_final(call& c, store_errc error) const noexcept {
+    if (c.asked.what == request_kind::renew)
+        return error == store_errc::none || error == store_errc::no_lease;
+    if (error != store_errc::misconfigured)
+        return error != store_errc::unavailable && error != store_errc::no_answer;
+    constexpr std::size_t bits = 64;
+    c.misfits |= std::uint64_t{1} << (c.server % bits);
+    return c.misfits == ~std::uint64_t{0} >> (bits - std::min(bits, options_.servers.size()));
+}
+
 inline void session::receive(const store_message& m, steady_time now) {
     const auto at = calls_.find(m.number / sends);
     if (!m.is_answer || at == calls_.end()) return;
     call& c = at->second;
     const store_errc error = m.answer.error;
-    const bool is_lost = error == store_errc::unavailable || error == store_errc::no_answer;
+    const bool is_lost = error == store_errc::unavailable || error == store_errc::no_answer ||
+                         error == store_errc::misconfigured;
     const bool is_grant = c.asked.what == request_kind::grant;
     if ((is_lost || is_grant) && c.number != m.number) return;
-    if (is_lost) return retry_later(c, error == store_errc::no_answer, now);
-    if (is_grant && error == store_errc::none) {
+    if (!is_final(c, error)) {
+        if (!m.answer.reason.empty()) reason_ = m.answer.reason;
+        return retry_later(c, error == store_errc::no_answer, now);
+    }
+    if (is_grant && error == store_errc::none && !is_too_short(m.answer.ttl)) {
         coordination::lease granted(options_.lease);
         granted.grant(m.answer.lease, m.answer.ttl, c.asked_at);
         if (!granted.is_held(now)) return retry_later(c, true, now);
@@ -35491,7 +35550,10 @@ inline void session::receive(const store_message& m, steady_time now) {
     const call done = std::move(c);
     const std::uint64_t question = at->first;
     calls_.erase(at);
+    reason_.clear();
+    if (done.asked.what == request_kind::poll) poll_delays_ = {};
     finish(question, done, m.answer, now);
+    check_revision(done, m.answer, now);
     if (!queue_.empty()) want_lease(now);
 }
 
@@ -35505,7 +35567,15 @@ inline void session::retry_due(steady_time now) {
     bool is_stuck = false;
     for (auto at = calls_.begin(); at != calls_.end();) {
         call& c = at->second;
-        if (now >= c.until && c.asked.what == request_kind::revoke) {
+        const bool is_over = now >= c.until && (c.is_once || c.asked.what == request_kind::revoke);
+        const bool is_poll = c.asked.what == request_kind::poll;
+        const bool is_unsure = c.is_sent || c.may_be_done || is_poll;
+        if (is_over || (c.is_once && !c.is_sent && is_unsure && now >= c.retry_at)) {
+            if (c.is_once)
+                report(c.owner, c.asked.what,
+                       {.error = is_unsure ? store_errc::no_answer : store_errc::unavailable,
+                        .reason = reason_},
+                       is_poll ? at->first : 0);
             at = calls_.erase(at);
             continue;
         }
@@ -35526,7 +35596,10 @@ inline void session::tick(steady_time now) {
     if (lease_.number() != 0 && !lease_.is_held(now)) lose_lease();
     if (lease_.number() != 0 && now >= lease_.renew_at() && !is_renewing_) {
         is_renewing_ = true;
-        begin({.asked = {.what = request_kind::renew, .lease = lease_.number()}}, now);
+        begin({.asked = {.what = request_kind::renew,
+                         .lease = lease_.number(),
+                         .keys = {.key = options_.marks}}},
+              now);
     }
 
     while (now >= check_at_ && check_at_ != steady_time::max()) retry_due(now);
@@ -35551,7 +35624,47 @@ inline std::optional<steady_time> session::next_deadline() const {
 
 inline void session::want_lease(steady_time now) {
     if (lease_.number() != 0 || std::exchange(is_asking_, true)) return;
-    begin({.asked = {.what = request_kind::grant, .ttl = options_.lease.ttl}}, now);
+    begin({.asked = {.what = request_kind::grant,
+                     .ttl = options_.lease.ttl,
+                     .keys = {.key = options_.marks}}},
+          now);
+}
+
+inline void session::finish_grant(const call& c, reply answer, steady_time now) {
+    is_asking_ = false;
+    if (answer.error == store_errc::none && is_too_short(answer.ttl)) {
+        revoke(answer.lease, now);
+        answer.error = store_errc::misconfigured;
+        answer.reason = "the server grants a lease of only " +
+                        std::to_string(answer.ttl / std::chrono::milliseconds(1)) +
+                        " ms, less than twice stop_time" + (answer.reason.empty() ? "" : ": ") +
+                        answer.reason;
+    }
+    if (answer.error == store_errc::none) {
+        ++leases_;
+        lease_.grant(answer.lease, answer.ttl, c.asked_at);
+        newest_ = 0;
+        return send_queued(now);
+    }
+    for (queued& q : std::exchange(queue_, {}))
+        if (answer.error != store_errc::too_large ||
+            !send_unmarked(q.owner, std::move(q.changes), now))
+            report(q.owner, request_kind::commit, {.error = answer.error, .reason = answer.reason});
+    report(0, request_kind::grant, std::move(answer));
+}
+
+inline void session::check_revision(const call& c, const reply& answer, steady_time now) {
+    if (c.asked.what == request_kind::poll || answer.error != store_errc::none) return;
+    highest_ = std::max(highest_, answer.revision);
+    newest_ = std::max(newest_, answer.revision);
+    if (answer.revision == 0 || answer.revision >= c.newest || answer.is_lower_bound) return;
+    if (c.asked.what == request_kind::list) {
+        reason_ = "the store was restored from a backup";
+        return abandon_lease(now);
+    }
+    if (!calls_.contains(check_))
+        check_ = begin(
+            {.asked = {.what = request_kind::list, .keys = {.key = options_.marks + '0'}}}, now);
 }
 
 inline void session::lose_lease() {
@@ -35567,16 +35680,23 @@ inline void session::lose_lease() {
         }
         return c.asked.what == request_kind::commit || c.asked.what == request_kind::renew;
     });
+    for (auto& [question, c] : calls_) c.newest = 0;
     lanes_.clear();
+    next_lane_ = 0;
+}
+
+inline void session::revoke(std::uint64_t number, steady_time when) {
+    expect(when);
+    calls_.emplace(next_question_++, call{.asked = {.what = request_kind::revoke, .lease = number},
+                                          .retry_at = when,
+                                          .until = saturating_add(when, options_.timeout)});
 }
 
 inline void session::abandon_lease(steady_time now) {
     const std::uint64_t number = lease_.number();
     if (number == 0) return;
     lose_lease();
-    begin({.asked = {.what = request_kind::revoke, .lease = number},
-           .until = saturating_add(now, options_.timeout)},
-          now);
+    revoke(number, saturating_add(now, options_.lease.stop_time));
 }
 
 inline void session::close(std::uint64_t owner, steady_time now) {
@@ -35604,7 +35724,7 @@ inline void session::commit(std::uint64_t owner, transaction t, steady_time now)
 inline void session::send_queued(steady_time now) {
     if (!lease_.is_held(now)) return;
     for (std::size_t i = 0; !queue_.empty() && i < options_.max_transactions;) {
-        if (i == lanes_.size()) lanes_.emplace_back();
+        if (i == lanes_.size()) lanes_.emplace_back().name = next_lane_++;
         if (lanes_[i].is_busy) {
             ++i;
             continue;
@@ -35617,6 +35737,7 @@ inline void session::send_queued(steady_time now) {
             is_own = is_own && (c.lease == 0 || c.lease == lease_.number());
         }
 
+        lanes_[i].has_leases = has_leases(next.changes);
         if (is_own)
             send_marked(i, next.owner, std::move(next.changes), now);
         else
@@ -35640,6 +35761,18 @@ inline void session::send_marked(std::size_t i, std::uint64_t owner, transaction
           now);
 }
 
+inline bool session::send_unmarked(std::uint64_t owner, transaction t, steady_time now) {
+    if (has_leases(t)) return false;
+    const steady_time until = saturating_add(now, options_.timeout);
+    expect(until);
+    begin({.asked = {.what = request_kind::commit, .changes = std::move(t)},
+           .owner = owner,
+           .until = until,
+           .is_once = true},
+          now);
+    return true;
+}
+
 inline bool session::read_mark(reply& answer, lane& l) {
     const key_value mark = answer.keys.empty() ? key_value{} : std::move(answer.keys.back());
     if (!answer.keys.empty()) answer.keys.pop_back();
@@ -35661,9 +35794,16 @@ inline void session::finish_transaction(const call& c, reply answer, steady_time
     const bool is_mark_own = answer.error != store_errc::refused || read_mark(answer, l);
     if (!is_mark_own || (l.refusal && answer.error != store_errc::none)) {
 
+        reason_ = is_mark_own ? answer.reason : "the key " + mark_key(c.lane) + " was changed";
         report_commit(c.owner, may_be_done ? store_errc::no_answer : store_errc::unavailable);
-        return abandon_lease(now);
+        if (!is_mark_own || l.has_leases) return abandon_lease(now);
+        l = lane();
+        l.name = next_lane_++;
+        return send_queued(now);
     }
+    if (answer.error == store_errc::denied)
+        answer.reason += (answer.reason.empty() ? "" : "; ") +
+                         ("each transaction also writes its mark below " + options_.marks);
     if (answer.error == store_errc::none) {
         l.mark = answer.revision;
     } else if (c.may_be_done) {
@@ -35673,21 +35813,20 @@ inline void session::finish_transaction(const call& c, reply answer, steady_time
     }
     if (l.refusal) answer = *std::exchange(l.refusal, std::nullopt);
     l.is_busy = false;
-    report(c.owner, request_kind::commit, std::move(answer));
+    bool is_resent = false;
+    if (answer.error == store_errc::too_large && !may_be_done) {
+        transaction t = c.asked.changes;
+        t.when.pop_back();
+        t.then.pop_back();
+        is_resent = send_unmarked(c.owner, std::move(t), now);
+    }
+    if (!is_resent) report(c.owner, request_kind::commit, std::move(answer));
     send_queued(now);
 }
 
 inline void session::finish(std::uint64_t question, const call& c, reply answer, steady_time now) {
     switch (c.asked.what) {
-        case request_kind::grant:
-            is_asking_ = false;
-            if (answer.error == store_errc::none) {
-                ++leases_;
-                lease_.grant(answer.lease, answer.ttl, c.asked_at);
-                return send_queued(now);
-            }
-            for (const queued& q : std::exchange(queue_, {})) report_commit(q.owner, answer.error);
-            return report(0, request_kind::grant, std::move(answer));
+        case request_kind::grant: return finish_grant(c, std::move(answer), now);
         case request_kind::renew:
             is_renewing_ = false;
             if (answer.error == store_errc::none) return lease_.renew(answer.ttl, c.asked_at);
@@ -35698,7 +35837,8 @@ inline void session::finish(std::uint64_t question, const call& c, reply answer,
         case request_kind::commit:
             if (c.lane != no_lane) return finish_transaction(c, std::move(answer), now);
             return report(c.owner, c.asked.what, std::move(answer));
-        default: return report(c.owner, c.asked.what, std::move(answer), question);
+        default:
+            if (question != check_) report(c.owner, c.asked.what, std::move(answer), question);
     }
 }
 
@@ -35753,6 +35893,9 @@ struct client_event {
     wall_time from{};
     wall_time until{};
     std::vector<key_value> keys{};
+    std::string reason{};
+
+    bool is_restored = false;
 
     friend bool operator==(const client_event&, const client_event&) = default;
 };
@@ -35773,6 +35916,31 @@ struct wall_guess {
     }
 };
 
+[[nodiscard]] inline client_event failure(const reply& a) {
+    return {.what = client_event::failed, .error = a.error, .reason = a.reason};
+}
+
+struct wait_limit {
+
+    wait_limit(std::chrono::nanoseconds wait, const client_options& o, steady_time now)
+        : waits(wait.count() > 0),
+          is_long(!waits || wait >= o.patience),
+          until(saturating_add(now, waits                        ? wait
+                                    : o.patience > o.timeout / 2 ? o.timeout
+                                                                 : 2 * o.patience)),
+          lease_until(std::min(until, saturating_add(now, o.timeout))) {}
+
+    [[nodiscard]] client_event end(bool has_lease, bool has_waited) const {
+        if (has_lease && (has_waited || !is_long)) return {.what = client_event::timed_out};
+        return {.what = client_event::failed, .error = store_errc::unavailable};
+    }
+
+    bool waits;
+    bool is_long;
+    steady_time until;
+    steady_time lease_until;
+};
+
 struct task_context {
     session& store;
     std::uint64_t number;
@@ -35786,15 +35954,89 @@ struct task_context {
         e.is_last = e.is_last || e.what == client_event::lost || e.what == client_event::released ||
                     e.what == client_event::timed_out || e.what == client_event::refused ||
                     e.what == client_event::failed;
+        if (e.reason.empty() &&
+            (e.what == client_event::lost || e.error == store_errc::unavailable))
+            e.reason = store.reason();
         events.push_back({std::move(e)});
     }
-    void ask(request q) const { question = store.ask(number, std::move(q), now); }
+
+    [[nodiscard]] std::uint64_t send(request q) const {
+        return q.what == request_kind::poll ? store.poll_once(number, std::move(q), now)
+                                            : store.ask(number, std::move(q), now);
+    }
+    void ask(request q) const { question = send(std::move(q)); }
     void commit(transaction t) const { store.commit(number, std::move(t), now); }
     void give_back(transaction t) const { store.give_back(number, std::move(t), now); }
     void drop() const { store.drop(std::exchange(question, 0)); }
 };
 
 }
+
+}
+
+// <coterie/coordination/detail/held_keys.hpp>
+namespace coterie::inline v0::coordination::detail {
+
+[[nodiscard]] inline bool has_created(const reply& found, std::uint64_t created) noexcept {
+    return !found.keys.empty() && found.keys.back().created == created;
+}
+
+[[nodiscard]] inline client_event lost_key(const std::string& key) {
+    return {.what = client_event::lost, .reason = "the key " + key + " was removed"};
+}
+
+class held_keys {
+public:
+
+    void add(std::string key, std::uint64_t created, std::uint64_t seen, steady_time now) {
+        keys_.push_back({.key = std::move(key), .created = created, .seen = seen});
+        due_ = saturating_add(now, std::chrono::milliseconds(100));
+    }
+    void advance(const task_context& c) {
+        if (c.now < due_) return;
+        due_ = steady_time::max();
+        for (held& k : keys_)
+            if (k.question == 0) ask(k, c);
+    }
+
+    [[nodiscard]] std::optional<client_event> take(const session_result& r, const task_context& c) {
+        const auto k = std::ranges::find(keys_, r.question, &held::question);
+        if (k == keys_.end()) return std::nullopt;
+        const reply& a = r.answer;
+        k->question = 0;
+        k->seen = a.error == store_errc::none ? std::max(k->seen, a.revision) : 0;
+        const bool tells = r.what == request_kind::list || a.is_whole || !a.keys.empty();
+        if (a.error == store_errc::none && tells && !has_created(a, k->created))
+            return lost_key(k->key);
+        if (a.error == store_errc::none || a.error == store_errc::no_answer)
+            ask(*k, c);
+        else
+            due_ = std::min(due_, saturating_add(c.now, std::chrono::seconds(1)));
+        return std::nullopt;
+    }
+    void clear(const task_context& c) {
+        for (const held& k : std::exchange(keys_, {})) c.store.drop(k.question);
+        due_ = steady_time::max();
+    }
+    [[nodiscard]] steady_time due() const noexcept { return due_; }
+
+private:
+    struct held {
+        std::string key;
+        std::uint64_t created = 0;
+        std::uint64_t seen = 0;
+        std::uint64_t question = 0;
+    };
+
+    static void ask(held& k, const task_context& c) {
+        request q{.what = request_kind::list, .revision = k.seen, .keys = {.key = k.key}};
+        if (k.seen != 0) q.what = request_kind::poll;
+        k.question = c.send(std::move(q));
+    }
+
+    std::vector<held> keys_;
+    steady_time due_ = steady_time::max();
+};
 
 }
 
@@ -35826,12 +36068,8 @@ namespace detail {
 
 class lock_task {
 public:
-
-    lock_task(std::vector<std::string> names, lock_options options,
-              std::chrono::nanoseconds patience, steady_time now)
-        : options_(std::move(options)),
-          until_(saturating_add(now, waits() ? options_.wait : patience)),
-          lease_until_(std::min(until_, saturating_add(now, patience))) {
+    lock_task(std::vector<std::string> names, std::string value, const wait_limit& limit)
+        : value_(std::move(value)), limit_(limit) {
         std::ranges::sort(names);
         for (std::string& name : names)
             if (places_.empty() || places_.back().name != name)
@@ -35841,18 +36079,25 @@ public:
     void advance(const task_context& c) {
         const lease& own = c.store.own();
         if (lease_ != 0 && own.number() != lease_) return lose(c);
+        if (step_ == step::stopping && stopped_at_ <= c.now) return give_places_back(c);
         if (is_ending()) return;
-        if (step_ == step::outside && lease_until_ <= c.now && !own.is_held(c.now))
-            return leave({client_event::failed, store_errc::unavailable}, c);
-        if (step_ != step::held && until_ <= c.now) return leave({client_event::timed_out}, c);
+        if (is_held()) return held_.advance(c);
+        const bool has_lease = step_ != step::outside || own.is_held(c.now);
+        if ((has_lease ? limit_.until : limit_.lease_until) <= c.now)
+            return leave(limit_.end(has_lease, !before_.empty()), c);
         if (step_ != step::outside) return;
-        if (!own.is_held(c.now)) return c.store.want_lease(c.now);
+        if (!has_lease) return c.store.want_lease(c.now);
         lease_ = own.number();
+        highest_ = c.store.highest_revision();
         enter(c);
     }
     void take(const session_result& r, const task_context& c);
 
-    void stop(const task_context& c) { leave({client_event::released}, c); }
+    void take_held(const session_result& r, const task_context& c) {
+        if (std::optional<client_event> lost = held_.take(r, c)) leave(*std::move(lost), c);
+    }
+
+    void stop(const task_context& c) { leave({.what = client_event::released}, c); }
 
     [[nodiscard]] bool is_done() const noexcept { return step_ == step::done; }
 
@@ -35862,8 +36107,9 @@ public:
         for (const place& p : places_) t.when.push_back({.key = p.key, .modified = p.created});
     }
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
-        if (is_held() || is_ending()) return std::nullopt;
-        return step_ == step::outside ? lease_until_ : until_;
+        if (step_ == step::stopping) return stopped_at_;
+        if (is_held() || is_ending()) return held_.due();
+        return step_ == step::outside ? limit_.lease_until : limit_.until;
     }
 
 private:
@@ -35872,7 +36118,9 @@ private:
         entering,
         looking,
         waiting,
+        checking,
         held,
+        stopping,
         leaving,
         done
     };
@@ -35880,17 +36128,15 @@ private:
         std::string name;
         std::string key{};
         std::uint64_t created = 0;
+        std::uint64_t seen = 0;
     };
 
-    [[nodiscard]] bool waits() const noexcept { return options_.wait.count() > 0; }
-    [[nodiscard]] bool is_ending() const noexcept {
-        return wants_out_ || step_ == step::leaving || step_ == step::done;
-    }
+    [[nodiscard]] bool is_ending() const noexcept { return wants_out_ || step_ > step::held; }
     void enter(const task_context& c) {
         place& p = places_[at_];
         p.key = queue_of(p.name).key + std::to_string(lease_) + '.' + std::to_string(c.number);
         step_ = step::entering;
-        c.commit({.then = {put(p.key, options_.value, own_lease)}});
+        c.commit({.then = {put(p.key, value_, own_lease)}});
     }
     void look(const task_context& c) {
         step_ = step::looking;
@@ -35902,66 +36148,92 @@ private:
         step_ = step::waiting;
         c.ask({.what = request_kind::poll, .revision = seen_, .keys = {.key = before_}});
     }
-
-    struct reason {
-        client_event::kind what{};
-        store_errc error{};
-    };
-    void leave(reason why, const task_context& c);
+    void leave(client_event why, const task_context& c);
     void give_places_back(const task_context& c);
+    void tell_why(const task_context& c) {
+        if (!std::exchange(is_told_, true)) c.tell(why_);
+    }
     void finish(const task_context& c) {
         step_ = step::done;
-        if (!std::exchange(is_told_, true)) c.tell({.what = why_.what, .error = why_.error});
+        tell_why(c);
     }
     void lose(const task_context& c) {
         c.drop();
+        held_.clear(c);
         c.store.take_back(c.number);
-        if (!is_ending()) why_ = {client_event::lost};
+        if (!is_ending()) why_ = {.what = client_event::lost};
         finish(c);
     }
-    void pass(const task_context& c);
+    void pass(std::uint64_t revision, const task_context& c);
+    void check(const task_context& c);
 
-    lock_options options_;
-    steady_time until_;
-    steady_time lease_until_;
+    std::string value_;
+    wait_limit limit_;
     std::vector<place> places_;
     std::size_t at_ = 0;
     std::uint64_t lease_ = 0;
+    std::uint64_t highest_ = 0;
     step step_ = step::outside;
     std::string before_;
     std::uint64_t seen_ = 0;
+    held_keys held_;
+    steady_time stopped_at_;
     bool wants_out_ = false;
     bool is_told_ = false;
-    reason why_;
+    client_event why_;
 };
 
-inline void lock_task::leave(reason why, const task_context& c) {
+inline void lock_task::leave(client_event why, const task_context& c) {
     if (is_ending()) return;
-    why_ = why;
+    why_ = std::move(why);
     c.drop();
-    if (step_ == step::entering && !c.store.take_back(c.number))
+    held_.clear(c);
+    if (why_.what == client_event::lost && is_held()) {
+
+        step_ = step::stopping;
+        stopped_at_ = saturating_add(c.now, c.store.options().lease.stop_time);
+    } else if (step_ == step::entering && !c.store.take_back(c.number)) {
         wants_out_ = true;
-    else
+    } else {
         give_places_back(c);
-    if (why.what == client_event::timed_out && !std::exchange(is_told_, true))
-        c.tell({.what = why.what});
+    }
+    if (why_.what == client_event::timed_out || why_.what == client_event::lost ||
+        why_.error == store_errc::unavailable)
+        tell_why(c);
 }
 
 inline void lock_task::give_places_back(const task_context& c) {
+    constexpr std::size_t most = 100;
     transaction all;
-    for (const place& p : places_)
-        if (p.created != 0) all.then.push_back(erase(p.key));
+    for (; !places_.empty() && all.then.size() < most; places_.pop_back())
+        if (places_.back().created != 0) all.then.push_back(erase(places_.back().key));
     if (all.then.empty()) return finish(c);
     step_ = step::leaving;
     c.give_back(std::move(all));
 }
 
-inline void lock_task::pass(const task_context& c) {
+inline void lock_task::pass(std::uint64_t revision, const task_context& c) {
+
+    if (at_ + 1 == places_.size() && revision == places_[at_].created) places_[at_].seen = revision;
     if (++at_ < places_.size()) return enter(c);
+    at_ = 0;
+    check(c);
+}
+
+inline void lock_task::check(const task_context& c) {
+    while (at_ < places_.size() && places_[at_].seen != 0) ++at_;
+    if (at_ < places_.size()) {
+        step_ = step::checking;
+        return c.ask({.what = request_kind::list, .keys = {.key = places_[at_].key}});
+    }
     step_ = step::held;
-    client_event e{.what = client_event::acquired, .token = {places_.front().created}};
-    for (const place& p : places_)
+    client_event e{.what = client_event::acquired,
+                   .token = {places_.front().created},
+                   .is_restored = places_.front().created <= highest_};
+    for (const place& p : places_) {
         e.keys.push_back({.key = p.name, .created = p.created, .modified = p.created});
+        held_.add(p.key, p.created, p.seen, c.now);
+    }
     c.tell(std::move(e));
 }
 
@@ -35970,7 +36242,7 @@ inline void lock_task::take(const session_result& r, const task_context& c) {
 
     if (lease_ != 0 && c.store.own().number() != lease_) return lose(c);
     if (r.what == request_kind::grant) {
-        if (step_ == step::outside) leave({client_event::failed, a.error}, c);
+        if (step_ == step::outside) leave(failure(a), c);
         return;
     }
     switch (step_) {
@@ -35978,25 +36250,32 @@ inline void lock_task::take(const session_result& r, const task_context& c) {
             if (a.error == store_errc::none) places_[at_].created = a.revision;
             if (std::exchange(wants_out_, false)) return give_places_back(c);
             step_ = step::looking;
-            if (a.error != store_errc::none) return leave({client_event::failed, a.error}, c);
+            if (a.error != store_errc::none) return leave(failure(a), c);
             return look(c);
         case step::looking:
-            if (a.error != store_errc::none) return leave({client_event::failed, a.error}, c);
-            if (a.keys.empty()) return pass(c);
-            if (!waits()) return leave({client_event::timed_out}, c);
+            if (a.error != store_errc::none) return leave(failure(a), c);
+            if (a.keys.empty()) return pass(a.revision, c);
+            if (!limit_.waits) return leave({.what = client_event::timed_out}, c);
             before_ = a.keys.front().key;
             seen_ = a.revision;
             return wait(c);
         case step::waiting: {
-            if (a.error != store_errc::none) return leave({client_event::failed, a.error}, c);
-            const bool is_gone = a.keys.empty() ? a.is_whole : !a.keys.back().exists();
+            if (a.error == store_errc::no_answer) return look(c);
+            if (a.error != store_errc::none) return leave(failure(a), c);
+
+            const bool is_gone = a.is_whole || !a.keys.empty();
             if (is_gone) return look(c);
             seen_ = std::max(seen_, a.revision);
             return wait(c);
         }
+        case step::checking:
+            if (a.error != store_errc::none) return leave(failure(a), c);
+            if (!has_created(a, places_[at_].created)) return leave(lost_key(places_[at_].key), c);
+            places_[at_].seen = std::max(a.revision, places_[at_].created);
+            return check(c);
         case step::leaving:
-            if (a.error != store_errc::none) why_ = {client_event::failed, a.error};
-            return finish(c);
+            if (a.error != store_errc::none) why_ = failure(a);
+            return give_places_back(c);
         default: return;
     }
 }
@@ -36024,6 +36303,7 @@ public:
         }
         if (is_done_ || (is_ending_ && lease_ != 0)) return;
         if (is_ending_) return finish({.what = client_event::released}, c);
+        if (lease_ == 0) retry_at_ = steady_time::max();
         if (!own.is_held(c.now)) return c.store.want_lease(c.now);
         if (lease_ != 0 && c.now < retry_at_) return;
         lease_ = own.number();
@@ -36062,6 +36342,7 @@ private:
     std::uint64_t modified_ = 0;
     steady_time retry_at_ = steady_time::max();
     bool is_putting_ = false;
+    bool was_put_ = false;
     bool is_ending_ = false;
     bool is_done_ = false;
 };
@@ -36070,15 +36351,19 @@ inline void registration_task::take(const session_result& r, const task_context&
     const store_errc error = r.answer.error;
     const bool is_refused = error != store_errc::none && error != store_errc::unavailable;
     if (r.what == request_kind::grant) {
-        if (lease_ == 0) finish({.what = client_event::failed, .error = error}, c);
+        if (lease_ != 0) return;
+
+        if (!was_put_) return finish(failure(r.answer), c);
+        retry_at_ = saturating_add(c.now, std::chrono::seconds(1));
         return;
     }
     if (lease_ != c.store.own().number()) return;
     if (!std::exchange(is_putting_, false)) return finish({.what = client_event::released}, c);
     if (error == store_errc::none) modified_ = r.answer.revision;
     if (is_ending_) return give_back(c);
-    if (is_refused) return finish({.what = client_event::failed, .error = error}, c);
-    if (error == store_errc::unavailable)
+    if (is_refused && !was_put_) return finish(failure(r.answer), c);
+    was_put_ = was_put_ || error == store_errc::none;
+    if (error != store_errc::none)
         retry_at_ = saturating_add(c.now, std::chrono::seconds(1));
     else
         c.tell({.what = client_event::committed, .revision = modified_});
@@ -36092,28 +36377,29 @@ namespace coterie::inline v0::coordination::detail {
 class watch_task {
 public:
 
-    watch_task(key_range keys, std::uint64_t after) : keys_(std::move(keys)), seen_(after) {}
+    watch_task(key_range keys, std::uint64_t after)
+        : keys_(std::move(keys)), seen_(after), wants_all_(after == 0) {}
 
     void advance(const task_context& c) {
-        if (std::exchange(has_begun_, true)) return;
-        if (seen_ == 0)
-            c.ask({.what = request_kind::list, .keys = keys_});
-        else
-            poll(c);
+        if (!std::exchange(has_begun_, true)) list(c);
     }
     void take(const session_result& r, const task_context& c) {
         if (r.what == request_kind::grant) return;
         const reply& a = r.answer;
+        const bool is_check = r.what == request_kind::list && !wants_all_;
+        if (a.error == store_errc::no_answer) return list(c);
+
+        if (is_check && a.error == store_errc::too_large) return poll(c);
         if (a.error != store_errc::none) {
             is_done_ = true;
-            return c.tell({.what = client_event::failed, .error = a.error});
+            return c.tell(failure(a));
         }
-        const bool is_whole = r.what == request_kind::list || a.is_whole;
-
-        seen_ = a.is_whole ? a.revision : std::max(seen_, a.revision);
-        c.tell({.what = is_whole ? client_event::listed : client_event::changed,
-                .revision = seen_,
-                .keys = a.keys});
+        if (r.what == request_kind::poll && !a.is_whole) return take_changes(a, c);
+        is_restored_ = is_restored_ || contradicts(a);
+        if (is_check && !is_restored_ && a.revision >= seen_)
+            resume(a);
+        else
+            tell_all(a, c);
         poll(c);
     }
     void stop(const task_context& c) {
@@ -36126,12 +36412,71 @@ public:
     [[nodiscard]] static std::optional<steady_time> next_deadline() noexcept { return {}; }
 
 private:
+    using fingerprints = std::map<std::string, std::uint64_t>;
+
+    void list(const task_context& c) const { c.ask({.what = request_kind::list, .keys = keys_}); }
     void poll(const task_context& c) const {
         c.ask({.what = request_kind::poll, .revision = seen_, .keys = keys_});
+    }
+    [[nodiscard]] static std::uint64_t fingerprint(const key_value& k) noexcept {
+
+        return k.modified + std::hash<std::string>()(k.value);
+    }
+
+    [[nodiscard]] bool contradicts(const reply& all) const {
+        if (all.revision < seen_ && !all.is_lower_bound) return true;
+        return knows_all_ && std::ranges::any_of(all.keys, [this](const key_value& k) {
+                   const auto at = known_.find(k.key);
+                   return k.modified <= seen_ &&
+                          (at == known_.end() || at->second != fingerprint(k));
+               });
+    }
+    void resume(const reply& all) {
+        missing_ = known_;
+        for (const key_value& k : all.keys) {
+            missing_.erase(k.key);
+            if (k.modified <= seen_) known_[k.key] = fingerprint(k);
+        }
+        checked_ = all.revision;
+        knows_all_ = true;
+    }
+    void tell_all(const reply& all, const task_context& c) {
+        seen_ = all.revision;
+        wants_all_ = false;
+        known_.clear();
+        resume(all);
+        c.tell({.what = client_event::listed,
+                .revision = seen_,
+                .keys = all.keys,
+                .is_restored = std::exchange(is_restored_, false)});
+    }
+    void take_changes(const reply& a, const task_context& c) {
+
+        seen_ = std::max(seen_, a.revision);
+        for (const key_value& k : a.keys) {
+            missing_.erase(k.key);
+            if (k.exists())
+                known_[k.key] = fingerprint(k);
+            else
+                known_.erase(k.key);
+        }
+        if (!missing_.empty() && (a.keys.empty() || seen_ >= checked_)) {
+            wants_all_ = is_restored_ = true;
+            return list(c);
+        }
+        c.tell({.what = client_event::changed, .revision = seen_, .keys = a.keys});
+        poll(c);
     }
 
     key_range keys_;
     std::uint64_t seen_;
+    fingerprints known_;
+
+    fingerprints missing_;
+    std::uint64_t checked_ = 0;
+    bool wants_all_;
+    bool knows_all_ = false;
+    bool is_restored_ = false;
     bool has_begun_ = false;
     bool is_done_ = false;
 };
@@ -36169,20 +36514,15 @@ namespace detail {
 
 class worker_task {
 public:
-    worker_task(worker_options options, rng random)
-        : options_(std::move(options)), random_(random) {}
+    worker_task(worker_options options, const wait_limit& limit, rng random)
+        : options_(std::move(options)), limit_(limit), random_(random) {}
 
     void advance(const task_context& c) {
         const lease& own = c.store.own();
         if (step_ == step::done) return;
-        if (wait_until_ == steady_time::min()) {
-            wait_until_ = saturating_add(c.now, options_.wait);
-            lease_until_ = std::min(wait_until_, saturating_add(c.now, c.store.options().timeout));
-        }
         if (lease_ != 0 && own.number() != lease_) return lose(c);
-        if (c.now >= wait_end() && !own.is_held(c.now))
-            return leave({.what = client_event::failed, .error = store_errc::unavailable}, c);
-        if (c.now >= wait_end()) return leave({.what = client_event::timed_out}, c);
+        if (c.now >= wait_end()) return leave(limit_.end(own.is_held(c.now), has_rested_), c);
+        held_.advance(c);
         if (step_ == step::outside) {
             if (!own.is_held(c.now)) return c.store.want_lease(c.now);
             lease_ = own.number();
@@ -36198,11 +36538,15 @@ public:
         }
     }
     void take(const session_result& r, const task_context& c);
+
+    void take_held(const session_result& r, const task_context& c) {
+        if (std::optional<client_event> lost = held_.take(r, c)) finish(*std::move(lost), c);
+    }
     void stop(const task_context& c);
 
     [[nodiscard]] bool is_done() const noexcept { return step_ == step::done; }
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
-        const steady_time next = std::min(next_at_, wait_end());
+        const steady_time next = std::min({next_at_, wait_end(), held_.due()});
         return next == steady_time::max() || step_ == step::done ? std::nullopt
                                                                  : std::optional(next);
     }
@@ -36226,7 +36570,7 @@ private:
 
     [[nodiscard]] steady_time wait_end() const noexcept {
         if (is_ending_ || step_ >= step::held) return steady_time::max();
-        return step_ == step::outside ? lease_until_ : wait_until_;
+        return step_ == step::outside ? limit_.lease_until : limit_.until;
     }
     [[nodiscard]] std::string key_of(std::uint64_t worker) const {
         return options_.folder + '/' + std::to_string(worker);
@@ -36273,12 +36617,13 @@ private:
         next_at_ = saturating_add(c.now, options_.ahead / 2);
     }
     void finish(client_event e, const task_context& c) {
+        c.drop();
+        held_.clear(c);
+        c.store.take_back(c.number);
         step_ = step::done;
         c.tell(std::move(e));
     }
     void lose(const task_context& c) {
-        c.drop();
-        c.store.take_back(c.number);
         if (!is_ending_) why_ = {.what = client_event::lost};
         finish(why_, c);
     }
@@ -36286,9 +36631,9 @@ private:
     void give_back(const task_context& c);
 
     worker_options options_;
+    wait_limit limit_;
     rng random_;
-    steady_time wait_until_ = steady_time::min();
-    steady_time lease_until_;
+    held_keys held_;
     step step_ = step::outside;
     std::uint64_t lease_ = 0;
     std::uint64_t worker_ = 0;
@@ -36299,6 +36644,7 @@ private:
     steady_time next_at_ = steady_time::max();
     bool is_committing_ = false;
     bool is_ending_ = false;
+    bool has_rested_ = false;
     client_event why_;
 };
 
@@ -36340,7 +36686,9 @@ inline void worker_task::choose(const reply& all, const task_context& c) {
     }
     const std::uint64_t never_used = options_.count - known.size();
     if (never_used + free.size() == 0) {
+        if (!limit_.waits) return leave({.what = client_event::timed_out}, c);
         step_ = step::resting;
+        has_rested_ = true;
         if (first != sys_milliseconds::max()) next_at_ = saturating_add(c.now, first - now);
         return c.ask({.what = request_kind::poll,
                       .revision = all.revision,
@@ -36376,6 +36724,7 @@ inline void worker_task::leave(client_event why, const task_context& c) {
     why_ = std::move(why);
     next_at_ = steady_time::max();
     c.drop();
+    held_.clear(c);
     if (is_committing_ && !c.store.take_back(c.number)) return;
     is_committing_ = false;
     give_back(c);
@@ -36394,7 +36743,7 @@ inline void worker_task::take(const session_result& r, const task_context& c) {
     const reply& a = r.answer;
     if (lease_ != 0 && c.store.own().number() != lease_) return lose(c);
     if (r.what == request_kind::grant) {
-        if (step_ == step::outside) finish({.what = client_event::failed, .error = a.error}, c);
+        if (step_ == step::outside) finish(failure(a), c);
         return;
     }
     if (step_ == step::leaving) return finish(why_, c);
@@ -36403,13 +36752,19 @@ inline void worker_task::take(const session_result& r, const task_context& c) {
     if (is_ending_) return give_back(c);
     if (a.error == store_errc::refused && step_ == step::claiming) return look(c);
     if (a.error == store_errc::refused) return lose(c);
-    if (a.error != store_errc::none)
-        return leave({.what = client_event::failed, .error = a.error}, c);
+    if (a.error == store_errc::no_answer && step_ == step::resting) return look(c);
+    if (a.error != store_errc::none && step_ == step::held && wall(c) < until_) {
+
+        next_at_ = saturating_add(c.now, std::chrono::seconds(1));
+        return;
+    }
+    if (a.error != store_errc::none) return leave(failure(a), c);
     switch (step_) {
         case step::looking: return choose(a, c);
         case step::resting: return look(c);
         case step::claiming:
             step_ = step::held;
+            held_.add(key_of(worker_) + ".holder", a.revision, a.revision, c.now);
             return c.tell({.what = client_event::acquired,
                            .token = {a.revision},
                            .worker = worker_,
@@ -36477,7 +36832,8 @@ public:
         if (options.find_bad() != nullptr)
             return answer({.what = event::failed, .error = store_errc::invalid}, out);
         set_wall(wall, now);
-        return begin(detail::worker_task(std::move(options), rng(random_())), now, out);
+        const detail::wait_limit limit(options.wait, session_.options(), now);
+        return begin(detail::worker_task(std::move(options), limit, rng(random_())), now, out);
     }
 
     void set_wall(wall_time wall, steady_time now) noexcept {
@@ -36582,11 +36938,8 @@ inline std::uint64_t client::lock_all(std::vector<std::string> names, lock_optio
                                       steady_time now, output& out) {
     if (names.empty() || !std::ranges::all_of(names, is_lock_name))
         return answer({.what = event::failed, .error = store_errc::invalid}, out);
-
-    const client_options& o = session_.options();
-    const auto patience =
-        options.wait.count() > 0 || o.patience > o.timeout / 2 ? o.timeout : 2 * o.patience;
-    return begin(detail::lock_task(std::move(names), std::move(options), patience, now), now, out);
+    const detail::wait_limit limit(options.wait, session_.options(), now);
+    return begin(detail::lock_task(std::move(names), std::move(options.value), limit), now, out);
 }
 
 inline std::uint64_t client::watch(key_range keys, std::uint64_t after, steady_time now,
@@ -36719,7 +37072,12 @@ inline void client::take(session_result& r, steady_time now, output& out) {
     if (at == tasks_.end()) return;
     if (std::holds_alternative<single_request>(at->second.what)) return tell_result(at, r, out);
 
-    if (r.question == 0 || r.question == at->second.question) with(at, now, out, tell);
+    if (r.question == 0 || r.question == at->second.question)
+        with(at, now, out, tell);
+    else
+        with(at, now, out, [&r](auto& t, const detail::task_context& c) {
+            if constexpr (requires { t.take_held(r, c); }) t.take_held(r, c);
+        });
 }
 
 inline void client::tell_result(entries::iterator at, session_result& r, output& out) {
@@ -36729,7 +37087,8 @@ inline void client::tell_result(entries::iterator at, session_result& r, output&
                    .is_last = true,
                    .error = r.answer.error,
                    .revision = r.answer.revision,
-                   .keys = std::move(r.answer.keys)};
+                   .keys = std::move(r.answer.keys),
+                   .reason = std::move(r.answer.reason)};
     if (r.answer.error == store_errc::refused) e.what = event::refused;
     if (r.answer.error == store_errc::none)
         e.what = r.what == request_kind::commit ? event::committed
