@@ -110,7 +110,7 @@ public:
     void back_up() const {
         for (std::size_t i = 0; i < size(); ++i) copy(folder(i) / "data", folder(i) / "backup");
     }
-    /// Starts all servers again from their copies. An epoch other than 0 is written as docs/coordination.md says.
+    /// Starts all servers again from their copies. An epoch other than 0 is written as docs/coordination-servers.md says.
     void restore(int epoch = 0) {
         for (child_process& server : running_) server.kill();
         for (std::size_t i = 0; i < size(); ++i) {

@@ -13,6 +13,7 @@
 
 #include <array>
 #include <atomic>
+#include <string_view>
 
 namespace coterie::inline v0::adapt::detail {
 
@@ -20,6 +21,8 @@ namespace coterie::inline v0::adapt::detail {
 [[nodiscard]] inline int socket_of(zhandle_t* handle) noexcept {
     // The handle is opaque. Its first member is the socket in 3.5, and points to the socket from 3.6 to 3.9.
 #ifdef ZOO_VERSION
+    constexpr std::string_view version = ZOO_VERSION;
+    if (!version.starts_with("3.") || version[3] != '.') return -1;  // Its layout is not known.
     int& socket = (*reinterpret_cast<zsock_t**>(handle))->sock;
 #else
     int& socket = *reinterpret_cast<int*>(handle);
