@@ -35385,6 +35385,8 @@ private:
 
     static constexpr std::uint64_t sends = 1024;
 
+    static constexpr std::size_t large = std::size_t{1} << 20;
+
     [[nodiscard]] std::string mark_key(std::size_t i) const {
         return options_.marks + std::to_string(lease_.number()) + '/' +
                std::to_string(lanes_[i].name);
@@ -35466,7 +35468,9 @@ inline void session::send(std::uint64_t question, call& c, steady_time now) {
     constexpr std::chrono::nanoseconds least = std::chrono::milliseconds(20);
     if (what == request_kind::renew)
         patience = std::min(patience, std::max(options_.lease.ttl / 5, least));
-    c.retry_at = saturating_add(now, patience);
+
+    const std::chrono::seconds for_size(c.asked.held_bytes() / large);
+    c.retry_at = saturating_add(saturating_add(now, patience), for_size);
     expect(c.retry_at);
     messages_.push_back({.to = options_.servers[c.server],
                          .message = {.number = c.number, .asked = c.asked},
@@ -35814,7 +35818,7 @@ inline void session::finish_transaction(const call& c, reply answer, steady_time
     if (l.refusal) answer = *std::exchange(l.refusal, std::nullopt);
     l.is_busy = false;
     bool is_resent = false;
-    if (answer.error == store_errc::too_large && !may_be_done) {
+    if (answer.error == store_errc::too_large && !may_be_done && c.asked.held_bytes() < large) {
         transaction t = c.asked.changes;
         t.when.pop_back();
         t.then.pop_back();
@@ -35978,11 +35982,13 @@ struct task_context {
 namespace coterie::inline v0::coordination::detail {
 
 [[nodiscard]] inline bool has_created(const reply& found, std::uint64_t created) noexcept {
-    return !found.keys.empty() && found.keys.back().created == created;
+    if (found.keys.empty()) return false;
+    const key_value& k = found.keys.back();
+    return k.created == created && (k.modified == created || k.lease != 0);
 }
 
 [[nodiscard]] inline client_event lost_key(const std::string& key) {
-    return {.what = client_event::lost, .reason = "the key " + key + " was removed"};
+    return {.what = client_event::lost, .reason = "the key " + key + " was removed or replaced"};
 }
 
 class held_keys {
@@ -36540,7 +36546,11 @@ public:
     void take(const session_result& r, const task_context& c);
 
     void take_held(const session_result& r, const task_context& c) {
-        if (std::optional<client_event> lost = held_.take(r, c)) finish(*std::move(lost), c);
+        std::optional<client_event> lost = held_.take(r, c);
+        if (!lost) return;
+        finish(*std::move(lost), c);
+        c.give_back({.when = {{.key = key_of(worker_), .modified = modified_}},
+                     .then = {erase(key_of(worker_) + ".holder")}});
     }
     void stop(const task_context& c);
 

@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <coterie/coordination/client.hpp>
 #include <coterie/coordination/keyspace.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/random.hpp>
 
 #include "coordination/scripted_store.hpp"
 #include "support/catch.hpp"
@@ -226,4 +228,33 @@ TEST_CASE("a holder has its stop_time before the client frees its other locks") 
     CHECK(s.count("y/") == 1);
     s.run_for(milliseconds(200));
     CHECK(s.count("y/") == 0);
+}
+
+TEST_CASE("a large transaction is sent once, although the store takes seconds to refuse it") {
+    client c({.servers = {"a", "b"}}, rng(1));
+    client::output out;
+    const auto respond = [&](const reply& a, steady_time now) {
+        const auto number = std::exchange(out.messages, {}).at(0).message.number;
+        REQUIRE(c.receive({}, {.number = number, .is_answer = true, .answer = a}, now, out)
+                    .has_value());
+    };
+    c.commit({.then = {put("k", std::string(9'000'000, 'x'))}}, {}, out);
+    respond({.lease = 1, .ttl = seconds(60)}, {});
+    for (int second = 1; second <= 8; ++second) c.tick(steady_time(seconds(second)), out);
+    CHECK(out.messages.size() == 1);
+    respond({.error = store_errc::too_large}, steady_time(seconds(8)));
+    CHECK(out.messages.empty());
+    CHECK(out.events.size() == 1);
+}
+
+TEST_CASE("a holder removes its key if somebody has taken the lease off it") {
+    scripted_store s;
+    const bool is_lock = GENERATE(true, false);
+    const coordination::worker_options one{.folder = "door", .count = 1};
+    const auto held = is_lock ? s.lock("door") : s.call(&client::claim_worker, one, wall_time());
+    const auto keys = s.keys.read({.what = request::list, .keys = coordination::all_below("door")});
+    s.change(put(keys.keys.back().key, "a note"));
+    s.run_for(seconds(1));
+    CHECK(s.last(held).what == lost);
+    CHECK(s.count(keys.keys.back().key) == 0);
 }

@@ -160,6 +160,8 @@ private:
     static constexpr std::size_t no_lane = ~std::size_t{0};
     /// A message has the number of its question, and how often that was sent before.
     static constexpr std::uint64_t sends = 1024;
+    /// A server gets one more second for so many bytes.
+    static constexpr std::size_t large = std::size_t{1} << 20;
 
     [[nodiscard]] std::string mark_key(std::size_t i) const {
         return options_.marks + std::to_string(lease_.number()) + '/' +
@@ -244,7 +246,9 @@ inline void session::send(std::uint64_t question, call& c, steady_time now) {
     constexpr std::chrono::nanoseconds least = std::chrono::milliseconds(20);
     if (what == request_kind::renew)
         patience = std::min(patience, std::max(options_.lease.ttl / 5, least));
-    c.retry_at = saturating_add(now, patience);
+    // Copies of a large request would only delay its response, and the renewals.
+    const std::chrono::seconds for_size(c.asked.held_bytes() / large);
+    c.retry_at = saturating_add(saturating_add(now, patience), for_size);
     expect(c.retry_at);
     messages_.push_back({.to = options_.servers[c.server],
                          .message = {.number = c.number, .asked = c.asked},
@@ -607,7 +611,7 @@ inline void session::finish_transaction(const call& c, reply answer, steady_time
     if (l.refusal) answer = *std::exchange(l.refusal, std::nullopt);
     l.is_busy = false;
     bool is_resent = false;
-    if (answer.error == store_errc::too_large && !may_be_done) {
+    if (answer.error == store_errc::too_large && !may_be_done && c.asked.held_bytes() < large) {
         transaction t = c.asked.changes;
         t.when.pop_back();
         t.then.pop_back();

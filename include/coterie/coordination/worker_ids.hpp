@@ -89,7 +89,11 @@ public:
     void take(const session_result& r, const task_context& c);
     /// Takes a response about the key of the holder.
     void take_held(const session_result& r, const task_context& c) {
-        if (std::optional<client_event> lost = held_.take(r, c)) finish(*std::move(lost), c);
+        std::optional<client_event> lost = held_.take(r, c);
+        if (!lost) return;
+        finish(*std::move(lost), c);
+        c.give_back({.when = {{.key = key_of(worker_), .modified = modified_}},
+                     .then = {erase(key_of(worker_) + ".holder")}});
     }
     void stop(const task_context& c);
 

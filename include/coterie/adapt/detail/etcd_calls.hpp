@@ -6,6 +6,7 @@
 // has refused its token.
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -114,8 +115,10 @@ private:
 inline std::uint64_t etcd_calls::begin(const std::string& server, etcd_call text, kind what,
                                        const etcd_context& c) {
     const std::uint64_t number = next_++;
+    const std::chrono::seconds for_size(text.text.size() >> 20U);  // The gateway parses slowly.
     call& k = calls_[number] = {.server = server, .text = std::move(text), .what = what};
-    if (what != kind::stream) k.until = saturating_add(c.now, c.options.patience);
+    if (what != kind::stream)
+        k.until = saturating_add(saturating_add(c.now, c.options.patience), for_size);
     if (what == kind::urgent)
         waiting_.push_front(number);
     else if (what != kind::parked)

@@ -20,14 +20,17 @@
 
 namespace coterie::inline v0::coordination::detail {
 
-/// Returns whether a list of one key, or its changes, end with the key that this revision created.
+/// Returns whether a list of one key, or its changes, end with the key that this revision created. A key that was
+/// put again without a lease does not count, since it would outlive its holder.
 [[nodiscard]] inline bool has_created(const reply& found, std::uint64_t created) noexcept {
-    return !found.keys.empty() && found.keys.back().created == created;
+    if (found.keys.empty()) return false;
+    const key_value& k = found.keys.back();
+    return k.created == created && (k.modified == created || k.lease != 0);
 }
 
 /// Returns the event for a holder or a waiter whose key is gone.
 [[nodiscard]] inline client_event lost_key(const std::string& key) {
-    return {.what = client_event::lost, .reason = "the key " + key + " was removed"};
+    return {.what = client_event::lost, .reason = "the key " + key + " was removed or replaced"};
 }
 
 /// Polls keys of a task until one is gone.
