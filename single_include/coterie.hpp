@@ -35469,7 +35469,8 @@ inline void session::send(std::uint64_t question, call& c, steady_time now) {
     if (what == request_kind::renew)
         patience = std::min(patience, std::max(options_.lease.ttl / 5, least));
 
-    const std::chrono::seconds for_size(c.asked.held_bytes() / large);
+    const std::chrono::seconds for_size((c.asked.held_bytes() / large) +
+                                        (c.asked.changes.then.size() / 1'000));
     c.retry_at = saturating_add(saturating_add(now, patience), for_size);
     expect(c.retry_at);
     messages_.push_back({.to = options_.servers[c.server],

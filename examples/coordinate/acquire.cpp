@@ -79,8 +79,8 @@ private:
         const bool is_over = has_waited && steady_clock::now() >= until_;
         if (error == store_errc::timed_out || (error == store_errc::unavailable && is_over))
             return std::nullopt;
-        if (error == store_errc::misconfigured) {
-            // The store has just been read, so what does not fit is the lease.
+        if (error == store_errc::misconfigured &&
+            coterie::adapt::coordinator::reason().contains("stop_time")) {
             return fail(fmt::format(
                 "{}; expected a shorter --grace than {}, or a server that allows longer "
                 "leases (ZooKeeper: maxSessionTimeout)",

@@ -216,6 +216,25 @@ void check_refusals(const test::zookeeper_servers& servers) {
         for (const key_range& keys : {key_range{.key = "acl/hidden"}, all_below("acl/")})
             check_refusal(a.ask({.what = what, .keys = keys}), store_errc::denied, "/acl/hidden");
     a.apply(put("acl/leaf", "needs no right to create a child"));
+
+    // The server tells no watcher that its right was withdrawn, and may hold back all later events.
+    asker watcher({.servers = servers.names(), .poll_time = std::chrono::milliseconds(50)});
+    a.apply(put("withdrawn/x", ""));
+    const key_range folder = all_below("withdrawn/");
+    const std::uint64_t seen = watcher.read(folder).revision;
+    INFO(servers.cli("setAcl /withdrawn world:anyone:c"));
+    check_refusal(watcher.ask({.what = request::poll, .revision = seen, .keys = folder}),
+                  store_errc::denied, "/withdrawn");
+}
+
+void check_hidden_node(const test::zookeeper_servers& servers, test::zookeeper_nodes& other) {
+    asker a(servers);
+    a.apply(put("/hides/x", "ours"));
+    other.create("/hides/x", "older");
+    a.apply(coordination::erase("/hides/x"));
+    CHECK(a.list({.key = "/hides/x"}).empty());
+    other.set("/hides/x", "newer");
+    CHECK(a.list({.key = "/hides/x"}) == "/hides/x=newer");
 }
 
 }  // namespace
@@ -229,6 +248,7 @@ TEST_CASE("Keys keep their meaning in a ZooKeeper that other programs use") {
     check_conditions(servers, other);
     check_foreign_names(servers, other);
     check_escaped_names(servers, other);
+    check_hidden_node(servers, other);
     check_erased_keys(servers, other);
     check_sizes(servers);
     check_refusals(servers);

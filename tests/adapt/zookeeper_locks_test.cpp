@@ -149,6 +149,13 @@ TEST_CASE("Locks in ZooKeeper share their queues with other programs") {
     const test::zookeeper_servers servers(1, {.config = "maxSessionTimeout=90000"});
     for (const auto mode : {own, curator, kazoo}) check_release(servers, mode);
 
+    // A Lock of kazoo creates its folder only once, so the server must not remove it.
+    asker a({.servers = servers.names(), .locks = kazoo});
+    a.apply(coordination::erase(place(a, "stays", "").key));
+    test::zookeeper_nodes nodes(servers);
+    nodes.wait_for_sweep();
+    CHECK(nodes.get("/stays") == "(null)");
+
     const std::filesystem::path programs = test::project_data_dir() / "../adapt/contenders";
     if (std::filesystem::exists("/usr/lib/python3/dist-packages/kazoo"))
         check_contender(servers, kazoo,

@@ -198,6 +198,7 @@ TEST_CASE("a transaction takes 128 changes, and any number of locks can be given
     CHECK(s.count("k/") == 128);
 
     std::vector<std::string> names;
+    names.reserve(t.then.size());
     for (const coordination::change& c : t.then) names.push_back("locks/" + c.key);
     const auto all = s.call(&client::lock_all, names, coordination::lock_options());
     CHECK(s.count("locks/") == names.size());
@@ -238,7 +239,7 @@ TEST_CASE("a large transaction is sent once, although the store takes seconds to
         REQUIRE(c.receive({}, {.number = number, .is_answer = true, .answer = a}, now, out)
                     .has_value());
     };
-    c.commit({.then = {put("k", std::string(9'000'000, 'x'))}}, {}, out);
+    c.commit({.then = {put("k", std::string(8'000'000, 'x'))}}, {}, out);
     respond({.lease = 1, .ttl = seconds(60)}, {});
     for (int second = 1; second <= 8; ++second) c.tick(steady_time(seconds(second)), out);
     CHECK(out.messages.size() == 1);

@@ -97,10 +97,9 @@ private:
         return options;
     }
     void respond(const coordination::store_message& m, coordination::reply r) {
-        REQUIRE(client
-                    .receive({}, {.number = m.number, .is_answer = true, .answer = std::move(r)},
-                             now, out_)
-                    .has_value());
+        const coordination::store_message answer{
+            .number = m.number, .is_answer = true, .answer = std::move(r)};
+        REQUIRE(client.receive({}, answer, now, out_).has_value());
     }
     void serve(const std::string& server, const coordination::store_message& m) {
         if (response r = script ? script(server, m.asked) : response())

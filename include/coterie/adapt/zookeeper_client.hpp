@@ -119,10 +119,13 @@ inline void zookeeper_client::receive(message&& m, steady_time now) {
                                              .reason = "more than max_waiting requests wait"});
     if (reply bad = judge(m.asked.changes); bad.error != store_errc::none)
         return c_.session.respond(m.number, std::move(bad));
-    for (const coordination::change& c : m.asked.changes.then)
-        if (!c.value && !coordination::is_place(c.key) &&
-            erases_++ % zookeeper_sweep::erases_per_sweep == 0)
-            start<zookeeper_sweep>({}, {.what = request::list, .keys = {.key = c.key}});
+    for (const coordination::change& c : m.asked.changes.then) {
+        if (c.value || coordination::is_place(c.key) ||
+            erases_++ % zookeeper_sweep::erases_per_sweep != 0)
+            continue;
+        start<zookeeper_sweep>({}, {.what = request::list, .keys = {.key = c.key}});
+        break;  // Each sweep lists the whole folder, and more of them would delay the renewals.
+    }
     switch (m.asked.what) {
         case request::commit: start<zookeeper_commit>(m.number, std::move(m.asked)); break;
         case request::list: start<zookeeper_list>(m.number, std::move(m.asked)); break;

@@ -142,7 +142,9 @@ inline void zookeeper_plan::replace(result& r, zookeeper_node& n, const std::str
     int version = 0;
     if (r.nodes.is_place()) {
         const auto enqueue = [&](const std::string& path) {
-            create(path, value, mode | ZOO_SEQUENCE, owner == 0);
+            // A Lock of kazoo creates its folder only once.
+            create(path, value, mode | ZOO_SEQUENCE,
+                   owner == 0 || setting_.locks == zookeeper_locks::kazoo);
             ++r.creates;
         };
         enqueue(zookeeper_path(r.key).append(zookeeper_sequence_mark));

@@ -17,7 +17,7 @@ struct client_options {
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::vector<std::string> servers{};  ///< "host:port" of each; if one fails, the next is asked
     lease_options lease{};
-    /// After this time without an answer another server is asked. Each MiB of a request adds a second.
+    /// After this time without an answer another server is asked. A MiB or 1,000 changes add a second.
     std::chrono::nanoseconds patience = std::chrono::seconds(2);
     /// The same for a watch. Must be longer than server_options::poll_time.
     std::chrono::nanoseconds poll_patience = std::chrono::seconds(25);

@@ -49,14 +49,14 @@ struct zookeeper_node {
 
 /// Returns the node that holds a key, or null. Either argument may be null.
 ///
-/// The escaped node comes first, because ec43dc4 could store both "/x" and "x". When it is erased, it still hides an
-/// older natural node.
+/// The escaped node comes first, because ec43dc4 could store both "/x" and "x". When it is erased, it still hides a
+/// natural node that has not changed since.
 [[nodiscard]] inline const zookeeper_node* holder_of(const zookeeper_node* escaped,
                                                      const zookeeper_node* natural) noexcept {
     if (escaped != nullptr && escaped->is_key()) return escaped;
     if (natural == nullptr || !natural->is_key()) return nullptr;
     const bool is_hidden =
-        escaped != nullptr && escaped->is_erased() && natural->stat.czxid <= escaped->stat.mzxid;
+        escaped != nullptr && escaped->is_erased() && natural->stat.mzxid <= escaped->stat.mzxid;
     return is_hidden ? nullptr : natural;
 }
 

@@ -3,6 +3,8 @@
 
 // Answers `list` and `poll` from ZooKeeper. For adapt/zookeeper_client.hpp.
 
+#include <zookeeper/zookeeper.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <optional>
@@ -61,6 +63,9 @@ public:
         if (std::exchange(is_over_, true)) return zookeeper_task::expire();
         until_ = saturating_add(c_.now, c_.options.patience);
         sleeps_ = false;
+        // No watch fires when the right to read is withdrawn, so these nodes are read again.
+        for (const std::string& base : bases_)
+            c_.view->forget({.type = ZOO_CHANGED_EVENT, .path = base});
     }
 
 private:
