@@ -55,7 +55,8 @@ void add_store_arguments(CLI::App& app, coordinate::store_arguments& into) {
         "curator or kazoo: also exclude its locks, with\n--zookeeper")
         ->check(examples::one_of({"own", "curator", "kazoo"}));
     app.add_flag("--natural-names", into.has_natural_names,
-                 "name new nodes as zkCli does, with --zookeeper");
+                 "name new nodes as zkCli does, with --zookeeper")
+        ->group("The store");
     app.add_flag("--insecure-skip-tls-verify", into.skips_verification)->group("");
     app.add_flag("--memory", into.in_memory)->group("");  // for tests
 }

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <map>
 #include <ranges>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -92,6 +93,7 @@ private:
     }
 
     std::map<std::uint64_t, question> questions_;  // by the number of their HTTP request
+    std::set<std::uint64_t> paged_;                // those of them that have got a page
     std::vector<coordination::store_message> lists_;
     bool is_full_ = false;  // the last grant or transaction found no space
 };
@@ -131,16 +133,16 @@ inline void etcd_questions::send(question q, step next, etcd_call text, const et
                       : repeats_long_read(q, c)                       ? parked
                                                                       : plain;
     const std::uint64_t number = c.calls.begin(q.server, std::move(text), what, c);
+    if (q.pages.has_begun()) paged_.insert(number);
     questions_.emplace(number, std::move(q));
 }
 
 /// The client asks again after `patience`, and still takes the first answer. Copies of a long read would only slow it.
 inline bool etcd_questions::repeats_long_read(const question& q, const etcd_context& c) const {
     if (q.at != step::reading || !q.asked.keys.is_prefix || q.pages.has_begun()) return false;
-    return std::ranges::any_of(questions_, [&](const auto& entry) {
-        const question& other = entry.second;
-        return other.pages.has_begun() && other.asked == q.asked &&
-               c.now - other.asked_at >= c.options.patience;
+    return std::ranges::any_of(paged_, [&](std::uint64_t number) {
+        const question& other = questions_.at(number);
+        return other.asked == q.asked && c.now - other.asked_at >= c.options.patience;
     });
 }
 
@@ -153,6 +155,7 @@ inline void etcd_questions::finish(question q, coordination::reply r, const etcd
 inline bool etcd_questions::take(const etcd_response& r, const etcd_context& c) {
     auto found = questions_.extract(r.number);
     if (found.empty()) return false;
+    paged_.erase(r.number);
     question& q = found.mapped();
     switch (q.at) {
         case step::plain: take_plain(std::move(q), r, c); break;

@@ -313,7 +313,10 @@ inline void etcd_watches::add_poll(const std::string& server, const coordination
         w.list = 0;
         w.history = etcd_history(std::ranges::min(w.polls, {}, &poll::after).after);
     }
-    answer_polls(w, c, [&w](const poll& each) { return w.history.news_after(each.after); });
+    if (auto news = w.history.news_after(p.after)) {
+        w.polls.pop_back();
+        c.answer(p.number, *std::move(news));
+    }
     if (w.lacks_stream()) open_at_ = c.now;
 }
 
