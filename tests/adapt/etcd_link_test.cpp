@@ -4,11 +4,11 @@
 #include <coterie/adapt/etcd.hpp>
 
 #include <fcntl.h>
-#include <sys/stat.h>
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <string>
 #include <thread>
 #include <utility>
@@ -55,8 +55,8 @@ std::uint64_t put_many(test::etcd_asker& link, const std::string& folder, std::s
 std::size_t sockets(int except = 0) {
     std::size_t count = 0;
     for (int fd = 3; fd < 1024; ++fd) {
-        struct stat about{};
-        if (::fstat(fd, &about) == 0 && S_ISSOCK(about.st_mode) &&
+        // Other threads may close the descriptor meanwhile, so it is looked at by its path.
+        if (std::filesystem::is_socket("/dev/fd/" + std::to_string(fd)) &&
             (::fcntl(fd, F_GETFD) & except) == 0)
             ++count;
     }
@@ -91,6 +91,37 @@ void check_large_range(std::size_t count) {
     CHECK(all.revision == last);
     REQUIRE(all.keys.size() == 1000 + count);
     CHECK((all.keys.back().value == large));
+}
+
+void check_many_watches(const std::string& version) {
+    if (!test::has_programs({"etcd"})) return;
+    const test::etcd_servers etcd(1);
+    const test::etcd_proxy proxy(etcd.addresses()[0], version);
+    const std::size_t before = sockets();
+    test::etcd_asker writer(etcd.addresses()[0]);
+    test::etcd_asker link(
+        proxy.address(),
+        {.protocol = {.max_watches = 2, .patience = std::chrono::seconds(3)}, .security = {}});
+    const auto poll = [&link](std::size_t i, std::uint64_t after) {
+        return link.send(
+            {.what = request::poll, .revision = after, .keys = {"k/" + std::to_string(1000 + i)}});
+    };
+    std::vector<std::uint64_t> polls(300);
+    for (std::size_t i = 0; i < polls.size(); ++i) polls[i] = poll(i, 1);
+    for (const char* value : {"1", "2", "3"}) put_many(writer, "k/", polls.size(), value);
+    for (std::size_t i = 0; i < polls.size(); ++i) {
+        std::string values;
+        for (std::uint64_t seen = 1; values.size() < 3;) {
+            const reply r = link.wait_for(polls[i]);
+            REQUIRE_FALSE(r.is_whole);
+            for (const auto& k : r.keys) values += k.value;
+            if (r.error == store_errc::none) seen = r.revision;
+            if (values.size() < 3) polls[i] = poll(i, seen);
+        }
+        REQUIRE(values == "123");
+    }
+    // Each of the link's 19 threads may have a connection, and each connection has two descriptors.
+    if (version == "3.4") CHECK(sockets() <= before + 2 * 20);
 }
 
 }  // namespace
@@ -197,36 +228,11 @@ TEST_CASE("Wrong addresses and TLS files are final and say what is wrong") {
 }
 
 TEST_CASE("Each of 300 watches sees every change, on few connections", "[concurrent]") {
-    if (!test::has_programs({"etcd"})) return;
-    const test::etcd_servers etcd(1);
-    const std::string version = GENERATE("3.4", "3.6");
-    const test::etcd_proxy proxy(etcd.addresses()[0], version);
-    const std::size_t before = sockets();
-    test::etcd_asker writer(etcd.addresses()[0]);
-    test::etcd_asker link(
-        proxy.address(),
-        {.protocol = {.max_watches = 2, .patience = std::chrono::seconds(3)}, .security = {}});
-    const auto poll = [&link](std::size_t i, std::uint64_t after) {
-        return link.send(
-            {.what = request::poll, .revision = after, .keys = {"k/" + std::to_string(1000 + i)}});
-    };
-    std::vector<std::uint64_t> polls(300);
-    for (std::size_t i = 0; i < polls.size(); ++i) polls[i] = poll(i, 1);
-    for (const char* value : {"1", "2", "3"}) put_many(writer, "k/", polls.size(), value);
-    for (std::size_t i = 0; i < polls.size(); ++i) {
-        std::string values;
-        for (std::uint64_t seen = 1; values.size() < 3;) {
-            const reply r = link.wait_for(polls[i]);
-            REQUIRE_FALSE(r.is_whole);
-            for (const auto& k : r.keys) values += k.value;
-            if (r.error == store_errc::none) seen = r.revision;
-            if (values.size() < 3) polls[i] = poll(i, seen);
-        }
-        REQUIRE(values == "123");
-    }
-    // Each of the link's 19 threads may have a connection, and each connection has two descriptors.
-    if (version == "3.4") CHECK(sockets() <= before + 2 * 20);
+    check_many_watches("3.4");
 }
+
+// ThreadSanitizer cannot see how the proxy's server, in a library built without it, guards its static variables.
+TEST_CASE("Each of 300 watches sees every change through a proxy") { check_many_watches("3.6"); }
 
 TEST_CASE("Ranges and their changes come whole, also behind a compacted watch") {
     check_large_range(3);

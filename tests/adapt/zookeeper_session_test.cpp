@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstdint>
 #include <expected>
+#include <filesystem>
 #include <memory>
 #include <set>
 #include <string>
@@ -66,11 +67,13 @@ void check_works(adapt::coordinator& c, const std::string& key) {
     CHECK((found.has_value() && found->size() == 1));
 }
 
-/// The open descriptors that a started program would get.
+/// The open sockets that a started program would get.
 std::set<int> inheritable() {
     std::set<int> all;
     for (int file = 0; file < 1024; ++file)
-        if (::fcntl(file, F_GETFD) == 0) all.insert(file);
+        if (::fcntl(file, F_GETFD) == 0 &&
+            std::filesystem::is_socket("/dev/fd/" + std::to_string(file)))
+            all.insert(file);
     return all;
 }
 
@@ -141,7 +144,7 @@ TEST_CASE("Users share a ZooKeeper, and each refusal has its reason", "[concurre
     const test::zookeeper_servers servers(1, {.config = "maxSessionTimeout=15000"});
     const std::string at = servers.names();
     {
-        INFO("a started program inherits nothing");
+        INFO("a started program inherits no socket");
         const std::set<int> before = inheritable();
         auto c = client_of(at);
         CHECK(c.read({.key = "a"}).has_value());

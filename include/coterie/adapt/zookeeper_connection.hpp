@@ -291,12 +291,10 @@ inline bool zookeeper_connection::open(const zookeeper_ensemble& servers, const 
     constexpr std::chrono::milliseconds shortest(1);
     constexpr std::chrono::milliseconds longest(std::numeric_limits<int>::max());
     chroot_ = servers.chroot;
-    const std::array<int, 2> pipe = next_pipe();
     handle_ = zookeeper_init2(servers.hosts.c_str(), &watched,
                               static_cast<int>(std::clamp(timeout, shortest, longest).count()),
                               nullptr, this, ZOO_NO_LOG_CLIENTENV, [](const char*) {});
     if (handle_ == nullptr) return false;
-    close_pipe_on_exec(pipe);
     // By default each request waits until all names are resolved again. Since 3.7 that can be left to reconnects.
     [](auto* handle) {
         if constexpr (requires { zoo_set_servers_resolution_delay(handle, -1); })

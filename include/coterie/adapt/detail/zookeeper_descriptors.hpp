@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The socket and the pipe of a handle of libzookeeper. The library opens both without close-on-exec, waits for a hung
-// server longer than a lease lasts, and has no function that changes either.
+// The socket of a handle of libzookeeper. The library opens it without close-on-exec, waits for a hung server
+// longer than a lease lasts, and has no function that changes either.
 
 #include <fcntl.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include <zookeeper/zookeeper.h>
 #include <zookeeper/zookeeper_version.h>
 
-#include <array>
 #include <atomic>
 #include <string_view>
 
@@ -48,25 +46,6 @@ inline bool break_connection(zhandle_t* handle) noexcept {
 /// Keeps programs that this process starts from inheriting the present socket of a handle.
 inline void close_socket_on_exec(zhandle_t* handle) noexcept {
     ::fcntl(socket_of(handle), F_SETFD, FD_CLOEXEC);
-}
-
-/// Returns the descriptors that the next pipe gets, unless another thread opens or closes a file first.
-[[nodiscard]] inline std::array<int, 2> next_pipe() noexcept {
-    std::array ends{-1, -1};
-    if (::pipe2(ends.data(), O_CLOEXEC) == 0)
-        for (const int end : ends) ::close(end);
-    return ends;
-}
-
-/// Sets close-on-exec if the descriptors are the non-blocking ends of one pipe, as the library's are.
-inline void close_pipe_on_exec(const std::array<int, 2>& ends) noexcept {
-    struct stat in{};
-    struct stat out{};
-    if (::fstat(ends[0], &in) != 0 || ::fstat(ends[1], &out) != 0 || !S_ISFIFO(in.st_mode) ||
-        in.st_ino != out.st_ino ||
-        (::fcntl(ends[0], F_GETFL) & ::fcntl(ends[1], F_GETFL) & O_NONBLOCK) == 0)
-        return;
-    for (const int end : ends) ::fcntl(end, F_SETFD, FD_CLOEXEC);
 }
 
 }  // namespace coterie::inline v0::adapt::detail
