@@ -9,7 +9,9 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -118,15 +120,15 @@ int change_key(const config_request& asked, const std::optional<std::string>& va
 /// Returns the changes that lead from a copy to a new list of all keys. A removal has the revision of the list.
 std::vector<key_value> changes_to(const client_event& list, const configuration& copy) {
     std::vector<key_value> changes;
-    auto removed = copy.keys();
+    std::set<std::string_view> listed;
     for (const key_value& k : list.keys) {
         const key_value* const old = copy.find(k.key);
         if (old == nullptr || old->modified != k.modified || old->value != k.value)
             changes.push_back(k);
-        removed.erase(k.key);
+        listed.insert(k.key);
     }
-    for (const auto& [key, old] : removed)
-        changes.push_back({.key = key, .modified = list.revision});
+    for (const auto& [key, old] : copy.keys())
+        if (!listed.contains(key)) changes.push_back({.key = key, .modified = list.revision});
     return changes;
 }
 
