@@ -50,6 +50,7 @@
 
 #include "adapt/asio_peers.hpp"
 #include "adapt/frame.hpp"
+#include "adapt/link_asker.hpp"
 #include "core/child.hpp"
 
 using namespace std::chrono_literals;
@@ -59,6 +60,7 @@ using adapt::server_link;
 using coordination::request_kind;
 using coordination::store_errc;
 using coordination::store_message;
+using test::check_refusal;
 
 namespace {
 
@@ -117,47 +119,10 @@ private:
 };
 
 /// A link whose answers are waited for.
-class asker {
+class asker : public test::link_asker<server_link> {
 public:
     explicit asker(chosen_seal seal = {}, const adapt::store_stream_times& times = {})
-        : link_(std::make_unique<server_link>(std::move(seal), times)) {
-        link_->open([this](store_message&& m) {
-            const std::lock_guard lock(mutex_);
-            answers_.push_back(std::move(m));
-            told_.notify_one();
-        });
-    }
-
-    std::uint64_t send(const std::string& server, coordination::request q) {
-        link_->send(server, {.number = ++last_, .asked = std::move(q)});
-        return last_;
-    }
-    /// The answer to a question, or an error that no store has, after a minute.
-    coordination::reply wait_for(std::uint64_t number) {
-        std::unique_lock lock(mutex_);
-        coordination::reply found{.error = store_errc::timed_out};
-        told_.wait_for(lock, 60s, [&] {
-            for (const store_message& m : answers_)
-                if (m.number == number) found = m.answer;
-            return found.error != store_errc::timed_out;
-        });
-        return found;
-    }
-    /// Answers so far.
-    std::size_t count() {
-        const std::lock_guard lock(mutex_);
-        return answers_.size();
-    }
-    coordination::reply ask(const std::string& server, coordination::request q) {
-        return wait_for(send(server, std::move(q)));
-    }
-
-private:
-    std::mutex mutex_;
-    std::condition_variable told_;
-    std::vector<store_message> answers_;
-    std::uint64_t last_ = 0;
-    std::unique_ptr<server_link> link_;  // ends first
+        : link_asker(std::in_place, std::move(seal), times) {}
 };
 
 coordination::request put_value(std::string key, std::string value) {
@@ -169,12 +134,6 @@ coordination::request list(std::string key) {
 }
 coordination::request poll(std::string key, std::uint64_t after) {
     return {.what = request_kind::poll, .revision = after, .keys = {.key = std::move(key)}};
-}
-
-void check_error(const coordination::reply& answer, store_errc error, const std::string& reason) {
-    CAPTURE(answer.reason, reason);
-    CHECK(answer.error == error);
-    CHECK(answer.reason.find(reason) != std::string::npos);
 }
 
 /// One end of a connection, in the hands of a test.
@@ -383,8 +342,8 @@ TEST_CASE("Clients, their requests and the bytes of these have limits") {
         first.ask(store.address(), {.what = request_kind::grant, .lease = 1, .ttl = 1h}).lease;
     const std::uint64_t waiting = first.send(store.address(), poll("a", now));
     first.send(store.address(), poll("b", now));
-    check_error(first.ask(store.address(), poll("c", now)), store_errc::unavailable,
-                "too many requests");
+    check_refusal(first.ask(store.address(), poll("c", now)), store_errc::unavailable,
+                  "too many requests");
     CHECK(first.ask(store.address(), {.what = request_kind::renew, .lease = lease}).error ==
           store_errc::none);
     // Who has not said who it is makes room, the others do not.
@@ -395,8 +354,8 @@ TEST_CASE("Clients, their requests and the bytes of these have limits") {
     raw_client third(store.address());
     third.wait_for_end();
     asker fourth({}, {.connect_timeout = 10min});
-    check_error(fourth.ask(store.address(), list("a")), store_errc::unavailable,
-                "too many clients");
+    check_refusal(fourth.ask(store.address(), list("a")), store_errc::unavailable,
+                  "too many clients");
     CHECK(second.ask(store.address(), put_value("a", "1")).error == store_errc::none);
     CHECK(first.wait_for(waiting).keys.size() == 1);
 }
@@ -406,8 +365,8 @@ TEST_CASE("A client with another key is denied, and one with the same is served"
     asker same(chosen_seal::with<numbered_seal>('a')), other(chosen_seal::with<numbered_seal>('b')),
         none;
     CHECK(same.ask(store.address(), list("key")).error == store_errc::none);
-    check_error(other.ask(store.address(), list("key")), store_errc::denied, "another key");
-    check_error(none.ask(store.address(), list("key")), store_errc::denied, "needs a key");
+    check_refusal(other.ask(store.address(), list("key")), store_errc::denied, "another key");
+    check_refusal(none.ask(store.address(), list("key")), store_errc::denied, "needs a key");
 }
 
 TEST_CASE("A link says what has become of questions that nobody answers") {
@@ -418,9 +377,9 @@ TEST_CASE("A link says what has become of questions that nobody answers") {
     const std::uint64_t asked = client.send(at, poll("key", now));
     REQUIRE(client.ask(at, list("key")).error == store_errc::none);
     store->close();
-    check_error(client.wait_for(asked), store_errc::no_answer, at);
-    check_error(client.ask(at, list("key")), store_errc::unavailable, "refused");
-    check_error(client.ask("no address", list("key")), store_errc::misconfigured, "host:port");
+    check_refusal(client.wait_for(asked), store_errc::no_answer, at);
+    check_refusal(client.ask(at, list("key")), store_errc::unavailable, "refused");
+    check_refusal(client.ask("no address", list("key")), store_errc::misconfigured, "host:port");
 }
 
 TEST_CASE("A link finds a server by the name of its machine") {
@@ -445,8 +404,8 @@ TEST_CASE("What no server sends ends the connection, and is no answer") {
             CHECK(std::ranges::count(server.read_frame().value(), std::byte{'\n'}) > 0);
             server.send_raw(bytes);
             const bool is_refusal = bytes.front() == std::byte{0};
-            check_error(client.wait_for(asked),
-                        is_refusal ? store_errc::denied : store_errc::misconfigured, at);
+            check_refusal(client.wait_for(asked),
+                          is_refusal ? store_errc::denied : store_errc::misconfigured, at);
         }
     }
     SECTION("after that") {
@@ -483,7 +442,7 @@ TEST_CASE("A link tells the port for nodes from the port for clients") {
     // On a busy machine the node may be too slow for the link to be sure.
     for (int tries = 0; tries < 10 && answer.error != store_errc::misconfigured; ++tries)
         answer = client.ask(store.node_address(), list("key"));
-    check_error(answer, store_errc::misconfigured, "another protocol");
+    check_refusal(answer, store_errc::misconfigured, "another protocol");
 }
 
 TEST_CASE("A program that the process starts inherits no socket") {
@@ -518,7 +477,7 @@ TEST_CASE("A link ends though its server is silent") {
         patient.send(at, list("key"));
     }
     asker client({}, {.connect_timeout = 100ms});
-    check_error(client.ask(at, list("key")), store_errc::unavailable, "timed out");
+    check_refusal(client.ask(at, list("key")), store_errc::unavailable, "timed out");
 }
 
 TEST_CASE("A question that no store takes is refused by the link") {
@@ -526,14 +485,14 @@ TEST_CASE("A question that no store takes is refused by the link") {
     asker client;
     const std::uint64_t now = client.ask(store.address(), put_value("first", "1")).revision;
     const std::uint64_t waiting = client.send(store.address(), poll("k", now));
-    check_error(client.ask(store.address(), put_value("k", std::string(2 << 20, 'x'))),
-                store_errc::too_large, "max_request_bytes");
-    check_error(client.ask(store.address(), put_value("k", std::string(5 << 20, 'x'))),
-                store_errc::too_large, "4 MiB");
+    check_refusal(client.ask(store.address(), put_value("k", std::string(2 << 20, 'x'))),
+                  store_errc::too_large, "max_request_bytes");
+    check_refusal(client.ask(store.address(), put_value("k", std::string(5 << 20, 'x'))),
+                  store_errc::too_large, "4 MiB");
     // These take few bytes on the wire, but more memory than a server decodes.
     coordination::request many = put_value("k", "");
     many.changes.then.resize(500'000);
-    check_error(client.ask(store.address(), std::move(many)), store_errc::too_large, "4 MiB");
+    check_refusal(client.ask(store.address(), std::move(many)), store_errc::too_large, "4 MiB");
     CHECK(client.ask(store.address(), put_value("k", "v")).error == store_errc::none);
     CHECK(client.wait_for(waiting).keys.size() == 1);
 }

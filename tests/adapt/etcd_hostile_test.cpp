@@ -22,6 +22,7 @@
 #include <coterie/coordination/transaction.hpp>
 
 #include "adapt/etcd_asker.hpp"
+#include "adapt/link_asker.hpp"
 #include "support/catch.hpp"
 #include "support/child_process.hpp"
 

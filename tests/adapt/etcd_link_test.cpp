@@ -22,6 +22,7 @@
 #include "adapt/etcd_asker.hpp"
 #include "adapt/etcd_proxy.hpp"
 #include "adapt/etcd_servers.hpp"
+#include "adapt/link_asker.hpp"
 #include "support/catch.hpp"
 #include "support/temporary_folder.hpp"
 

@@ -4,10 +4,7 @@
 // Sends single requests to a link to ZooKeeper, without the retries and marks of a client.
 
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
-#include <map>
-#include <mutex>
 #include <string>
 #include <utility>
 
@@ -15,38 +12,24 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
+#include "adapt/link_asker.hpp"
 #include "adapt/zookeeper_servers.hpp"
 #include "support/catch.hpp"
 
 namespace coterie::test {
 
-/// A link, and the responses that have come.
-class zookeeper_asker {
+class zookeeper_asker : public link_asker<adapt::zookeeper_link> {
 public:
     using reply = coordination::reply;
     using request = coordination::request;
 
-    explicit zookeeper_asker(adapt::zookeeper_options options) : link_(std::move(options)) {
-        link_.open([this](coordination::store_message&& m) {
-            const std::lock_guard lock(mutex_);
-            answers_[m.number] = std::move(m.answer);
-            wake_.notify_all();
-        });
-    }
+    explicit zookeeper_asker(adapt::zookeeper_options options)
+        : link_asker(std::in_place, std::move(options)) {}
     explicit zookeeper_asker(const zookeeper_servers& servers)
         : zookeeper_asker(adapt::zookeeper_options{.servers = servers.names()}) {}
 
-    std::uint64_t begin(request q) {
-        link_.send("", {.number = ++last_, .asked = std::move(q), .answer = {}});
-        return last_;
-    }
-    reply wait(std::uint64_t number) {
-        std::unique_lock lock(mutex_);
-        REQUIRE(wake_.wait_for(lock, std::chrono::minutes(1),
-                               [&] { return answers_.contains(number); }));
-        return answers_[number];
-    }
-    reply ask(request q) { return wait(begin(std::move(q))); }
+    std::uint64_t send(request q) { return link_asker::send("", std::move(q)); }
+    reply ask(request q) { return wait_for(send(std::move(q))); }
     reply commit(coordination::transaction t) {
         return ask({.what = request::commit, .changes = std::move(t)});
     }
@@ -80,13 +63,6 @@ public:
             all += (all.empty() ? "" : " ") + k.key + '=' + (k.exists() ? k.value : "?");
         return all;
     }
-
-private:
-    std::mutex mutex_;
-    std::condition_variable wake_;
-    std::map<std::uint64_t, reply> answers_;
-    std::uint64_t last_ = 0;
-    adapt::zookeeper_link link_;
 };
 
 }  // namespace coterie::test

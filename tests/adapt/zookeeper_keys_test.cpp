@@ -12,6 +12,7 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
+#include "adapt/link_asker.hpp"
 #include "adapt/zookeeper_asker.hpp"
 #include "adapt/zookeeper_nodes.hpp"
 #include "adapt/zookeeper_servers.hpp"
@@ -21,15 +22,10 @@ namespace coordination = coterie::coordination;
 namespace test = coterie::test;
 using namespace coterie::coordination;
 using asker = test::zookeeper_asker;
+using test::check_refusal;
 using names = std::vector<std::string>;
 
 namespace {
-
-void check_refusal(const reply& a, store_errc error, const std::string& reason) {
-    INFO(reason << " in " << a.reason.substr(0, 200));
-    CHECK(a.error == error);
-    CHECK(a.reason.contains(reason));
-}
 
 void check_containers(const test::zookeeper_servers& servers, test::zookeeper_nodes& other) {
     asker a(servers);
@@ -90,10 +86,9 @@ void check_foreign_names(const test::zookeeper_servers& servers, test::zookeeper
         const std::string key = "app/" + name;
         INFO(key);
         const std::uint64_t before = a.read({.key = key}).revision;
-        const auto wait =
-            a.begin({.what = request::poll, .revision = before, .keys = {.key = key}});
+        const auto wait = a.send({.what = request::poll, .revision = before, .keys = {.key = key}});
         other.create('/' + key, "1");
-        const reply found = a.wait(wait);
+        const reply found = a.wait_for(wait);
         REQUIRE(asker::text(found) == key + "=1");
         CHECK(a.list(all_below("app/")) == key + "=1");
         CHECK(a.list(all_below(key)) == key + "=1");
@@ -106,9 +101,9 @@ void check_foreign_names(const test::zookeeper_servers& servers, test::zookeeper
         const std::uint64_t changed = a.apply(put('/' + key, "3"));
         CHECK(other.get('/' + key) == "3");
         const auto removal =
-            a.begin({.what = request::poll, .revision = changed, .keys = all_below("app/")});
+            a.send({.what = request::poll, .revision = changed, .keys = all_below("app/")});
         a.apply(coordination::erase(key));
-        const reply gone = a.wait(removal);
+        const reply gone = a.wait_for(removal);
         CHECK((gone.is_whole && gone.keys.empty()));
     }
     other.create("/bare/folder", {});

@@ -103,11 +103,11 @@ TEST_CASE("ZooKeeper answers each question as every store does", "[concurrent]")
         CHECK(a.commit({.then = {put("l/x/below", "a")}}).error == store_errc::invalid);
         CHECK(b.list(all_below("l/")) == "l/x=b l/y=a");
         const std::uint64_t wait =
-            b.begin({.what = request::poll,
-                     .revision = b.commit({.then = {put("l/z", "b")}}).revision,
-                     .keys = all_below("l/")});
+            b.send({.what = request::poll,
+                    .revision = b.commit({.then = {put("l/z", "b")}}).revision,
+                    .keys = all_below("l/")});
         CHECK(a.ask({.what = request::revoke, .lease = lease}).error == store_errc::none);
-        CHECK(asker::text(b.wait(wait)) == "l/x=b l/z=b");
+        CHECK(asker::text(b.wait_for(wait)) == "l/x=b l/z=b");
         CHECK(a.ask({.what = request::renew, .lease = lease}).error == store_errc::no_lease);
         CHECK(a.ask({.what = request::revoke, .lease = lease}).error == store_errc::no_lease);
         CHECK(a.lease(8) != lease);
@@ -118,11 +118,11 @@ TEST_CASE("ZooKeeper answers each question as every store does", "[concurrent]")
         asker b(servers);
         std::uint64_t seen = b.ask({.what = request::list, .keys = {.key = "p/x"}}).revision;
         const auto poll = [&](key_range keys) {
-            return b.begin({.what = request::poll, .revision = seen, .keys = std::move(keys)});
+            return b.send({.what = request::poll, .revision = seen, .keys = std::move(keys)});
         };
         // A folder that comes before its keys may be told of as well.
         const auto hear = [&](std::uint64_t n, const key_range& keys, const std::string& news) {
-            for (reply r = b.wait(n);; r = b.wait(poll(keys))) {
+            for (reply r = b.wait_for(n);; r = b.wait_for(poll(keys))) {
                 REQUIRE(r.is_whole);
                 REQUIRE(r.revision > seen);
                 seen = r.revision;
@@ -156,14 +156,14 @@ TEST_CASE("ZooKeeper answers each question as every store does", "[concurrent]")
         asker a({.servers = servers.names(), .max_keys = 3});
         const std::uint64_t now = a.commit({.then = {put("w/a", "1")}}).revision;
         const std::uint64_t wait =
-            a.begin({.what = request::poll, .revision = now, .keys = all_below("w/")});
+            a.send({.what = request::poll, .revision = now, .keys = all_below("w/")});
         for (const std::string name : {"x", "y", "z"}) {
             a.commit({.then = {put("w" + name + "/a", name), put("w" + name + "/b", name)}});
             CHECK(a.list(all_below("w" + name + "/")) ==
                   "w" + name + "/a=" + name + " w" + name + "/b=" + name);
         }
         asker(servers).commit({.then = {put("w/b", "2")}});
-        CHECK(asker::text(a.wait(wait)) == "w/a=1 w/b=2");
+        CHECK(asker::text(a.wait_for(wait)) == "w/a=1 w/b=2");
         asker(servers).commit({.then = {put("w/c", "3"), put("w/d", "4")}});
         CHECK(a.ask({.what = request::list, .keys = all_below("w/")}).error ==
               store_errc::too_large);
@@ -193,10 +193,10 @@ TEST_CASE("ZooKeeper answers each question as every store does", "[concurrent]")
         INFO("a key may have the name of their folder");
         CHECK(a.commit({.then = {put("q", "key")}}).error == store_errc::none);
         const std::uint64_t wait =
-            b.begin({.what = request::poll, .revision = found.revision, .keys = {.key = "q/~a.1"}});
+            b.send({.what = request::poll, .revision = found.revision, .keys = {.key = "q/~a.1"}});
         CHECK(a.commit({.then = {coordination::erase("q/~a.1"), coordination::erase("q/r/~a.2")}})
                   .error == store_errc::none);
-        CHECK(b.wait(wait).keys.empty());
+        CHECK(b.wait_for(wait).keys.empty());
         CHECK(asker::text(before(b, "q/~b.1", second)).empty());
         CHECK(asker(servers)
                   .commit({.when = {{.key = "q/~a.1", .modified = first}}, .then = {put("t", "2")}})

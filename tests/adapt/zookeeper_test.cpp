@@ -5,7 +5,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <future>
 #include <memory>
 #include <string>
 #include <thread>
@@ -16,6 +15,7 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
+#include "adapt/zookeeper_asker.hpp"
 #include "adapt/zookeeper_nodes.hpp"
 #include "adapt/zookeeper_servers.hpp"
 #include "support/catch.hpp"
@@ -268,13 +268,9 @@ TEST_CASE("A new lease leaves the locks of the last one their time to stop", "[c
     if (!test::zookeeper_servers::are_installed()) return;
     const test::zookeeper_servers servers(1, {.config = "maxSessionTimeout=600000"});
     using coterie::coordination::request;
-    std::promise<coterie::coordination::reply> response;
-    adapt::zookeeper_link link({.servers = servers.names()});
-    link.open([&](auto&& m) { std::exchange(response, {}).set_value(m.answer); });
+    test::zookeeper_asker link(servers);
     const auto ask = [&](const request& q) {
-        auto next = response.get_future();
-        link.send("", {.number = 1, .asked = q});
-        const auto a = next.get();
+        const auto a = link.ask(q);
         REQUIRE(a.error == store_errc::none);
         return a;
     };
