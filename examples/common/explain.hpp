@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/id/layouts.hpp>
 #include <coterie/id/snowflake.hpp>

@@ -11,7 +11,7 @@
 #include <variant>
 #include <vector>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <tuple>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/core/printable.hpp>
 

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/clock.hpp>

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/adapt/coordinator.hpp>
 #include <coterie/coordination/lock.hpp>

@@ -10,7 +10,7 @@
 
 #include <unistd.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/adapt/coordinator.hpp>
 #include <coterie/coordination/client_event.hpp>

@@ -28,7 +28,7 @@
 #include <sys/prctl.h>
 #endif
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "common/text_input.hpp"
 #include "coordinate/process_tree.hpp"

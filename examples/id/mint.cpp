@@ -19,7 +19,7 @@
 
 #include <unistd.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/adapt/file_mark.hpp>
 #include <coterie/adapt/fmt.hpp>

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/id/bits128.hpp>
 #include <coterie/id/ulid.hpp>

@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/core/callback.hpp>
 #include <coterie/core/channel.hpp>

@@ -15,7 +15,6 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/core.h>
 #include <fmt/format.h>
 
 #include <coterie/core/clock.hpp>

@@ -5,7 +5,7 @@
 //   kv --name a --nodes a,b,c          and b, and c, each in a terminal of its own
 //   redis-cli set colour red
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <CLI/CLI.hpp>
 
 #include "common/program.hpp"

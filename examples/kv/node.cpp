@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <asio/error_code.hpp>
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>

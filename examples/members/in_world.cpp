@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/core/host.hpp>
 #include <coterie/sim/host.hpp>

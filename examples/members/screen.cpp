@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/printable.hpp>

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/core/printable.hpp>
 #include <coterie/membership/member_state.hpp>

@@ -13,7 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/core.h>
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
 #include <coterie/quorum/optimize.hpp>

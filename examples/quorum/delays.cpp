@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/quorum/delay.hpp>
 #include <coterie/quorum/measured.hpp>

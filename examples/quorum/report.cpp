@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <coterie/quorum/analysis.hpp>
 #include <nlohmann/json.hpp>
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/coordination/client.hpp>
 #include <coterie/coordination/fencing_token.hpp>

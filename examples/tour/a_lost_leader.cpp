@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/replicated.hpp>

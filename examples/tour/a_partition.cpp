@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <string>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/sim/parse_fault_script.hpp>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "common/cart.hpp"
 #include "tour/chapters.hpp"

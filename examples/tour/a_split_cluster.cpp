@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/core/host.hpp>
 #include <coterie/membership/cluster_view.hpp>

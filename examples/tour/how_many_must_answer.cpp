@@ -4,7 +4,7 @@
 #include <chrono>
 #include <string>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>

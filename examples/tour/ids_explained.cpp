@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/adapt/fmt.hpp>
 #include <coterie/id/layouts.hpp>

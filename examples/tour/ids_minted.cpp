@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <coterie/adapt/fmt.hpp>
 #include <coterie/core/clock.hpp>
