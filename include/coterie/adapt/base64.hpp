@@ -12,6 +12,8 @@
 #include <string>
 #include <string_view>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::adapt {
 
 namespace detail {

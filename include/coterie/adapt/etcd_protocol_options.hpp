@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <string>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::adapt {
 
 /// Options of the etcd client.

@@ -18,6 +18,8 @@
 #include <system_error>
 #include <utility>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::adapt {
 
 /// The name of a ZooKeeper node: a part of a key between two slashes.

@@ -8,6 +8,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::causality::detail {
 
 /// Whether some counter is less, and whether some counter is greater, than the other array's.

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::check::detail {
 
 /// Bytes of a vector, while it grows by some elements: then the old ones are there twice.

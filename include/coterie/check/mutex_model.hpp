@@ -9,6 +9,8 @@
 #include <cstdint>
 #include <string>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::check {
 
 /// The calls of a mutex.

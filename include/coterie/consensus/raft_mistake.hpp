@@ -6,6 +6,8 @@
 
 #include <cstdint>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::consensus {
 
 /// A mistake that tests can plant into Raft.

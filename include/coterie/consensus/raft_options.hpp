@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::consensus {
 
 /// The name of a node, its cluster, and the first voters.

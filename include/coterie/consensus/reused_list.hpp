@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::consensus {
 
 /// A list that keeps its elements' memory when it is emptied. Thread safety: none.

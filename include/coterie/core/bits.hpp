@@ -10,6 +10,8 @@
 #include <cstdint>
 #include <cstring>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::detail {
 
 /// Reads an unsigned integer stored in the given byte order from `sizeof(T)` bytes.

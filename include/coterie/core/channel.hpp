@@ -5,6 +5,8 @@
 
 #include <cstdint>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0 {
 
 /// The way in which a message travels.

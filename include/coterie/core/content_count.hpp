@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <utility>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::detail {
 
 /// A number that goes with a move.

@@ -13,6 +13,8 @@
 #include <expected>  // IWYU pragma: export
 #include <type_traits>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0 {
 
 /// An enum with a text for each value: `describe(e)` returns it.

@@ -6,6 +6,8 @@
 // It does not protect against an attacker. The std::hash of an id does not need it. This is the only header that
 // includes xxHash: it needs <xxhash.h> (0.8 or later) on the include path, and no library.
 
+#include <coterie/core/detail/platform.hpp>
+
 #ifndef XXH_INLINE_ALL
 #define XXH_INLINE_ALL
 #endif

@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <optional>  // std::hash
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0 {
 
 /// A type with a std::hash, whose equal values have equal hashes.

@@ -8,6 +8,8 @@
 
 #include <compare>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0 {
 
 /// An empty value, for templates that need a value. A regular type; its encoding has no bytes.

@@ -13,6 +13,8 @@
 
 #include <atomic>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::detail {
 
 /// A plain value with the functions of a std::atomic, for one owner.

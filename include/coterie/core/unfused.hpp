@@ -11,6 +11,8 @@
 
 #include <cstddef>
 
+#include <coterie/core/detail/platform.hpp>
+
 // Names a register for a value, so that the value has to be in it.
 #if defined(__SSE2_MATH__)
 #define COTERIE_ROUND(x) asm("" : "+x"(x))

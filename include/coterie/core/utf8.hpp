@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::detail {
 
 /// The first character of a text, and how many bytes it takes.

@@ -16,6 +16,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::crdt::detail {
 
 /// The number of dots in a block.

@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::crdt::detail {
 
 /// How many elements at the beginning have a property that no later one has. Complexity: logarithmic.

@@ -9,6 +9,8 @@
 #include <cstdint>
 #include <limits>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::crdt::detail {
 
 /// A sum of up to 2^64 counts, in two words.

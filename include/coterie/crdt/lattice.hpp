@@ -19,6 +19,8 @@
 
 #include <concepts>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::crdt {
 
 /// A replicated value: `merge` takes states in any order, and repetitions do no harm.

@@ -13,6 +13,8 @@
 
 #include <cstdint>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::crdt {
 
 /// The replicated value that an envelope holds.

@@ -5,6 +5,8 @@
 
 #include <cstdint>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::membership {
 
 /// The state that a node believes another one to be in. Of one incarnation, a later enumerator overrides an earlier

@@ -9,6 +9,8 @@
 #include <span>
 #include <utility>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::membership::detail {
 
 /// Bytes, up to `room` of them inside the object. A regular type.

@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::membership::detail {
 
 /// Row numbers, ordered by how often they were sent. Each is there once: newer news of a member replaces the old one.

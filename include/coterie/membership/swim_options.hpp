@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::membership {
 
 /// The order in which a node probes the others.

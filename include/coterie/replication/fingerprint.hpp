@@ -5,6 +5,8 @@
 
 #include <cstdint>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::replication {
 
 /// The number of items in a set, and the sum of their keyed hashes.

@@ -6,6 +6,8 @@
 
 #include <cstdint>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::replication {
 
 /// A likely mistake that the library's tests plant into `leader_follower`.

@@ -6,6 +6,8 @@
 
 #include <cstdint>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::replication {
 
 /// A known mistake that the library's tests plant into `replicated_map`.

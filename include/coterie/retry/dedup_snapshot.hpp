@@ -7,6 +7,8 @@
 #include <optional>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::retry {
 
 /// The content of a dedup window, as ages of keys.

@@ -5,6 +5,8 @@
 
 #include <cstdint>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::retry {
 
 /// The class of a failure. Your program says which status code belongs to which class.

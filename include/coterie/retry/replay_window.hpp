@@ -12,6 +12,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::retry {
 
 /// What a replay_window says of a number.

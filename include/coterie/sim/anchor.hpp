@@ -6,6 +6,8 @@
 
 #include <utility>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::sim::detail {
 
 class anchored_base;

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::sim::detail {
 
 /// Values by slot. A slot that was taken is the next to be given.

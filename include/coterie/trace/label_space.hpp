@@ -10,6 +10,8 @@
 #include <span>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::trace::detail {
 
 /// A place in a diagram; y grows downwards.

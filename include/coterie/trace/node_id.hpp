@@ -5,6 +5,8 @@
 
 #include <cstdint>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::trace {
 
 /// The number of a node, counted from 0 without gaps.

@@ -16,6 +16,8 @@
 #include <string_view>
 #include <system_error>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::adapt::detail {
 
 /// The two parts of an address.

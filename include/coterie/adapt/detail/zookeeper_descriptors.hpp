@@ -13,6 +13,8 @@
 #include <atomic>
 #include <string_view>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::adapt::detail {
 
 /// Returns the socket of a handle, or -1. The library's thread may replace it at any time.

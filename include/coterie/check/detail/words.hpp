@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::check::detail {
 
 constexpr bool is_digit(char c) noexcept { return c >= '0' && c <= '9'; }

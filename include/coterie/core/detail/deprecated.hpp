@@ -5,6 +5,8 @@
 //
 // A build that turns warnings into errors can define COTERIE_NO_DEPRECATION_WARNINGS until it has moved on.
 
+#include <coterie/core/detail/platform.hpp>
+
 #ifdef COTERIE_NO_DEPRECATION_WARNINGS
 #define COTERIE_DETAIL_DEPRECATED(advice)
 #define COTERIE_DETAIL_DEPRECATED_HEADER(successor)

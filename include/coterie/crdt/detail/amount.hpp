@@ -9,6 +9,8 @@
 #include <type_traits>
 #include <utility>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::crdt::detail {
 
 /// A number of any type, as its sign and its magnitude.

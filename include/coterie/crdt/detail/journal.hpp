@@ -7,6 +7,8 @@
 #include <optional>
 #include <utility>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::crdt::detail {
 
 /// What was done to a value.
