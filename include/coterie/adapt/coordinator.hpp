@@ -38,6 +38,7 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/id/lease.hpp>
@@ -224,7 +225,7 @@ private:
         last_reason().clear();
         return std::unexpected(error);
     }
-    static std::string& last_reason() {
+    COTERIE_DETAIL_PROCESS_WIDE static std::string& last_reason() {
         thread_local std::string text;
         return text;
     }

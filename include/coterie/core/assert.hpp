@@ -15,6 +15,8 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include <coterie/core/detail/platform.hpp>
+
 #ifndef COTERIE_ASSERT
 /// Checks a precondition, in every build mode. If it is broken, it calls the assert handler.
 #define COTERIE_ASSERT(...) \
@@ -55,7 +57,8 @@ inline void print_broken_precondition(const char* condition, const char* file, u
     std::fprintf(stderr, "%s:%u: precondition broken: %s\n", file, line, condition);
 }
 
-inline constinit assert_handler current_assert_handler = print_broken_precondition;
+COTERIE_DETAIL_PROCESS_WIDE inline constinit assert_handler current_assert_handler =
+    print_broken_precondition;
 
 [[noreturn]] inline void assert_failed(const char* condition, const char* file, unsigned line) {
     current_assert_handler(condition, file, line);

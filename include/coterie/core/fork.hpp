@@ -4,14 +4,16 @@
 // State that a child process must not inherit, such as the key of a random generator or the right to a worker id.
 // `fork_wiped<T>` keeps a T in its own memory. Every child of fork() finds zero bytes there. So "all zero" can mean
 // "start again". Linux wipes the memory in the kernel (MADV_WIPEONFORK, since 4.14), and a look costs nothing. On
-// other systems each look compares the process id. That misses one case: a descendant with the recycled id of its
-// ancestor.
+// other systems, and under an emulator, each look compares the process id. That misses one case: a descendant with the
+// recycled id of its ancestor.
 //
 // A cloned virtual machine or a restored snapshot is not a fork, and this does not notice it.
 
 #include <cstring>
 #include <type_traits>
 #include <utility>
+
+#include <coterie/core/detail/platform.hpp>
 
 #if __has_include(<sys/mman.h>) && !defined(__wasi__)
 #define COTERIE_DETAIL_CAN_FORK 1
@@ -111,8 +113,10 @@ T* fork_wiped<T, AskKernel>::acquire() noexcept {
         if (memory == MAP_FAILED) return nullptr;
         page_ = static_cast<page*>(memory);
         bool kernel_wipes = false;
-#ifdef MADV_WIPEONFORK
-        kernel_wipes = AskKernel && ::madvise(memory, sizeof(page), MADV_WIPEONFORK) == 0;
+#if COTERIE_DETAIL_LINUX && defined(MADV_WIPEONFORK)
+        // qemu-user accepts any advice and ignores it. A system that accepts an invalid one is not believed.
+        kernel_wipes = AskKernel && ::madvise(memory, sizeof(page), -1) != 0 &&
+                       ::madvise(memory, sizeof(page), MADV_WIPEONFORK) == 0;
 #endif
 #ifdef MADV_DONTDUMP
         ::madvise(memory, sizeof(page), MADV_DONTDUMP);  // keys stay out of core dumps, if possible

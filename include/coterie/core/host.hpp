@@ -32,6 +32,7 @@
 #include <coterie/core/callback_slot.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>  // IWYU pragma: export
 #include <coterie/core/host_traits.hpp>  // IWYU pragma: export
@@ -534,7 +535,7 @@ template <hostable_protocol P>
 hosted<P>* host::find(std::string_view protocol_name) const {
     detail::any_hosted* const found = find_any(protocol_name);
     if (found == nullptr) return nullptr;
-    COTERIE_ASSERT(found->type_ == &detail::protocol_tag<P>);
+    COTERIE_ASSERT(detail::is_tag_of<P>(*found->type_));
     return static_cast<hosted<P>*>(found);
 }
 

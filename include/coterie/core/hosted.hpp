@@ -18,6 +18,7 @@
 #include <coterie/core/callback_slot.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>
 #include <coterie/core/protocol.hpp>
@@ -49,7 +50,7 @@ public:
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
 
 protected:
-    any_hosted(host& on, std::string name, const void* type) noexcept
+    any_hosted(host& on, std::string name, const type_tag* type) noexcept
         : host_(&on), name_(std::move(name)), type_(type) {}
 
     host* host_;
@@ -69,13 +70,9 @@ private:
     /// Messages and events that wait for records.
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
 
-    const void* type_;
+    const type_tag* type_;
     std::optional<record_log_error> problem_;  // why the last write has failed
 };
-
-/// The same address for the same protocol.
-template <class P>
-inline constexpr char protocol_tag = 0;
 
 /// What this node wrote itself is not held to limits. 6e15778 had no host, so an old layout is that of ec43dc4.
 inline constexpr decode_limits own_limits{.max_bytes = ~std::size_t{0},
@@ -111,7 +108,7 @@ private:
     using codec_type = versioned_codec<message>;
 
     hosted(host& on, std::string name, P p)
-        : any_hosted(on, std::move(name), &detail::protocol_tag<P>), protocol_(std::move(p)) {}
+        : any_hosted(on, std::move(name), &detail::tag_of<P>), protocol_(std::move(p)) {}
 
     std::expected<void, host_error> recover(any_record_log& log);
     void wake() override;

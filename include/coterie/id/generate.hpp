@@ -17,6 +17,7 @@
 #include <expected>
 #include <span>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/error.hpp>
@@ -46,12 +47,17 @@ inline void reseed_this_thread() noexcept;
 
 namespace detail {
 
+struct thread_generators {
+    ulid_generator<> ulids;
+    uuid_v7_generator<> uuids;
+    os_entropy entropy;
+};
+
 /// What belongs to a thread. A destructor of another thread_local may run after this one's: it gets null.
-template <class T>
-T* of_this_thread() {
+COTERIE_DETAIL_PROCESS_WIDE inline thread_generators* of_this_thread() {
     struct owner {
-        T object;
-        T*& mine;
+        thread_generators object;
+        thread_generators*& mine;
         bool& is_over;
         ~owner() {
             mine = nullptr;
@@ -59,10 +65,10 @@ T* of_this_thread() {
         }
     };
     // Both need no destructor, and so can be looked at until the thread has ended.
-    thread_local T* mine = nullptr;
+    thread_local thread_generators* mine = nullptr;
     thread_local bool is_over = false;
     if (mine == nullptr && !is_over) [[unlikely]] {
-        thread_local owner o{T(), mine, is_over};
+        thread_local owner o{thread_generators(), mine, is_over};
         mine = &o.object;
     }
     return mine;
@@ -70,9 +76,9 @@ T* of_this_thread() {
 
 /// `call` with the thread's own T; at the very end of the thread, with a new one.
 template <class T, class Call>
-auto with_this_threads(Call&& call) {
-    if (T* const mine = of_this_thread<T>()) [[likely]]
-        return call(*mine);
+auto with_this_threads(T thread_generators::* which, Call&& call) {
+    if (thread_generators* const mine = of_this_thread()) [[likely]]
+        return call(mine->*which);
     T another;
     return call(another);
 }
@@ -97,22 +103,22 @@ inline std::expected<uuid, id_error> make_uuid_v4(os_entropy& entropy) noexcept 
 }  // namespace detail
 
 inline std::expected<ulid, id_error> generate_ulid() {
-    return detail::with_this_threads<ulid_generator<>>(detail::next_or_restart);
+    return detail::with_this_threads(&detail::thread_generators::ulids, detail::next_or_restart);
 }
 
 inline std::expected<uuid, id_error> generate_uuid_v7() {
-    return detail::with_this_threads<uuid_v7_generator<>>(detail::next_or_restart);
+    return detail::with_this_threads(&detail::thread_generators::uuids, detail::next_or_restart);
 }
 
 inline std::expected<uuid, id_error> generate_uuid_v4() {
-    return detail::with_this_threads<os_entropy>(detail::make_uuid_v4);
+    return detail::with_this_threads(&detail::thread_generators::entropy, detail::make_uuid_v4);
 }
 
 inline void reseed_this_thread() noexcept {
     const auto reseed = [](auto& source) { source.reseed(); };
-    detail::with_this_threads<ulid_generator<>>(reseed);
-    detail::with_this_threads<uuid_v7_generator<>>(reseed);
-    detail::with_this_threads<os_entropy>(reseed);
+    detail::with_this_threads(&detail::thread_generators::ulids, reseed);
+    detail::with_this_threads(&detail::thread_generators::uuids, reseed);
+    detail::with_this_threads(&detail::thread_generators::entropy, reseed);
 }
 
 }  // namespace coterie::inline v0::id

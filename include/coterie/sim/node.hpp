@@ -21,6 +21,7 @@
 
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/anchor.hpp>
@@ -208,7 +209,7 @@ class program {
 public:
     virtual ~program() = default;
     [[nodiscard]] virtual void* object() noexcept = 0;
-    [[nodiscard]] virtual const void* type() const noexcept = 0;
+    [[nodiscard]] virtual const coterie::detail::type_tag& type() const noexcept = 0;
 };
 
 }  // namespace detail

@@ -24,6 +24,7 @@
 #include <utility>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/sim/anchor.hpp>
 
 namespace coterie::inline v0::sim {
@@ -90,7 +91,7 @@ private:
 namespace detail {
 
 /// The exception of a task that has ended and that nobody awaits, until the end of the present event.
-struct unclaimed_exception {
+struct COTERIE_DETAIL_PROCESS_WIDE unclaimed_exception {
     static bool is_there() noexcept { return is_there_; }
     static void put(const std::exception_ptr& e) noexcept {
         if (std::exchange(is_there_, true)) return;

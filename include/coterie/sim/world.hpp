@@ -40,6 +40,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/nothing.hpp>
 #include <coterie/core/random.hpp>
@@ -259,10 +260,6 @@ protected:
     ~any_network() = default;
 };
 
-/// The same address for the same type.
-template <class T>
-inline constexpr char type_tag = 0;
-
 template <class Object>
 class program_of final : public program {
 public:
@@ -270,7 +267,9 @@ public:
     explicit program_of(Arguments&&... arguments)
         : object_(std::forward<Arguments>(arguments)...) {}
     [[nodiscard]] void* object() noexcept override { return &object_; }
-    [[nodiscard]] const void* type() const noexcept override { return &type_tag<Object>; }
+    [[nodiscard]] const coterie::detail::type_tag& type() const noexcept override {
+        return coterie::detail::tag_of<Object>;
+    }
 
 private:
     Object object_;
@@ -346,7 +345,7 @@ template <class T>
 T* world::program(trace::node_id id) {
     detail::program* const p = at(id).program_;
     if (p == nullptr) return nullptr;
-    COTERIE_ASSERT(p->type() == &detail::type_tag<T>);
+    COTERIE_ASSERT(coterie::detail::is_tag_of<T>(p->type()));
     return static_cast<T*>(p->object());
 }
 

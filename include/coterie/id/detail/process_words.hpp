@@ -9,11 +9,14 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <type_traits>
 
 #include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/platform.hpp>
+#include <coterie/core/detail/type_tag.hpp>
 #include <coterie/id/layout.hpp>
 
 namespace coterie::inline v0::id::detail {
@@ -23,12 +26,35 @@ template <class Clock, class C = std::remove_cvref_t<Clock>>
 concept machine_clock = std::is_same_v<C, system_clock> || std::is_same_v<C, coarse_clock> ||
                         std::is_same_v<C, std::chrono::system_clock>;
 
+/// A number that stands for a layout in every shared object, also where its type is hidden.
+template <class Layout>
+consteval std::uint64_t layout_number() {
+    std::uint64_t number = 0;
+    const auto add = [&](auto x) {
+        number = coterie::detail::mix64(number + 1 + static_cast<std::uint64_t>(x));
+    };
+    for (const char* c = coterie::detail::text_with_name_of<Layout>(); *c != 0; ++c) add(*c);
+    // Types in unnamed namespaces may have the same name.
+    add(unit_ms<Layout>);
+    add(Layout::epoch.time_since_epoch().count());
+    for (const auto& f : Layout::fields) {
+        add(f.bits);
+        add(f.role);
+    }
+    return number;
+}
+
+template <std::uint64_t Number, std::size_t Size>
+COTERIE_DETAIL_PROCESS_WIDE inline constinit std::atomic<std::uint64_t> process_words[Size]{};
+
 /// Returns the word of a worker. With more than 16 node bits, two workers may share one. Their ids still differ.
 template <class Layout>
 std::atomic<std::uint64_t>& process_word(std::uint64_t worker) noexcept {
     constexpr unsigned bits = role_bits<Layout>(field_role::node);
-    constexpr std::uint64_t size = bits < 13 ? ones(bits + 3) + 1 : 65'536;
-    static constinit std::atomic<std::uint64_t> words[size]{};
+    constexpr std::size_t size = bits < 13 ? std::size_t{8} << bits : 65'536;
+    // Two compilers spell a name differently. If one program has code of both, the linker merges this pointer.
+    static constinit std::atomic<std::uint64_t>* words =
+        process_words<layout_number<Layout>(), size>;
     // An odd factor gives each worker its own word. A factor above 8 puts neighbours into different cache lines.
     return words[(bits <= 16 ? worker * 9 : coterie::detail::mix64(worker)) % size];
 }
