@@ -180,6 +180,9 @@ constexpr std::string hybrid_timestamp::to_string() const { return coterie::to_s
 /// \copydoc coterie::causality::hybrid_timestamp::hash
 template <>
 struct std::hash<coterie::causality::hybrid_timestamp> {
+    static constexpr std::uint64_t wide(coterie::causality::hybrid_timestamp x) noexcept {
+        return coterie::detail::mix64(x.word());
+    }
     constexpr std::size_t operator()(const coterie::causality::hybrid_timestamp& x) const noexcept {
         return x.hash();
     }

@@ -64,8 +64,11 @@ struct replica_id {
 
 template <>
 struct std::hash<coterie::causality::replica_id> {
+    static constexpr std::uint64_t wide(const coterie::causality::replica_id& r) noexcept {
+        return coterie::detail::mix64(r.id +
+                                      coterie::detail::mix64(r.incarnation + 0x9E3779B97F4A7C15U));
+    }
     constexpr std::size_t operator()(const coterie::causality::replica_id& r) const noexcept {
-        return static_cast<std::size_t>(coterie::detail::mix64(
-            r.id + coterie::detail::mix64(r.incarnation + 0x9E3779B97F4A7C15U)));
+        return static_cast<std::size_t>(wide(r));
     }
 };

@@ -28,6 +28,7 @@
 #include <utility>
 
 #include <coterie/core/bits.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/hashable.hpp>
 #include <coterie/core/os_entropy.hpp>
@@ -48,7 +49,7 @@ struct hash_key {
 /// If the system has no secure bytes (early in its boot), the key is made of the time and of addresses. Most strangers
 /// cannot guess that one, but it is no secret.
 /// Complexity: a comparison and a load, after the first call. Thread safety: any number of threads.
-[[nodiscard]] const hash_key& process_hash_key() noexcept;
+[[nodiscard]] COTERIE_DETAIL_PROCESS_WIDE const hash_key& process_hash_key() noexcept;
 
 /// Returns the default key of hash tables: that of the process, or of a `hash_key_scope`.
 [[nodiscard]] const hash_key& default_hash_key() noexcept;
@@ -71,10 +72,10 @@ private:
 
 /// Returns the hash of some values, in their order, with a secret key.
 ///
-/// Equal values have equal hashes with the same key, on one machine. Integers, enums and values of up to 32 fixed
-/// bytes (ids, by their `bytes()`) are multiplied by both halves of the key. Texts and longer bytes go through
-/// SipHash-1-3. Pairs, tuples, optionals, variants and ordered containers are hashed by their parts. Other types are
-/// hashed by their member `hash(key)`, or else by std::hash.
+/// Equal values have equal hashes with the same key. Integers, enums and values of up to 32 fixed bytes (ids, by their
+/// `bytes()`) are multiplied by both halves of the key. Texts and longer bytes go through SipHash-1-3. Pairs, tuples,
+/// optionals, variants and ordered containers are hashed by their parts. Other types are hashed by their member
+/// `hash(key)`, or else by std::hash. Only that last way differs between platforms.
 /// Returns: 64 bits, each of which depends on the key. Complexity: linear in the size of the values. Thread safety:
 /// any.
 template <class... T>
@@ -87,8 +88,12 @@ namespace detail {
 template <class T>
 inline constexpr bool hashes_fast = false;
 
-template <class T>
+/// Whether `hash_of` takes a T; with `Portable`, whether it does so without std::hash.
+template <class T, bool Portable = false>
 [[nodiscard]] constexpr bool has_keyed_hash();
+
+template <class T>
+concept has_portable_hash = has_keyed_hash<T, true>();
 
 }  // namespace detail
 
@@ -247,23 +252,37 @@ concept hashed_as_range = has_plain_traits<T> && requires(const T& x) {
     x.begin() != x.end();
 } && !requires(const T& x) { x.hash_function(); };
 
+/// A type of this library, whose std::hash has all 64 bits on every platform as `wide`.
 template <class T>
+concept hashed_wide = requires(const T& x) {
+    { std::hash<T>::wide(x) } -> std::same_as<std::uint64_t>;
+};
+
+template <class Variant>
+inline constexpr bool has_portable_alternatives = false;
+template <template <class...> class Variant, class... T>
+inline constexpr bool has_portable_alternatives<Variant<T...>> = (has_portable_hash<T> && ...);
+
+template <class T, bool Portable>
 constexpr bool has_keyed_hash() {
     if constexpr (hashed_as_word<T> || hashes_itself<T> || hashed_by_its_bytes<T> ||
-                  hashed_as_bytes<T> || hashed_as_variant<T>) {
+                  hashed_as_bytes<T> || (hashed_as_variant<T> && !Portable)) {
         return true;
     } else if constexpr (hashed_as_range<T>) {
-        return has_keyed_hash<typename T::value_type>();
+        return has_keyed_hash<typename T::value_type, Portable>();
     } else if constexpr (hashed_as_tuple<T>) {
         return []<std::size_t... I>(std::index_sequence<I...>) {
             using std::get;
-            return (has_keyed_hash<std::remove_cvref_t<decltype(get<I>(std::declval<T&>()))>>() &&
+            return (has_keyed_hash<std::remove_cvref_t<decltype(get<I>(std::declval<T&>()))>,
+                                   Portable>() &&
                     ...);
         }(std::make_index_sequence<std::tuple_size<T>::value>());
     } else if constexpr (hashed_as_optional<T>) {
-        return has_keyed_hash<std::remove_cvref_t<decltype(*std::declval<const T&>())>>();
+        return has_keyed_hash<std::remove_cvref_t<decltype(*std::declval<const T&>())>, Portable>();
+    } else if constexpr (hashed_as_variant<T>) {
+        return has_portable_alternatives<std::remove_cv_t<T>>;
     } else {
-        return hashable<T>;
+        return Portable ? hashed_wide<T> : hashable<T>;
     }
 }
 
@@ -279,7 +298,12 @@ inline constexpr bool hashes_fast<T> = true;
 
 template <class T>
 constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
-    if constexpr (hashed_as_word<T>) {
+    if constexpr (hashed_as_word<T> && std::is_enum_v<T>) {
+        absorb(h, key, static_cast<std::underlying_type_t<T>>(x));
+    } else if constexpr (std::same_as<T, char>) {
+        // It has a sign on some processors only. Stored tokens are those of x86-64, where it has one.
+        absorb(h, key, static_cast<signed char>(x));
+    } else if constexpr (hashed_as_word<T>) {
         h.absorb(static_cast<std::uint64_t>(x));
     } else if constexpr (hashes_itself<T>) {
         h.absorb(x.hash(key));
@@ -288,7 +312,7 @@ constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
     } else if constexpr (hashed_as_words<T>) {
         for (std::size_t i = 0; i < x.size(); i += 8)
             h.absorb(
-                load<std::uint64_t, std::endian::native>(std::as_bytes(std::span(x)).data() + i));
+                load<std::uint64_t, std::endian::little>(std::as_bytes(std::span(x)).data() + i));
     } else if constexpr (hashed_as_bytes<T>) {
         h.absorb(siphash<1, 3>(key, std::as_bytes(std::span(x.data(), x.size()))));
     } else if constexpr (hashed_as_range<T>) {
@@ -305,13 +329,15 @@ constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
     } else if constexpr (hashed_as_variant<T>) {
         h.absorb(x.index());
         if (!x.valueless_by_exception()) visit([&](const auto& y) { absorb(h, key, y); }, x);
+    } else if constexpr (hashed_wide<T>) {
+        h.absorb(std::hash<T>::wide(x));
     } else {
         h.absorb(std::hash<T>()(x));
     }
 }
 
 /// The key of the scope that this thread is in; null: of none.
-inline constinit thread_local const hash_key* scoped_hash_key = nullptr;
+COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local const hash_key* scoped_hash_key = nullptr;
 
 /// A key from a source, or from the time and from addresses where it gives none.
 template <entropy_source Source>
@@ -321,8 +347,13 @@ template <entropy_source Source>
         return {load<std::uint64_t, std::endian::little>(bytes),
                 load<std::uint64_t, std::endian::little>(bytes + 8)};
     }
+#ifdef _WIN32
+    // The C library that MinGW uses has no timespec_get.
+    const ::timespec now{.tv_sec = std::time(nullptr), .tv_nsec = std::clock()};
+#else
     std::timespec now{};
     (void)std::timespec_get(&now, TIME_UTC);
+#endif
     static constexpr char in_the_program = 0;
     const auto word = [](const auto x) { return mix64(static_cast<std::uint64_t>(x)); };
     return {word(now.tv_nsec) ^ word(std::bit_cast<std::uintptr_t>(&now)),

@@ -191,7 +191,7 @@ public:
 
     /// Returns the value of std::hash.
     [[nodiscard]] constexpr std::size_t hash() const noexcept {
-        return static_cast<std::size_t>(detail::mix64(value_ + 0x9E3779B97F4A7C15U));
+        return static_cast<std::size_t>(std::hash<snowflake>::wide(*this));
     }
 
     friend constexpr auto operator<=>(const snowflake&, const snowflake&) = default;
@@ -344,6 +344,9 @@ constexpr char* snowflake<Layout>::to_chars(std::span<char, max_text_size> out) 
 
 template <class Layout>
 struct std::hash<coterie::id::snowflake<Layout>> {
+    static constexpr std::uint64_t wide(coterie::id::snowflake<Layout> x) noexcept {
+        return coterie::detail::mix64(x.value() + 0x9E3779B97F4A7C15U);
+    }
     constexpr std::size_t operator()(const coterie::id::snowflake<Layout>& x) const noexcept {
         return x.hash();
     }

@@ -10,6 +10,7 @@
 
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/protocol.hpp>
+#include <coterie/replication/detail/key_hash.hpp>
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
@@ -22,11 +23,10 @@ struct store_identity {
     std::string name;  ///< the name of the node in the ring
     /// A number that tells the starts of this node apart; 0: that of the host, or a random one.
     std::uint64_t boot = 0;
-    /// Returns the hash of a key, which is its place on the ring. It must be the same on all nodes. The default works
-    /// for texts, numbers and ids, and for types made of them (core/hash_key.hpp).
-    std::uint64_t (*token_of)(const Key& key) = [](const Key& key) {
-        return hash_of(hash_key{}, key);
-    };
+    /// Returns the hash of a key, which is its place on the ring. It must be the same on all nodes. The default is
+    /// the same on all platforms. It takes strings, integers, ids, containers of these, and types with a member
+    /// `hash(key)` (core/hash_key.hpp).
+    std::uint64_t (*token_of)(const Key& key) = detail::default_token<Key>;
     /// A secret that is the same on all nodes. Keep it from clients: they could make different values that look equal.
     hash_key secret{};
 };

@@ -18,6 +18,7 @@
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/replication/detail/key_hash.hpp>
 #include <coterie/replication/detail/payload.hpp>
 #include <coterie/replication/value.hpp>
 
@@ -147,7 +148,7 @@ template <class Key, replicated_value Value>
 [[nodiscard]] std::uint64_t fingerprint_of(const hash_key& secret, const Key& key,
                                            const Value& value) {
     const std::uint64_t print = value.fingerprint(secret);
-    return print == 0 ? 0 : hash_of(secret, key, print);
+    return print == 0 ? 0 : detail::hash_with_key(secret, key, print);
 }
 
 /// Carries out an operation on a store. `secret` is that of the cluster. Complexity: a scan is linear in `limit`; the
