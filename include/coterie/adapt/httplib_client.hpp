@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// A client of cpp-httplib that a server cannot crash. Up to version 0.18 the library reads lines of any length, and
-// checks the first line by a recursive regular expression. A line of 100,000 characters overflows the stack. So this
-// client reads through a stream that ends if a header is too long. Later versions of the library have a limit of their
-// own.
+// A client of cpp-httplib that a server cannot crash. The library checks the first line of a response by a recursive
+// regular expression, and a long line overflows the stack. So this client reads through a stream that ends if a header
+// is too long.
+//
+// From version 0.16 on, the library's client for TLS is final, and reads by itself. Only a server with a trusted
+// certificate can send it a line.
 
 #include <httplib.h>
 #include <sys/poll.h>
@@ -14,11 +16,17 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <climits>
 #include <cstddef>
+#include <ctime>
 #include <functional>
 #include <string>
 #include <string_view>
+#include <type_traits>
+#include <utility>
+
+#include <coterie/core/detail/platform.hpp>
 
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
 #include <openssl/err.h>
@@ -33,29 +41,26 @@ struct httplib_findings {
     bool is_other_protocol = false;  ///< the first bytes of a response were not those of HTTP
 };
 
-#ifdef CPPHTTPLIB_MAX_LINE_LENGTH
+// The virtual functions differ between versions of the library. These classes have those of all, so none says override.
+// NOLINTBEGIN(modernize-use-override)
 
-template <class Base>
-class httplib_client final : public Base, public httplib_findings {
-public:
-    using Base::Base;
-};
-
-#else
-
-/// A connection that has been made, with TLS or without.
+/// A connection that has been made, with TLS or without. Who writes to it holds back SIGPIPE.
 class httplib_stream final : public httplib::Stream {
 public:
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
-    httplib_stream(int socket, SSL* secure) : socket_(socket), secure_(secure) {}
+    httplib_stream(int socket, void* secure)
+        : socket_(socket), secure_(static_cast<SSL*>(secure)) {}
 #else
     httplib_stream(int socket, const void*) : socket_(socket) {}
 #endif
 
-    [[nodiscard]] bool is_readable() const override { return true; }
-    [[nodiscard]] bool is_writable() const override { return true; }
+    [[nodiscard]] bool is_readable() const { return true; }
+    [[nodiscard]] bool is_writable() const { return true; }
+    [[nodiscard]] bool wait_readable() const { return true; }
+    [[nodiscard]] bool wait_writable() const { return true; }
+    [[nodiscard]] std::time_t duration() const { return 0; }
     /// The library reads lines byte by byte, and all else in larger parts.
-    ssize_t read(char* into, std::size_t size) override {
+    ssize_t read(char* into, std::size_t size) {
         line_bytes_ = size == 1 ? line_bytes_ + 1 : 0;
         if (line_bytes_ > max_header_bytes) return -1;
         if (at_ == end_) {
@@ -71,11 +76,11 @@ public:
         at_ += count;
         return static_cast<ssize_t>(count);
     }
-    ssize_t write(const char* data, std::size_t size) override;
+    ssize_t write(const char* data, std::size_t size);
 
-    void get_remote_ip_and_port(std::string& /*ip*/, int& /*port*/) const override {}
-    void get_local_ip_and_port(std::string& /*ip*/, int& /*port*/) const override {}
-    [[nodiscard]] socket_t socket() const override { return socket_; }
+    void get_remote_ip_and_port(std::string& /*ip*/, int& /*port*/) const {}
+    void get_local_ip_and_port(std::string& /*ip*/, int& /*port*/) const {}
+    [[nodiscard]] socket_t socket() const { return socket_; }
     [[nodiscard]] bool is_other_protocol() const { return !http.starts_with(first_bytes_); }
 
 private:
@@ -137,7 +142,7 @@ inline ssize_t httplib_stream::write(const char* data, std::size_t size) {
     }
 #endif
     ssize_t put = 0;
-    do put = ::send(socket_, data, size, MSG_NOSIGNAL);
+    do put = ::send(socket_, data, size, 0);
     while (put < 0 && (errno == EINTR || (errno == EAGAIN && waits_for(POLLOUT))));
     return put;
 }
@@ -151,7 +156,12 @@ public:
 private:
     using connection = typename Base::Socket;
 
-    bool process_socket(const connection& c, std::function<bool(httplib::Stream&)> use) override {
+    bool process_socket(const connection& c, std::chrono::steady_clock::time_point /*start*/,
+                        std::function<bool(httplib::Stream&)> use) {
+        return process_socket(c, std::move(use));
+    }
+    // NOLINTNEXTLINE(performance-unnecessary-value-param): The library declares it so.
+    bool process_socket(const connection& c, std::function<bool(httplib::Stream&)> use) {
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
         httplib_stream s(c.sock, c.ssl);
 #else
@@ -163,6 +173,12 @@ private:
     }
 };
 
+// NOLINTEND(modernize-use-override)
+
+#ifdef CPPHTTPLIB_OPENSSL_SUPPORT
+using httplib_tls_client =
+    std::conditional_t<std::is_final_v<httplib::SSLClient>, httplib::SSLClient,
+                       httplib_client<httplib::SSLClient>>;
 #endif
 
 }  // namespace coterie::inline v0::adapt::detail

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// HTTP and HTTPS by cpp-httplib, as `http_transport` asks. Compile and link with the flags of `pkg-config cpp-httplib`,
-// as coterie::etcd does. Otherwise, if the library was built apart from its header, the program overwrites memory.
+// HTTP and HTTPS by cpp-httplib, as `http_transport` asks. Compile and link with the flags of `pkg-config cpp-httplib`
+// or of its CMake target, as coterie::etcd does. Otherwise, if the library was built apart from its header, the program
+// overwrites memory.
 
 #include <fcntl.h>
 #include <httplib.h>
@@ -108,13 +109,12 @@ private:
         last_.is_misconfigured = true;
         return fail(http_kind::unreachable, std::move(reason));
     }
-    http_kind diagnose(httplib::Error error);
+    http_kind diagnose(const httplib::Result& result);
     [[nodiscard]] bool wants_other_scheme();
 
     detail::http_address at_;
     std::string authorities_;
     std::unique_ptr<httplib::ClientImpl> client_;
-    const detail::httplib_findings* findings_ = nullptr;  // of client_
     http_message last_;
     bool has_answered_ = false;
     std::atomic<bool> is_stopped_ = false;
@@ -132,7 +132,6 @@ inline httplib_transport::httplib_transport(const std::string& server,
     : at_(detail::http_address::parse(server)), authorities_(security.authorities) {
     const auto take = [this](auto client) {
         prepare(*client);
-        findings_ = client.get();
         client_ = std::move(client);
     };
     if (at_.host.empty()) {
@@ -142,14 +141,19 @@ inline httplib_transport::httplib_transport(const std::string& server,
     } else {
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
         detail::clear_tls_errors();
-        auto secure = std::make_unique<detail::httplib_client<httplib::SSLClient>>(
+        auto secure = std::make_unique<detail::httplib_tls_client>(
             at_.host, at_.port, security.certificate, security.key);
+        detail::record_tls_alerts(*secure);
         if (!authorities_.empty()) secure->set_ca_cert_path(authorities_);
-        if (secure->is_valid())
+        if (secure->is_valid()) {
             take(std::move(secure));
-        else
-            refuse("cannot use the certificate " + security.certificate + " with the key " +
-                   security.key + ": " + detail::take_tls_error().text);
+            return;
+        }
+        std::string why = detail::take_tls_error().text;
+        // Newer versions of the library drop this reason.
+        if (why == detail::tls_error().text) why = "an unreadable file, or a key mismatch";
+        refuse("cannot use the certificate " + security.certificate + " with the key " +
+               security.key + ": " + why);
 #else
         refuse("cpp-httplib was built without OpenSSL");
 #endif
@@ -166,6 +170,7 @@ void httplib_transport::prepare(Client& client) {
     client.set_socket_options([this](int socket) {
         // Some versions of the library set the flag later, or not at all.
         ::fcntl(socket, F_SETFD, FD_CLOEXEC);
+        detail::never_signal_broken_pipe(socket);
         know(socket);
     });
 }
@@ -196,22 +201,22 @@ inline http_kind httplib_transport::post(const http_message& request,
     if (result) last_.status = result->status;
     has_answered_ = has_answered_ || last_.status != 0;
     // The library does not understand the trailers after etcd's errors. Their text has come by then.
-    return result || has_text ? http_kind::answer : diagnose(result.error());
+    return result || has_text ? http_kind::answer : diagnose(result);
 }
 
 /// A server that refuses the handshake, or speaks another protocol, has not read the request.
-inline http_kind httplib_transport::diagnose(httplib::Error error) {
+inline http_kind httplib_transport::diagnose(const httplib::Result& result) {
     using httplib::Error;
-    const detail::tls_error tls = detail::take_tls_error();
+    const Error error = result.error();
+    const detail::tls_error tls = detail::take_tls_error(detail::tls_code_of(result));
     if (error == Error::Connection || error == Error::ConnectionTimeout)
         return fail(http_kind::unreachable, "cannot connect");
     if (error == Error::SSLLoadingCerts)
         return refuse("cannot read the certificate authorities " + authorities_ + ": " + tls.text);
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
-    if (error == Error::SSLServerVerification)
+    if (detail::is_untrusted(error))
         return refuse("the server's certificate is not trusted: " +
-                      detail::tls_verdict(
-                          static_cast<httplib::SSLClient&>(*client_).get_openssl_verify_result()));
+                      detail::tls_verdict(static_cast<httplib::SSLClient&>(*client_), result));
 #endif
     if (!has_answered_ && !is_stopped_) {
         if (tls.is_refusal)
@@ -220,7 +225,9 @@ inline http_kind httplib_transport::diagnose(httplib::Error error) {
         if ((!at_.is_secure || error == Error::SSLConnection) && wants_other_scheme())
             return refuse(at_.is_secure ? "the server does not use TLS: expected http://"
                                         : "the server uses TLS: expected https://");
-        if (findings_->is_other_protocol) return refuse("the server does not speak HTTP");
+        const auto* const findings = dynamic_cast<const detail::httplib_findings*>(client_.get());
+        if (findings != nullptr && findings->is_other_protocol)
+            return refuse("the server does not speak HTTP");
     }
     if (error == Error::SSLConnection)
         return fail(http_kind::unreachable, "the TLS handshake has failed: " + tls.text);
@@ -245,11 +252,12 @@ inline bool httplib_transport::wants_other_scheme() {
         return status != 0 && status != 400;  // servers with TLS may respond to plain HTTP with 400
     }
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
-    detail::httplib_client<httplib::SSLClient> secure(at_.host, at_.port);
+    detail::httplib_tls_client secure(at_.host, at_.port);
     prepare(secure);
+    detail::record_tls_alerts(secure);
     const httplib::Result result = secure.Head("/version");
-    return result || result.error() == httplib::Error::SSLServerVerification ||
-           detail::take_tls_error().is_refusal;
+    return result || detail::is_untrusted(result.error()) ||
+           detail::take_tls_error(detail::tls_code_of(result)).is_refusal;
 #else
     return false;
 #endif

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Why OpenSSL has failed on this thread. cpp-httplib does not tell, but it leaves OpenSSL's queue of errors as it is.
+// Why OpenSSL has failed on this thread. Older versions of cpp-httplib leave the reason in OpenSSL's queue of errors.
+// Newer ones take it from there, and return it with the result.
 
 #include <string>
+
+#include <coterie/core/detail/platform.hpp>
 
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
 #include <openssl/err.h>
@@ -22,32 +25,79 @@ struct tls_error {
 
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
 
-inline void clear_tls_errors() { ERR_clear_error(); }
+/// The last alert that a peer has sent to this thread, or 0.
+COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local int tls_alert = 0;
 
-/// Returns the first error, which is the cause of the others, and empties the queue.
-inline tls_error take_tls_error() {
-    const unsigned long code = ERR_get_error();
+/// Records the alerts that a client gets. With TLS 1.3 a refusal comes after the handshake, and newer versions of the
+/// library drop its error.
+template <class Client>
+void record_tls_alerts(Client& client) {
+    void* context = nullptr;
+    if constexpr (requires { client.tls_context(); })
+        context = client.tls_context();
+    else
+        context = client.ssl_context();
+    if (context == nullptr) return;
+    SSL_CTX_set_info_callback(static_cast<SSL_CTX*>(context), [](const SSL*, int where, int what) {
+        if (where == SSL_CB_READ_ALERT) tls_alert = what & 0xFF;
+    });
+}
+
+inline void clear_tls_errors() {
     ERR_clear_error();
-    const int reason = ERR_GET_REASON(code);
-    if (ERR_GET_LIB(code) == ERR_LIB_SYS) return {.text = std::generic_category().message(reason)};
-    const char* const text = ERR_reason_error_string(code);
-    if (text == nullptr) return {};
-    const int alert = ERR_GET_LIB(code) == ERR_LIB_SSL ? reason - SSL_AD_REASON_OFFSET : 0;
+    tls_alert = 0;
+}
+
+/// Returns the first error, which is the cause of the others, and empties the queue. `taken` has left it already.
+inline tls_error take_tls_error(unsigned long taken = 0) {
+    const int alert = tls_alert;
+    const unsigned long code = taken != 0 ? taken : ERR_get_error();
+    clear_tls_errors();
     // The alerts from "handshake failure" on are about the handshake. The earlier ones are about damaged records.
-    return {.text = text,
-            .is_refusal = alert >= SSL_AD_HANDSHAKE_FAILURE && alert != SSL_AD_INTERNAL_ERROR};
+    const bool is_refusal = alert >= SSL_AD_HANDSHAKE_FAILURE && alert != SSL_AD_INTERNAL_ERROR;
+    if (ERR_GET_LIB(code) == ERR_LIB_SYS)
+        return {std::generic_category().message(ERR_GET_REASON(code)), is_refusal};
+    if (const char* const text = ERR_reason_error_string(code)) return {text, is_refusal};
+    return is_refusal ? tls_error{SSL_alert_desc_string_long(alert), true} : tls_error{};
 }
 
 /// Returns why a certificate was not accepted. With a valid chain, it was made for another host.
-inline std::string tls_verdict(long result) {
-    return result == 0 ? "it is for another host" : X509_verify_cert_error_string(result);
+template <class Client, class Result>
+std::string tls_verdict(const Client& client, const Result& failed) {
+    long result = 0;
+    if constexpr (requires { failed.ssl_backend_error(); })
+        result = static_cast<long>(failed.ssl_backend_error());
+    else
+        result = client.get_openssl_verify_result();
+    return result == 0 || result == X509_V_ERR_HOSTNAME_MISMATCH
+               ? "it is for another host"
+               : X509_verify_cert_error_string(result);
 }
 
 #else
 
 inline void clear_tls_errors() {}
-inline tls_error take_tls_error() { return {}; }
+inline tls_error take_tls_error(unsigned long /*taken*/ = 0) { return {}; }
 
 #endif
+
+/// Returns the code that the library has put into a result, or 0.
+template <class Result>
+unsigned long tls_code_of(const Result& result) {
+    if constexpr (requires { result.ssl_backend_error(); })
+        return static_cast<unsigned long>(result.ssl_backend_error());
+    else if constexpr (requires { result.ssl_openssl_error(); })
+        return result.ssl_openssl_error();
+    else
+        return 0;
+}
+
+/// Whether the client has refused the server's certificate. Newer versions name a wrong host apart.
+template <class Error>
+bool is_untrusted(Error error) {
+    if constexpr (requires { Error::SSLServerHostnameVerification; })
+        if (error == Error::SSLServerHostnameVerification) return true;
+    return error == Error::SSLServerVerification;
+}
 
 }  // namespace coterie::inline v0::adapt::detail
