@@ -15,8 +15,11 @@
 #include <expected>
 #include <filesystem>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
+
+#include <coterie/adapt/descriptor.hpp>
 
 #include "common/file.hpp"
 #include "kv/folder_format.hpp"
@@ -44,14 +47,8 @@ std::expected<std::string, std::string> read_or(const std::string& path, std::st
 /// Opens a file or a folder, writes a text to it, and waits for the disk.
 bool write_durably(const std::string& path, int flags, const std::string& text = {}) {
     // NOLINTNEXTLINE(cppcoreguidelines-pro-type-vararg)
-    const int file = ::open(path.c_str(), flags | O_CLOEXEC, 0600);
-    if (file < 0) return false;
-    errno = ENOSPC;  // A short write sets no error.
-    const bool is_written = text.empty() || ::write(file, text.data(), text.size()) ==
-                                                static_cast<ssize_t>(text.size());
-    const bool is_durable = is_written && ::fsync(file) == 0;
-    ::close(file);
-    return is_durable;
+    const coterie::adapt::detail::descriptor file(::open(path.c_str(), flags | O_CLOEXEC, 0600));
+    return file.is_open() && file.write_all(std::as_bytes(std::span(text))) && file.sync();
 }
 
 /// Checks the name of the folder's cluster. A folder without a name takes the first one that it is given.

@@ -6,11 +6,9 @@
 // Asio opens and accepts sockets without close-on-exec, so a program that the process starts would keep its ports and
 // connections open. Every socket therefore comes from `open_socket`, `listen_at` or `accept_socket`.
 
+#include <fcntl.h>  // IWYU pragma: keep
 #include <sys/socket.h>
 #include <unistd.h>
-#ifndef SOCK_CLOEXEC
-#include <fcntl.h>
-#endif
 
 #include <cerrno>
 #include <expected>
@@ -35,8 +33,10 @@
 #include <asio/socket_base.hpp>
 #include <asio/strand.hpp>
 
+#include <coterie/adapt/broken_pipe.hpp>
 #include <coterie/adapt/detail/address_text.hpp>  // IWYU pragma: export
 #include <coterie/core/callback.hpp>
+#include <coterie/core/detail/platform.hpp>
 
 namespace coterie::inline v0::adapt::detail {
 
@@ -67,13 +67,10 @@ inline std::string endpoint_text(const udp::endpoint& at) {
 template <class Socket>
 asio::error_code adopt(Socket& socket, const typename Socket::protocol_type& protocol, int fd) {
     if (fd < 0) return {errno, asio::error::get_system_category()};
-#ifndef SOCK_CLOEXEC
+#if !COTERIE_DETAIL_LINUX
     ::fcntl(fd, F_SETFD, FD_CLOEXEC);
 #endif
-#ifdef SO_NOSIGPIPE
-    const int on = 1;
-    ::setsockopt(fd, SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof on);
-#endif
+    never_signal_broken_pipe(fd);
     asio::error_code error;
     socket.assign(protocol, fd, error);
     if (error) ::close(fd);
@@ -83,7 +80,7 @@ asio::error_code adopt(Socket& socket, const typename Socket::protocol_type& pro
 /// Opens a closed socket or acceptor with close-on-exec.
 template <class Socket>
 asio::error_code open_socket(Socket& socket, const typename Socket::protocol_type& protocol) {
-#ifdef SOCK_CLOEXEC
+#if COTERIE_DETAIL_LINUX
     const int type = protocol.type() | SOCK_CLOEXEC;
 #else
     const int type = protocol.type();
@@ -108,7 +105,7 @@ template <class Acceptor, class Socket>
 asio::error_code accept_socket(Acceptor& acceptor, Socket& socket) {
     asio::ip::tcp::endpoint peer;
     auto size = static_cast<socklen_t>(peer.capacity());
-#ifdef SOCK_CLOEXEC
+#if COTERIE_DETAIL_LINUX
     const int fd = ::accept4(acceptor.native_handle(), peer.data(), &size, SOCK_CLOEXEC);
 #else
     const int fd = ::accept(acceptor.native_handle(), peer.data(), &size);

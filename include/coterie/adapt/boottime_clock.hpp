@@ -7,6 +7,7 @@
 #include <time.h>  // IWYU pragma: keep
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/platform.hpp>
 
 namespace coterie::inline v0::adapt {
 
@@ -16,7 +17,7 @@ namespace coterie::inline v0::adapt {
 /// one clock_gettime, without a system call. Thread safety: any number of threads.
 struct boottime_clock {
     [[nodiscard]] static steady_time now() noexcept {
-#ifdef CLOCK_BOOTTIME
+#if COTERIE_DETAIL_LINUX
         return steady_time(coterie::detail::read_clock(CLOCK_BOOTTIME));
 #else
         return steady_clock::now();

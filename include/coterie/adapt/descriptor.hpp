@@ -15,6 +15,8 @@
 #include <string>
 #include <utility>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::inline v0::adapt::detail {
 
 /// Calls again what a signal has interrupted.
@@ -85,19 +87,20 @@ public:
     /// what it did.
     [[nodiscard]] bool sync() const noexcept {
 #ifdef F_FULLFSYNC
-        return ::fcntl(fd_, F_FULLFSYNC) == 0;  // macOS: fsync leaves it in the drive's memory
-#else
-        return ::fsync(fd_) == 0;
+        // On macOS fsync leaves the data in the drive's cache. It is all that a network file system has.
+        if (::fcntl(fd_, F_FULLFSYNC) == 0) return true;
+        if (errno != ENOTSUP && errno != ENOTTY && errno != EINVAL) return false;
 #endif
+        return ::fsync(fd_) == 0;
     }
 
     /// Returns when what a reader of the file gets is durable, with its size but without its times. Not for
     /// directories.
     [[nodiscard]] bool sync_data() const noexcept {
-#ifdef F_FULLFSYNC
-        return sync();
-#else
+#if COTERIE_DETAIL_LINUX
         return ::fdatasync(fd_) == 0;
+#else
+        return sync();
 #endif
     }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Files of a POSIX system, for a record_log (core/record_log.hpp). Developed and tested on Linux.
+// Files of a POSIX system, for a record_log (core/record_log.hpp).
 //
 //   adapt::posix_files files;
 //   auto log = record_log<adapt::posix_files>::open(files, "/var/lib/orders/log");

@@ -489,10 +489,10 @@ inline std::expected<void, sqlite_error> sqlite_rows::take(const sqlite_options&
     const std::string cache =
         "PRAGMA cache_size = -" + std::to_string(options.cache_bytes / 1024 + 1);
     // EXTRA is FULL, and the end of a journal's name is durable as well: it must not come back. Without mmap a file
-    // that somebody cuts off is an error, and no signal.
+    // that somebody cuts off is an error, and no signal. Without fullfsync, macOS leaves a commit in the drive's cache.
     for (const char* sql :
-         {"PRAGMA locking_mode = EXCLUSIVE", "PRAGMA synchronous = EXTRA", "PRAGMA mmap_size = 0",
-          "PRAGMA cell_size_check = ON", cache.c_str(), "BEGIN EXCLUSIVE"})
+         {"PRAGMA locking_mode = EXCLUSIVE", "PRAGMA synchronous = EXTRA", "PRAGMA fullfsync = ON",
+          "PRAGMA mmap_size = 0", "PRAGMA cell_size_check = ON", cache.c_str(), "BEGIN EXCLUSIVE"})
         if (const int done = run(sql); done != SQLITE_OK) return fail(done);
     if (const auto good = check_or_create(options, is_newer); !good.has_value()) return good;
     if (const int done = run("COMMIT"); done != SQLITE_OK) return fail(done);

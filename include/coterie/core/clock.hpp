@@ -23,6 +23,7 @@
 #endif
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
 namespace coterie::inline v0 {
@@ -210,7 +211,7 @@ using manual_steady_clock = basic_manual_clock<steady_time>;
 
 // --- details ---------------------------------------------------------------------------------------
 
-#ifdef __linux__
+#if COTERIE_DETAIL_LINUX
 
 // The same clocks as the standard library's there, without the call into it.
 // NOLINTBEGIN(misc-include-cleaner): <time.h> it is

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The functions that stable storage needs of files (core/record_log.hpp). adapt/posix_files.hpp has them for Linux,
+// The functions that stable storage needs of files (core/record_log.hpp). adapt/posix_files.hpp has them for POSIX,
 // and sim/disk.hpp for a simulated world.
 //
 // Readers see written bytes at once. After a power failure they are there only if they were synced: the content of a

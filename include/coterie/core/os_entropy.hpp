@@ -16,20 +16,21 @@
 #include <span>
 #include <utility>
 
-#if defined(__linux__)
-#include <sys/random.h>
-#elif defined(_WIN32)
+#ifdef _WIN32
 // RtlGenRandom, by its exported name: no link to bcrypt, no <windows.h>.
 extern "C" __declspec(dllimport) unsigned char __stdcall SystemFunction036(void*, unsigned long);
+#ifdef _MSC_VER
 #pragma comment(lib, "advapi32")
+#endif
 #else
 #include <unistd.h>
-#if defined(__APPLE__)
+#if defined(__linux__) || defined(__APPLE__)
 #include <sys/random.h>
 #endif
 #endif
 
 #include <coterie/core/chacha20.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/fork.hpp>
 
@@ -158,7 +159,7 @@ inline std::expected<void, entropy_errc> system_entropy::fill(std::span<std::byt
     constexpr std::size_t most = 256;  // at most this much comes whole, whatever the system
     while (!out.empty()) {
         const std::size_t size = out.size() < most ? out.size() : most;
-#if defined(__linux__)
+#if COTERIE_DETAIL_LINUX
         const auto got = ::getrandom(out.data(), size, GRND_NONBLOCK);
         if (got < 0) {
             if (errno == EINTR) continue;
