@@ -78,11 +78,32 @@
 #ifdef __linux__
 #include <sys/timex.h>
 #endif
-
-// <coterie/core/assert.hpp>
 #include <cstdio>
 #include <cstdlib>
 
+// <coterie/core/detail/platform.hpp>
+#include <version>
+
+#ifndef __cpp_lib_expected
+#error \
+    "coterie needs C++23 and std::expected. Compile with -std=c++23, by g++ 12 or later, or by clang 19 or later."
+
+#include <stopped_by_the_error_above>
+#endif
+
+#if defined(__linux__) && !defined(COTERIE_PORTABLE_POSIX)
+#define COTERIE_DETAIL_LINUX 1
+#else
+#define COTERIE_DETAIL_LINUX 0
+#endif
+
+#if defined(__GNUC__) && !defined(_WIN32)
+#define COTERIE_DETAIL_PROCESS_WIDE [[gnu::visibility("default")]]
+#else
+#define COTERIE_DETAIL_PROCESS_WIDE
+#endif
+
+// <coterie/core/assert.hpp>
 #ifndef COTERIE_ASSERT
 
 #define COTERIE_ASSERT(...) \
@@ -114,7 +135,8 @@ inline void print_broken_precondition(const char* condition, const char* file, u
     std::fprintf(stderr, "%s:%u: precondition broken: %s\n", file, line, condition);
 }
 
-inline constinit assert_handler current_assert_handler = print_broken_precondition;
+COTERIE_DETAIL_PROCESS_WIDE inline constinit assert_handler current_assert_handler =
+    print_broken_precondition;
 
 [[noreturn]] inline void assert_failed(const char* condition, const char* file, unsigned line) {
     current_assert_handler(condition, file, line);
@@ -138,10 +160,9 @@ inline assert_handler set_assert_handler(assert_handler handler) noexcept {
 #include <span>
 #include <string>
 #include <string_view>
-
-// <coterie/core/error.hpp>
 #include <expected>
 
+// <coterie/core/error.hpp>
 namespace coterie::inline v0 {
 
 template <class E>
@@ -383,7 +404,7 @@ using manual_clock = basic_manual_clock<wall_time>;
 
 using manual_steady_clock = basic_manual_clock<steady_time>;
 
-#ifdef __linux__
+#if COTERIE_DETAIL_LINUX
 
 namespace detail {
 
@@ -783,10 +804,9 @@ inline constexpr std::uint64_t max_counter = ~std::uint64_t{0} >> 1;
 }
 #include <array>
 #include <bit>
-
-// <coterie/core/bits.hpp>
 #include <cstring>
 
+// <coterie/core/bits.hpp>
 namespace coterie::inline v0::detail {
 
 template <std::unsigned_integral T, std::endian Order>
@@ -900,9 +920,12 @@ struct replica_id {
 
 template <>
 struct std::hash<coterie::causality::replica_id> {
+    static constexpr std::uint64_t wide(const coterie::causality::replica_id& r) noexcept {
+        return coterie::detail::mix64(r.id +
+                                      coterie::detail::mix64(r.incarnation + 0x9E3779B97F4A7C15U));
+    }
     constexpr std::size_t operator()(const coterie::causality::replica_id& r) const noexcept {
-        return static_cast<std::size_t>(coterie::detail::mix64(
-            r.id + coterie::detail::mix64(r.incarnation + 0x9E3779B97F4A7C15U)));
+        return static_cast<std::size_t>(wide(r));
     }
 };
 
@@ -2707,6 +2730,9 @@ constexpr std::string hybrid_timestamp::to_string() const { return coterie::to_s
 
 template <>
 struct std::hash<coterie::causality::hybrid_timestamp> {
+    static constexpr std::uint64_t wide(coterie::causality::hybrid_timestamp x) noexcept {
+        return coterie::detail::mix64(x.word());
+    }
     constexpr std::size_t operator()(const coterie::causality::hybrid_timestamp& x) const noexcept {
         return x.hash();
     }
@@ -3921,6 +3947,11 @@ template <random_bit_generator G>
 
 namespace detail {
 
+template <class G>
+[[nodiscard]] constexpr std::size_t index_below(G& g, std::size_t size) {
+    return static_cast<std::size_t>(uniform_below(g, size));
+}
+
 struct split_mix64 {
     std::uint64_t state;
 
@@ -4204,8 +4235,10 @@ T* fork_wiped<T, AskKernel>::acquire() noexcept {
         if (memory == MAP_FAILED) return nullptr;
         page_ = static_cast<page*>(memory);
         bool kernel_wipes = false;
-#ifdef MADV_WIPEONFORK
-        kernel_wipes = AskKernel && ::madvise(memory, sizeof(page), MADV_WIPEONFORK) == 0;
+#if COTERIE_DETAIL_LINUX && defined(MADV_WIPEONFORK)
+
+        kernel_wipes = AskKernel && ::madvise(memory, sizeof(page), -1) != 0 &&
+                       ::madvise(memory, sizeof(page), MADV_WIPEONFORK) == 0;
 #endif
 #ifdef MADV_DONTDUMP
         ::madvise(memory, sizeof(page), MADV_DONTDUMP);
@@ -4247,15 +4280,15 @@ T* fork_wiped<T, AskKernel>::acquire() noexcept {
 #include <iosfwd>
 #include <cerrno>
 
-#if defined(__linux__)
-#include <sys/random.h>
-#elif defined(_WIN32)
+#ifdef _WIN32
 
 extern "C" __declspec(dllimport) unsigned char __stdcall SystemFunction036(void*, unsigned long);
+#ifdef _MSC_VER
 #pragma comment(lib, "advapi32")
+#endif
 #else
 #include <unistd.h>
-#if defined(__APPLE__)
+#if defined(__linux__) || defined(__APPLE__)
 #include <sys/random.h>
 #endif
 #endif
@@ -4574,7 +4607,7 @@ inline std::expected<void, entropy_errc> system_entropy::fill(std::span<std::byt
     constexpr std::size_t most = 256;
     while (!out.empty()) {
         const std::size_t size = out.size() < most ? out.size() : most;
-#if defined(__linux__)
+#if COTERIE_DETAIL_LINUX
         const auto got = ::getrandom(out.data(), size, GRND_NONBLOCK);
         if (got < 0) {
             if (errno == EINTR) continue;
@@ -4607,7 +4640,7 @@ struct hash_key {
     friend constexpr bool operator==(const hash_key&, const hash_key&) = default;
 };
 
-[[nodiscard]] const hash_key& process_hash_key() noexcept;
+[[nodiscard]] COTERIE_DETAIL_PROCESS_WIDE const hash_key& process_hash_key() noexcept;
 
 [[nodiscard]] const hash_key& default_hash_key() noexcept;
 
@@ -4632,8 +4665,11 @@ namespace detail {
 template <class T>
 inline constexpr bool hashes_fast = false;
 
-template <class T>
+template <class T, bool Portable = false>
 [[nodiscard]] constexpr bool has_keyed_hash();
+
+template <class T>
+concept has_portable_hash = has_keyed_hash<T, true>();
 
 }
 
@@ -4773,22 +4809,35 @@ concept hashed_as_range = has_plain_traits<T> && requires(const T& x) {
 } && !requires(const T& x) { x.hash_function(); };
 
 template <class T>
+concept hashed_wide = requires(const T& x) {
+    { std::hash<T>::wide(x) } -> std::same_as<std::uint64_t>;
+};
+
+template <class Variant>
+inline constexpr bool has_portable_alternatives = false;
+template <template <class...> class Variant, class... T>
+inline constexpr bool has_portable_alternatives<Variant<T...>> = (has_portable_hash<T> && ...);
+
+template <class T, bool Portable>
 constexpr bool has_keyed_hash() {
     if constexpr (hashed_as_word<T> || hashes_itself<T> || hashed_by_its_bytes<T> ||
-                  hashed_as_bytes<T> || hashed_as_variant<T>) {
+                  hashed_as_bytes<T> || (hashed_as_variant<T> && !Portable)) {
         return true;
     } else if constexpr (hashed_as_range<T>) {
-        return has_keyed_hash<typename T::value_type>();
+        return has_keyed_hash<typename T::value_type, Portable>();
     } else if constexpr (hashed_as_tuple<T>) {
         return []<std::size_t... I>(std::index_sequence<I...>) {
             using std::get;
-            return (has_keyed_hash<std::remove_cvref_t<decltype(get<I>(std::declval<T&>()))>>() &&
+            return (has_keyed_hash<std::remove_cvref_t<decltype(get<I>(std::declval<T&>()))>,
+                                   Portable>() &&
                     ...);
         }(std::make_index_sequence<std::tuple_size<T>::value>());
     } else if constexpr (hashed_as_optional<T>) {
-        return has_keyed_hash<std::remove_cvref_t<decltype(*std::declval<const T&>())>>();
+        return has_keyed_hash<std::remove_cvref_t<decltype(*std::declval<const T&>())>, Portable>();
+    } else if constexpr (hashed_as_variant<T>) {
+        return has_portable_alternatives<std::remove_cv_t<T>>;
     } else {
-        return hashable<T>;
+        return Portable ? hashed_wide<T> : hashable<T>;
     }
 }
 
@@ -4804,7 +4853,12 @@ inline constexpr bool hashes_fast<T> = true;
 
 template <class T>
 constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
-    if constexpr (hashed_as_word<T>) {
+    if constexpr (hashed_as_word<T> && std::is_enum_v<T>) {
+        absorb(h, key, static_cast<std::underlying_type_t<T>>(x));
+    } else if constexpr (std::same_as<T, char>) {
+
+        absorb(h, key, static_cast<signed char>(x));
+    } else if constexpr (hashed_as_word<T>) {
         h.absorb(static_cast<std::uint64_t>(x));
     } else if constexpr (hashes_itself<T>) {
         h.absorb(x.hash(key));
@@ -4813,7 +4867,7 @@ constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
     } else if constexpr (hashed_as_words<T>) {
         for (std::size_t i = 0; i < x.size(); i += 8)
             h.absorb(
-                load<std::uint64_t, std::endian::native>(std::as_bytes(std::span(x)).data() + i));
+                load<std::uint64_t, std::endian::little>(std::as_bytes(std::span(x)).data() + i));
     } else if constexpr (hashed_as_bytes<T>) {
         h.absorb(siphash<1, 3>(key, std::as_bytes(std::span(x.data(), x.size()))));
     } else if constexpr (hashed_as_range<T>) {
@@ -4830,12 +4884,14 @@ constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
     } else if constexpr (hashed_as_variant<T>) {
         h.absorb(x.index());
         if (!x.valueless_by_exception()) visit([&](const auto& y) { absorb(h, key, y); }, x);
+    } else if constexpr (hashed_wide<T>) {
+        h.absorb(std::hash<T>::wide(x));
     } else {
         h.absorb(std::hash<T>()(x));
     }
 }
 
-inline constinit thread_local const hash_key* scoped_hash_key = nullptr;
+COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local const hash_key* scoped_hash_key = nullptr;
 
 template <entropy_source Source>
 [[nodiscard]] hash_key drawn_hash_key(Source&& source) noexcept {
@@ -4844,8 +4900,13 @@ template <entropy_source Source>
         return {load<std::uint64_t, std::endian::little>(bytes),
                 load<std::uint64_t, std::endian::little>(bytes + 8)};
     }
+#ifdef _WIN32
+
+    const ::timespec now{.tv_sec = std::time(nullptr), .tv_nsec = std::clock()};
+#else
     std::timespec now{};
     (void)std::timespec_get(&now, TIME_UTC);
+#endif
     static constexpr char in_the_program = 0;
     const auto word = [](const auto x) { return mix64(static_cast<std::uint64_t>(x)); };
     return {word(now.tv_nsec) ^ word(std::bit_cast<std::uintptr_t>(&now)),
@@ -5662,6 +5723,10 @@ enum class crdt_errc : std::uint8_t {
 // <coterie/crdt/detail/change_function.hpp>
 namespace coterie::inline v0::crdt::detail {
 
+template <class Result>
+concept is_optional_error =
+    !std::is_void_v<Result> && std::convertible_to<Result, std::optional<crdt_errc>>;
+
 template <class Value>
 using change_result = std::expected<std::optional<Value>, crdt_errc>;
 
@@ -5691,7 +5756,7 @@ change_result<Value> call_change(F& f, Value& value) {
         const plain returned = f(value);
         if (!returned.has_value()) return std::unexpected(returned.error());
         return {};
-    } else if constexpr (std::convertible_to<result, std::optional<crdt_errc>>) {
+    } else if constexpr (is_optional_error<result>) {
         const std::optional<crdt_errc> error = f(value);
         if (error.has_value()) return std::unexpected(*error);
         return {};
@@ -12664,8 +12729,14 @@ using u16x16 = vector<std::uint16_t, 32>::type;
 using u64x2 = vector<std::uint64_t, 16>::type;
 using u64x4 = vector<std::uint64_t, 32>::type;
 
+#if defined(__clang__) && __clang_major__ >= 18 && __clang_major__ < 22 && \
+    !defined(__apple_build_version__)
+#define COTERIE_DETAIL_VBMI_TARGET "avx2,avx512vl,avx512vbmi,evex512"
+#else
+#define COTERIE_DETAIL_VBMI_TARGET "avx2,avx512vl,avx512vbmi"
+#endif
 #define COTERIE_DETAIL_AVX2 [[gnu::target("avx2"), gnu::always_inline]] inline
-#define COTERIE_DETAIL_VBMI [[gnu::target("avx2,avx512vl,avx512vbmi"), gnu::always_inline]] inline
+#define COTERIE_DETAIL_VBMI [[gnu::target(COTERIE_DETAIL_VBMI_TARGET), gnu::always_inline]] inline
 
 COTERIE_DETAIL_AVX2 u8x32 vpshufb(u8x32 table, u8x32 index) noexcept {
     u8x32 out;
@@ -12807,7 +12878,7 @@ inline constexpr auto ulid_position = make_table<std::uint8_t>(
 inline constexpr auto crockford_0_to_31 =
     make_table<std::uint8_t>([](std::size_t i) { return crockford_alphabet[i]; });
 
-[[gnu::target("avx2,avx512vl,avx512vbmi")]] inline void write_ulid_vbmi(bits128 bits,
+[[gnu::target(COTERIE_DETAIL_VBMI_TARGET)]] inline void write_ulid_vbmi(bits128 bits,
                                                                         char* out) noexcept {
     const auto words = reinterpret_cast<u8x32>(to_register(bits));
     const u8x32 bytes = vpermb(words, read<u8x32>(ulid_word_bytes.data()));
@@ -12849,7 +12920,7 @@ inline constexpr auto crockford_16_values = make_table<std::uint8_t>(
     return true;
 }
 
-[[gnu::target("avx2,avx512vl,avx512vbmi")]] inline bool read_ulid_vbmi(const char* text,
+[[gnu::target(COTERIE_DETAIL_VBMI_TARGET)]] inline bool read_ulid_vbmi(const char* text,
                                                                        bits128& out) noexcept {
     const auto& table = crockford_values<crockford_aliases::none>;
     const u8x32 c = read_halves(text, text + ulid_overlap);
@@ -12941,6 +13012,7 @@ inline constexpr auto uuid_words =
 
 #undef COTERIE_DETAIL_AVX2
 #undef COTERIE_DETAIL_VBMI
+#undef COTERIE_DETAIL_VBMI_TARGET
 
 }
 
@@ -13873,11 +13945,16 @@ inline void reseed_this_thread() noexcept;
 
 namespace detail {
 
-template <class T>
-T* of_this_thread() {
+struct thread_generators {
+    ulid_generator<> ulids;
+    uuid_v7_generator<> uuids;
+    os_entropy entropy;
+};
+
+COTERIE_DETAIL_PROCESS_WIDE inline thread_generators* of_this_thread() {
     struct owner {
-        T object;
-        T*& mine;
+        thread_generators object;
+        thread_generators*& mine;
         bool& is_over;
         ~owner() {
             mine = nullptr;
@@ -13885,19 +13962,19 @@ T* of_this_thread() {
         }
     };
 
-    thread_local T* mine = nullptr;
+    thread_local thread_generators* mine = nullptr;
     thread_local bool is_over = false;
     if (mine == nullptr && !is_over) [[unlikely]] {
-        thread_local owner o{T(), mine, is_over};
+        thread_local owner o{thread_generators(), mine, is_over};
         mine = &o.object;
     }
     return mine;
 }
 
 template <class T, class Call>
-auto with_this_threads(Call&& call) {
-    if (T* const mine = of_this_thread<T>()) [[likely]]
-        return call(*mine);
+auto with_this_threads(T thread_generators::* which, Call&& call) {
+    if (thread_generators* const mine = of_this_thread()) [[likely]]
+        return call(mine->*which);
     T another;
     return call(another);
 }
@@ -13920,22 +13997,22 @@ inline std::expected<uuid, id_error> make_uuid_v4(os_entropy& entropy) noexcept 
 }
 
 inline std::expected<ulid, id_error> generate_ulid() {
-    return detail::with_this_threads<ulid_generator<>>(detail::next_or_restart);
+    return detail::with_this_threads(&detail::thread_generators::ulids, detail::next_or_restart);
 }
 
 inline std::expected<uuid, id_error> generate_uuid_v7() {
-    return detail::with_this_threads<uuid_v7_generator<>>(detail::next_or_restart);
+    return detail::with_this_threads(&detail::thread_generators::uuids, detail::next_or_restart);
 }
 
 inline std::expected<uuid, id_error> generate_uuid_v4() {
-    return detail::with_this_threads<os_entropy>(detail::make_uuid_v4);
+    return detail::with_this_threads(&detail::thread_generators::entropy, detail::make_uuid_v4);
 }
 
 inline void reseed_this_thread() noexcept {
     const auto reseed = [](auto& source) { source.reseed(); };
-    detail::with_this_threads<ulid_generator<>>(reseed);
-    detail::with_this_threads<uuid_v7_generator<>>(reseed);
-    detail::with_this_threads<os_entropy>(reseed);
+    detail::with_this_threads(&detail::thread_generators::ulids, reseed);
+    detail::with_this_threads(&detail::thread_generators::uuids, reseed);
+    detail::with_this_threads(&detail::thread_generators::entropy, reseed);
 }
 
 }
@@ -14242,7 +14319,7 @@ public:
     [[nodiscard]] constexpr std::string to_string() const { return coterie::to_string(*this); }
 
     [[nodiscard]] constexpr std::size_t hash() const noexcept {
-        return static_cast<std::size_t>(detail::mix64(value_ + 0x9E3779B97F4A7C15U));
+        return static_cast<std::size_t>(std::hash<snowflake>::wide(*this));
     }
 
     friend constexpr auto operator<=>(const snowflake&, const snowflake&) = default;
@@ -14391,6 +14468,9 @@ constexpr char* snowflake<Layout>::to_chars(std::span<char, max_text_size> out) 
 
 template <class Layout>
 struct std::hash<coterie::id::snowflake<Layout>> {
+    static constexpr std::uint64_t wide(coterie::id::snowflake<Layout> x) noexcept {
+        return coterie::detail::mix64(x.value() + 0x9E3779B97F4A7C15U);
+    }
     constexpr std::size_t operator()(const coterie::id::snowflake<Layout>& x) const noexcept {
         return x.hash();
     }
@@ -14573,6 +14653,32 @@ using renewable_lease = detail::basic_renewable_lease<coterie::detail::shared_by
 
 }
 
+// <coterie/core/detail/type_tag.hpp>
+namespace coterie::inline v0::detail {
+
+template <class T>
+consteval const char* text_with_name_of() {
+#ifdef __GNUC__
+    return __PRETTY_FUNCTION__;
+#else
+    return __FUNCSIG__;
+#endif
+}
+
+struct type_tag {
+    const char* name;
+};
+
+template <class T>
+inline constexpr type_tag tag_of{text_with_name_of<T>()};
+
+template <class T>
+[[nodiscard]] bool is_tag_of(const type_tag& tag) noexcept {
+    return &tag == &tag_of<T> || std::strcmp(tag.name, tag_of<T>.name) == 0;
+}
+
+}
+
 // <coterie/id/detail/process_words.hpp>
 namespace coterie::inline v0::id::detail {
 
@@ -14581,10 +14687,32 @@ concept machine_clock = std::is_same_v<C, system_clock> || std::is_same_v<C, coa
                         std::is_same_v<C, std::chrono::system_clock>;
 
 template <class Layout>
+consteval std::uint64_t layout_number() {
+    std::uint64_t number = 0;
+    const auto add = [&](auto x) {
+        number = coterie::detail::mix64(number + 1 + static_cast<std::uint64_t>(x));
+    };
+    for (const char* c = coterie::detail::text_with_name_of<Layout>(); *c != 0; ++c) add(*c);
+
+    add(unit_ms<Layout>);
+    add(Layout::epoch.time_since_epoch().count());
+    for (const auto& f : Layout::fields) {
+        add(f.bits);
+        add(f.role);
+    }
+    return number;
+}
+
+template <std::uint64_t Number, std::size_t Size>
+COTERIE_DETAIL_PROCESS_WIDE inline constinit std::atomic<std::uint64_t> process_words[Size]{};
+
+template <class Layout>
 std::atomic<std::uint64_t>& process_word(std::uint64_t worker) noexcept {
     constexpr unsigned bits = role_bits<Layout>(field_role::node);
-    constexpr std::uint64_t size = bits < 13 ? ones(bits + 3) + 1 : 65'536;
-    static constinit std::atomic<std::uint64_t> words[size]{};
+    constexpr std::size_t size = bits < 13 ? std::size_t{8} << bits : 65'536;
+
+    static constinit std::atomic<std::uint64_t>* words =
+        process_words<layout_number<Layout>(), size>;
 
     return words[(bits <= 16 ? worker * 9 : coterie::detail::mix64(worker)) % size];
 }
@@ -16168,7 +16296,7 @@ public:
 
     template <random_bit_generator G>
     constexpr delay operator()(G&& random) const {
-        return sorted_[uniform_below(random, sorted_.size())];
+        return sorted_[coterie::detail::index_below(random, sorted_.size())];
     }
 
     [[nodiscard]] constexpr double cdf(delay t) const noexcept;
@@ -19889,7 +20017,8 @@ call_tally count_ring<Sharing>::record(std::uint32_t period, steady_time  , bool
         return {capacity(), 0, 0};
     }
     for (;;) {
-        auto& place = places_[next_.fetch_add(1, std::memory_order_relaxed) % places_.size()];
+        auto& place = places_[static_cast<std::size_t>(
+            next_.fetch_add(1, std::memory_order_relaxed) % places_.size())];
         std::uint32_t old = place.load(std::memory_order_acquire);
         if (old == mine) return tally(period, {});
         if ((old & 7) == taken ||
@@ -19981,7 +20110,7 @@ template <class Sharing>
 call_tally time_slices<Sharing>::add(std::uint32_t period, steady_time now,
                                      const call_tally& more) noexcept {
     const std::uint64_t number = advance(period, now);
-    slice& s = slices_[number % count];
+    slice& s = slices_[static_cast<std::size_t>(number % count)];
     std::uint64_t turn = s.turn.load(std::memory_order_acquire);
     while (turn / marks <= number) {
         if (turn / marks < number) {
@@ -20028,7 +20157,7 @@ call_tally time_slices<Sharing>::sum(std::uint64_t number) const noexcept {
             }
         }
     };
-    const std::size_t newest = number % count;
+    const auto newest = static_cast<std::size_t>(number % count);
     add(newest + 1, 0);
     add(count, newest + 1);
     return all;
@@ -22950,7 +23079,7 @@ constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after
         date.error().position += first;
         return std::unexpected(date.error());
     }
-    constexpr auto far =
+    constexpr auto most_seconds =
         std::chrono::duration_cast<std::chrono::seconds>(std::chrono::nanoseconds::max()).count();
     if (value == ".") return std::unexpected(parse_error{parse_errc::wrong_length, first + 1});
     const std::size_t point = value.find('.');
@@ -22966,13 +23095,13 @@ constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after
             unit /= 10;
             fraction += unit * (c - '0');
             if (unit == 0 && c != '0') has_rest = true;
-        } else if (seconds <= far) {
+        } else if (seconds <= most_seconds) {
             seconds = seconds * 10 + (c - '0');
         }
     }
     constexpr auto longest = std::chrono::nanoseconds::max();
     const std::chrono::nanoseconds part(fraction + (has_rest ? 1 : 0));
-    if (seconds > far || part > longest - std::chrono::seconds(seconds)) return longest;
+    if (seconds > most_seconds || part > longest - std::chrono::seconds(seconds)) return longest;
     return std::chrono::seconds(seconds) + part;
 }
 
@@ -23085,7 +23214,7 @@ public:
     [[nodiscard]] std::uint32_t retries(steady_time now) noexcept;
 
 private:
-    static constexpr std::size_t slots = 10;
+    static constexpr std::size_t slot_count = 10;
 
     static constexpr std::uint64_t reserve_of(const options& o) noexcept {
         return coterie::detail::most_of_share(o.min_per_second / 1e9,
@@ -23096,10 +23225,10 @@ private:
         std::uint32_t lap;
         std::uint32_t count;
     };
-    using counts = std::array<typename Sharing::template cell<std::uint64_t>, slots>;
+    using counts = std::array<typename Sharing::template cell<std::uint64_t>, slot_count>;
 
     static constexpr std::uint64_t last_number =
-        std::uint64_t{std::numeric_limits<std::uint32_t>::max()} * slots;
+        std::uint64_t{std::numeric_limits<std::uint32_t>::max()} * slot_count;
     static constexpr std::uint64_t to_word(slot s) noexcept {
         return std::uint64_t{s.lap} << 32 | s.count;
     }
@@ -23107,7 +23236,7 @@ private:
         return {static_cast<std::uint32_t>(word >> 32), static_cast<std::uint32_t>(word)};
     }
     static constexpr std::uint32_t lap_of(std::uint64_t number) noexcept {
-        return static_cast<std::uint32_t>(number / slots);
+        return static_cast<std::uint32_t>(number / slot_count);
     }
 
     std::uint64_t advance(steady_time now) noexcept;
@@ -23252,7 +23381,7 @@ inline void detail::basic_token_budget<Sharing>::take(std::int32_t thousandths) 
 
 template <class Sharing>
 inline detail::basic_ratio_budget<Sharing>::basic_ratio_budget(const options& o) noexcept
-    : slot_ns_(coterie::detail::checked(o).ttl.count() / static_cast<std::int64_t>(slots)),
+    : slot_ns_(coterie::detail::checked(o).ttl.count() / static_cast<std::int64_t>(slot_count)),
       ratio_(o.ratio),
       reserve_(reserve_of(o)) {}
 
@@ -23271,7 +23400,7 @@ inline std::uint64_t detail::basic_ratio_budget<Sharing>::advance(steady_time no
 template <class Sharing>
 inline bool detail::basic_ratio_budget<Sharing>::add(counts& all, std::uint64_t number) noexcept {
     const std::uint32_t lap = lap_of(number);
-    auto& word = all[number % slots];
+    auto& word = all[static_cast<std::size_t>(number % slot_count)];
     std::uint64_t old = word.load(std::memory_order_relaxed);
     for (;;) {
         slot s = to_slot(old);
@@ -23285,7 +23414,7 @@ inline bool detail::basic_ratio_budget<Sharing>::add(counts& all, std::uint64_t 
 template <class Sharing>
 inline void detail::basic_ratio_budget<Sharing>::take_back(counts& all,
                                                            std::uint64_t number) noexcept {
-    auto& word = all[number % slots];
+    auto& word = all[static_cast<std::size_t>(number % slot_count)];
     std::uint64_t old = word.load(std::memory_order_relaxed);
     for (;;) {
         slot s = to_slot(old);
@@ -23299,9 +23428,9 @@ template <class Sharing>
 inline std::uint64_t detail::basic_ratio_budget<Sharing>::sum(const counts& all,
                                                               std::uint64_t number) noexcept {
     std::uint64_t total = 0;
-    for (std::size_t i = 0; i < slots; ++i) {
+    for (std::size_t i = 0; i < slot_count; ++i) {
         const slot s = to_slot(all[i].load());
-        if ((std::uint64_t{s.lap} + 1) * slots + i > number) total += s.count;
+        if ((std::uint64_t{s.lap} + 1) * slot_count + i > number) total += s.count;
     }
     return total;
 }
@@ -23322,7 +23451,7 @@ inline std::uint32_t detail::basic_ratio_budget<Sharing>::retries(steady_time no
     const std::uint64_t number = advance(now);
     const std::uint64_t most = granted(number), taken = sum(retries_, number);
     if (most <= taken) return 0;
-    const slot present = to_slot(retries_[number % slots].load());
+    const slot present = to_slot(retries_[static_cast<std::size_t>(number % slot_count)].load());
     const std::uint32_t in_slot = present.lap < lap_of(number) ? 0 : present.count;
     const std::uint32_t room = std::numeric_limits<std::uint32_t>::max() - in_slot;
     return most - taken < room ? static_cast<std::uint32_t>(most - taken) : room;
@@ -24064,7 +24193,7 @@ namespace coterie::inline v0::check::detail {
 
 class slot_set {
 public:
-    explicit slot_set(std::size_t slots) : words_(slots / 64 + 1) {}
+    explicit slot_set(std::size_t slot_count) : words_(slot_count / 64 + 1) {}
 
     [[nodiscard]] bool contains(std::size_t slot) const noexcept {
         return (words_[slot / 64] >> slot % 64 & 1) != 0;
@@ -24118,7 +24247,7 @@ public:
     [[nodiscard]] const std::vector<event>& events() const noexcept { return events_; }
     [[nodiscard]] index slot(index op) const noexcept { return slots_[op]; }
     [[nodiscard]] index returning() const noexcept { return returning_; }
-    [[nodiscard]] index slots() const noexcept {
+    [[nodiscard]] index slot_count() const noexcept {
         return returning_ + static_cast<index>(open_for_ever_.size());
     }
 
@@ -24144,7 +24273,7 @@ private:
 class place {
 public:
     explicit place(const timeline& line)
-        : line_(&line), taken_(line.slots()), occupants_(line.returning(), none) {
+        : line_(&line), taken_(line.slot_count()), occupants_(line.returning(), none) {
         move_on();
     }
 
@@ -24223,7 +24352,9 @@ namespace coterie::inline v0::check::detail {
 class configurations {
 public:
     explicit configurations(const timeline& line)
-        : returning_(line.slots() / 64 + 1), stride_(1 + returning_.size()), groups_(64, none) {
+        : returning_(line.slot_count() / 64 + 1),
+          stride_(1 + returning_.size()),
+          groups_(64, none) {
         for (std::size_t slot = 0; slot < line.returning(); ++slot)
             returning_[slot / 64] |= std::uint64_t{1} << slot % 64;
     }
@@ -24301,12 +24432,12 @@ private:
 
     void join(index& group, index leaf) {
         const std::uint64_t* const taken = taken_of(leaf);
-        index near = group;
-        while (is_fork(near)) near = next(near, taken);
+        index closest = group;
+        while (is_fork(closest)) closest = next(closest, taken);
         std::size_t w = 0;
-        while (taken_of(near)[w] == taken[w]) ++w;
+        while (taken_of(closest)[w] == taken[w]) ++w;
         const auto slot = static_cast<index>(64 * w) +
-                          static_cast<index>(std::countr_zero(taken_of(near)[w] ^ taken[w]));
+                          static_cast<index>(std::countr_zero(taken_of(closest)[w] ^ taken[w]));
         index* at = &group;
         while (is_fork(*at) && forks_[*at / 2].slot < slot) at = &next(*at, taken);
         const bool has_it = contains(taken, slot);
@@ -24325,7 +24456,7 @@ private:
         std::uint64_t hash = coterie::detail::mix64(where);
         for (std::size_t w = 0; w < returning_.size(); ++w)
             hash = coterie::detail::mix64(hash ^ (taken[w] & returning_[w]));
-        std::size_t at = hash & (groups_.size() - 1);
+        auto at = static_cast<std::size_t>(hash & (groups_.size() - 1));
         while (groups_[at] != none && !is_of(groups_[at], where, taken))
             at = (at + 1) & (groups_.size() - 1);
         return at;
@@ -24996,7 +25127,9 @@ private:
     }
 
     static void append_word(std::string& out, std::string_view word) {
-        const auto is_control = [](char c) { return (c >= 0 && c < ' ') || c == 0x7f; };
+        const auto is_control = [](char c) {
+            return static_cast<unsigned char>(c) < ' ' || c == 0x7f;
+        };
         if (std::any_of(word.begin(), word.end(), is_control)) return append_quoted(out, word);
         if (!append_decimal_number(out, word)) out.append(word == "null" ? "nil" : word);
     }
@@ -26363,9 +26496,9 @@ private:
     std::vector<index> twins() const {
         std::vector<index> result(line_->open_for_ever().size(), none);
         if constexpr (std::equality_comparable<typename M::input>) {
-            constexpr index near = 256;
+            constexpr index nearby = 256;
             for (index i = 1; i < result.size(); ++i) {
-                const index first = i < near ? 0 : i - near;
+                const index first = i < nearby ? 0 : i - nearby;
                 for (index k = i; k > first && result[i] == none; --k)
                     if (operation(line_->open_for_ever()[i]).input ==
                         operation(line_->open_for_ever()[k - 1]).input)
@@ -26376,10 +26509,10 @@ private:
     }
 
     [[nodiscard]] index tries() const noexcept {
-        return 2 * line_->returning() + 1 + 2 * line_->slots();
+        return 2 * line_->returning() + 1 + 2 * line_->slot_count();
     }
     [[nodiscard]] std::uint64_t steps_of_a_try() const noexcept {
-        return line_->returning() + 3 + line_->slots() / slots_a_step * 2;
+        return line_->returning() + 3 + line_->slot_count() / slots_a_step * 2;
     }
 
     static constexpr index slots_a_step = 256;
@@ -26400,12 +26533,12 @@ private:
         } else if (n == 2 * returning) {
             if (steps_to(scratch_, state_, required)) take(required);
         } else {
-            const index pass = n - 2 * returning - 1, slot = pass % line_->slots();
+            const index pass = n - 2 * returning - 1, slot = pass % line_->slot_count();
             if (slot >= slots_a_step && slot % slots_a_look_ == 0) ++steps_;
             const index op = place_.waiting_in(slot);
             if (op == none || op == required || has_twin_waiting(slot) || can_wait(op)) return;
             if (!steps_to(scratch_, state_, op)) return;
-            if (pass < line_->slots() && !is_right_next(required)) return;
+            if (pass < line_->slot_count() && !is_right_next(required)) return;
             take(op);
         }
     }
@@ -26542,7 +26675,7 @@ private:
         if (does_not_need_last(op)) return;
         const move m{op, place_.position(), state_, tried_};
         const bool is_only_way = path_.empty() && is_only_way_on();
-        steps_ += line_->slots() / slots_a_step;
+        steps_ += line_->slot_count() / slots_a_step;
         place_.take(op);
         if (!is_same) state_ = states_.number_of(scratch_);
         if (place_.position() > farthest_) {
@@ -36172,7 +36305,7 @@ private:
         finish(c);
     }
     void pass(std::uint64_t revision, const task_context& c);
-    void check(const task_context& c);
+    void check_place(const task_context& c);
 
     std::string value_;
     wait_limit limit_;
@@ -36224,10 +36357,10 @@ inline void lock_task::pass(std::uint64_t revision, const task_context& c) {
     if (at_ + 1 == places_.size() && revision == places_[at_].created) places_[at_].seen = revision;
     if (++at_ < places_.size()) return enter(c);
     at_ = 0;
-    check(c);
+    check_place(c);
 }
 
-inline void lock_task::check(const task_context& c) {
+inline void lock_task::check_place(const task_context& c) {
     while (at_ < places_.size() && places_[at_].seen != 0) ++at_;
     if (at_ < places_.size()) {
         step_ = step::checking;
@@ -36279,7 +36412,7 @@ inline void lock_task::take(const session_result& r, const task_context& c) {
             if (a.error != store_errc::none) return leave(failure(a), c);
             if (!has_created(a, places_[at_].created)) return leave(lost_key(places_[at_].key), c);
             places_[at_].seen = std::max(a.revision, places_[at_].created);
-            return check(c);
+            return check_place(c);
         case step::leaving:
             if (a.error != store_errc::none) why_ = failure(a);
             return give_places_back(c);
@@ -39205,7 +39338,7 @@ public:
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
 
 protected:
-    any_hosted(host& on, std::string name, const void* type) noexcept
+    any_hosted(host& on, std::string name, const type_tag* type) noexcept
         : host_(&on), name_(std::move(name)), type_(type) {}
 
     host* host_;
@@ -39225,12 +39358,9 @@ private:
 
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
 
-    const void* type_;
+    const type_tag* type_;
     std::optional<record_log_error> problem_;
 };
-
-template <class P>
-inline constexpr char protocol_tag = 0;
 
 inline constexpr decode_limits own_limits{.max_bytes = ~std::size_t{0},
                                           .max_elements = ~std::size_t{0},
@@ -39259,7 +39389,7 @@ private:
     using codec_type = versioned_codec<message>;
 
     hosted(host& on, std::string name, P p)
-        : any_hosted(on, std::move(name), &detail::protocol_tag<P>), protocol_(std::move(p)) {}
+        : any_hosted(on, std::move(name), &detail::tag_of<P>), protocol_(std::move(p)) {}
 
     std::expected<void, host_error> recover(any_record_log& log);
     void wake() override;
@@ -39765,7 +39895,7 @@ template <hostable_protocol P>
 hosted<P>* host::find(std::string_view protocol_name) const {
     detail::any_hosted* const found = find_any(protocol_name);
     if (found == nullptr) return nullptr;
-    COTERIE_ASSERT(found->type_ == &detail::protocol_tag<P>);
+    COTERIE_ASSERT(detail::is_tag_of<P>(*found->type_));
     return static_cast<hosted<P>*>(found);
 }
 
@@ -40694,7 +40824,8 @@ public:
     template <class Random>
     row_id next_in_round(Random& random) {
         if (probed_ >= up_.size()) probed_ = 0;
-        const std::size_t chosen = probed_ + uniform_below(random, up_.size() - probed_);
+        const std::size_t chosen =
+            probed_ + coterie::detail::index_below(random, up_.size() - probed_);
         swap_places(probed_, chosen);
         return up_[probed_++];
     }
@@ -42036,9 +42167,9 @@ constexpr std::int64_t elapsed_at(double x, const location_scale& where) noexcep
     if (!reaches(longest)) return longest;
 
     const double guess = where.location + detail::unfused(x * where.scale);
-    const auto near = guess < 0x1p62 ? static_cast<std::int64_t>(guess) : longest / 2;
+    const auto rounded = guess < 0x1p62 ? static_cast<std::int64_t>(guess) : longest / 2;
     std::int64_t low = 0, high = longest;
-    for (const std::int64_t end : {near + 1, near, near - 1})
+    for (const std::int64_t end : {rounded + 1, rounded, rounded - 1})
         if (low < end && end < high) (reaches(end) ? high : low) = end;
     return detail::least(low, high, reaches);
 }
@@ -42247,8 +42378,9 @@ private:
 template <keyed_hashable Node, failure_detector Detector>
 auto heartbeat_monitor<Node, Detector>::row_of(const Node& node) const -> std::optional<row> {
     if (!index_.is_built()) return std::nullopt;
-    const auto found =
-        index_.find(hash(node), [&](std::uint64_t r) { return nodes_[r].node == node; });
+    const auto found = index_.find(hash(node), [&](std::uint64_t r) {
+        return nodes_[static_cast<std::size_t>(r)].node == node;
+    });
     if (!found) return std::nullopt;
     return static_cast<row>(*found);
 }
@@ -43502,9 +43634,10 @@ void basic_swim<M>::begin_round(steady_time t, output& out) {
 
 template <class M>
 void basic_swim<M>::begin_probe(steady_time t, output& out) {
-    const row_id target = options_.order == probe_order::round_robin
-                              ? rows_.next_in_round(random_)
-                              : rows_.up()[uniform_below(random_, rows_.up().size())];
+    const row_id target =
+        options_.order == probe_order::round_robin
+            ? rows_.next_in_round(random_)
+            : rows_.up()[coterie::detail::index_below(random_, rows_.up().size())];
     if (M::has(swim_mistake::newcomer_not_probed) && counts_.probes > 8 &&
         rows_[target].round_trip == 0)
         return;
@@ -43629,12 +43762,12 @@ std::span<const typename basic_swim<M>::row_id> basic_swim<M>::choose(std::size_
         for (const row_id id : up)
             if (is_good(id)) good[size++] = id;
         for (; chosen < count && size > 0; ++chosen) {
-            row_id& taken = good[uniform_below(random_, size)];
+            row_id& taken = good[coterie::detail::index_below(random_, size)];
             chosen_[chosen] = std::exchange(taken, good[--size]);
         }
     } else {
         for (std::size_t tries = 0; chosen < count && tries < 16 * count; ++tries) {
-            const row_id id = up[uniform_below(random_, up.size())];
+            const row_id id = up[coterie::detail::index_below(random_, up.size())];
             const auto end = chosen_.begin() + static_cast<std::ptrdiff_t>(chosen);
             if (is_good(id) && std::find(chosen_.begin(), end, id) == end) chosen_[chosen++] = id;
         }
@@ -44527,8 +44660,8 @@ inline std::vector<node_index> places_among(std::span<const node> nodes,
 
 inline void add_range(std::vector<moved_range>& ranges, std::size_t copies, const moved_range& r) {
 
-    const std::size_t near = std::min(ranges.size(), 2 * copies);
-    for (std::size_t i = 1; i <= near; ++i) {
+    const std::size_t nearby = std::min(ranges.size(), 2 * copies);
+    for (std::size_t i = 1; i <= nearby; ++i) {
         moved_range& before = ranges[ranges.size() - i];
         if (before.from != r.from || before.to != r.to || before.last + 1 != r.first) continue;
         before.last = r.last;
@@ -44916,6 +45049,48 @@ private:
 
 }
 #include <variant>
+
+// <coterie/replication/detail/key_hash.hpp>
+namespace coterie::inline v0::replication::detail {
+
+#if defined(__GLIBCXX__) && defined(__x86_64__) && defined(__LP64__)
+inline constexpr bool has_std_hash_of_releases = true;
+#else
+inline constexpr bool has_std_hash_of_releases = false;
+#endif
+
+template <class Key>
+COTERIE_DETAIL_DEPRECATED(
+    "This key is placed by std::hash, which differs between platforms. For a new cluster, give it "
+    "a member "
+    "hash(const hash_key&). That would move stored keys: see \"token_of\" in docs/upgrading.md")
+std::uint64_t token_by_std_hash(const Key& key) {
+    return hash_of(hash_key{}, key);
+}
+
+template <class Key>
+[[nodiscard]] std::uint64_t default_token(const Key& key) {
+    if constexpr (coterie::detail::has_portable_hash<Key>) {
+        return hash_of(hash_key{}, key);
+    } else {
+        static_assert(has_std_hash_of_releases && coterie::detail::has_keyed_hash<Key>(),
+                      "This key has no hash that is the same on all platforms. Give it a member "
+                      "std::uint64_t hash(const hash_key& k) const { return hash_of(k, its, "
+                      "fields); }, or set token_of.");
+        return token_by_std_hash(key);
+    }
+}
+
+template <class Key>
+[[nodiscard]] std::uint64_t hash_with_key(const hash_key& secret, const Key& key,
+                                          std::uint64_t fingerprint) {
+    if constexpr (!coterie::detail::has_portable_hash<Key> && encodable<Key>)
+        return hash_of(secret, encode(key), fingerprint);
+    else
+        return hash_of(secret, key, fingerprint);
+}
+
+}
 
 // <coterie/replication/item_position.hpp>
 namespace coterie::inline v0::replication {
@@ -45549,7 +45724,7 @@ template <class Key, replicated_value Value>
 [[nodiscard]] std::uint64_t fingerprint_of(const hash_key& secret, const Key& key,
                                            const Value& value) {
     const std::uint64_t print = value.fingerprint(secret);
-    return print == 0 ? 0 : hash_of(secret, key, print);
+    return print == 0 ? 0 : detail::hash_with_key(secret, key, print);
 }
 
 template <class Key, replicated_value Value, key_value_store<Key, Value> Store>
@@ -45669,9 +45844,7 @@ struct store_identity {
 
     std::uint64_t boot = 0;
 
-    std::uint64_t (*token_of)(const Key& key) = [](const Key& key) {
-        return hash_of(hash_key{}, key);
-    };
+    std::uint64_t (*token_of)(const Key& key) = detail::default_token<Key>;
 
     hash_key secret{};
 };
@@ -45936,7 +46109,7 @@ public:
     }
 
 private:
-    using slots = quorum::node_set;
+    using slot_set = quorum::node_set;
     using vote = quorum::tally<quorum::rule_ref<requirement>>;
     static constexpr std::size_t max_slots = 48;
 
@@ -45981,13 +46154,13 @@ private:
 
         std::array<std::uint32_t, max_slots> nodes{};
         unsigned size = 0;
-        slots now, next;
-        slots reserved;
-        slots asked;
-        slots tried;
-        slots holders;
-        slots behind;
-        slots stood_in_for;
+        slot_set now, next;
+        slot_set reserved;
+        slot_set asked;
+        slot_set tried;
+        slot_set holders;
+        slot_set behind;
+        slot_set stood_in_for;
         std::vector<std::uint32_t> candidates;
         bool has_candidates = false;
 
@@ -46019,7 +46192,7 @@ private:
     bool keep_own(request& q) const;
     bool demand(const request& q, requirement& needs, unsigned count, unsigned primaries,
                 quorum::consistency_level level, bool is_write) const;
-    bool demand_by_level(const request& q, requirement& needs, slots ring,
+    bool demand_by_level(const request& q, requirement& needs, slot_set ring,
                          quorum::consistency_level level, bool is_write) const;
     bool begin_votes(request& q, std::optional<vote>& votes, const requirement& needs);
     std::optional<unsigned> take_stand_in(request& q);
@@ -46068,7 +46241,7 @@ private:
     [[nodiscard]] bool is_reachable(const request& q, unsigned slot) const {
         return at(q, slot).is_reachable;
     }
-    [[nodiscard]] std::optional<unsigned> nearest(const request& q, slots some) const;
+    [[nodiscard]] std::optional<unsigned> nearest(const request& q, slot_set some) const;
     std::vector<std::uint32_t> know(const placement::hash_ring& ring);
 
     store_identity<Key> identity_;
@@ -46990,7 +47163,7 @@ private:
     void write_entries(std::uint64_t after, output& out);
     void note_length(output& out);
     [[nodiscard]] follower* find(std::string_view name) noexcept;
-    [[nodiscard]] result<void> check(const std::string& from, const message& m) const;
+    [[nodiscard]] result<void> check_message(const std::string& from, const message& m) const;
 
     [[nodiscard]] bool is_foreign(const message& m) const noexcept;
     void turn_away(const std::string& from, const message& m, steady_time now, output& out);
@@ -49268,7 +49441,7 @@ bool basic_coordinator<Key, Value, Mistakes>::keep_own(request& q) const {
     if (own == q.size) return false;
     q.nodes[0] = q.nodes[own];
     q.size = 1;
-    q.now = slots::all(1);
+    q.now = slot_set::all(1);
     q.next = {};
     return true;
 }
@@ -49307,14 +49480,14 @@ bool basic_coordinator<Key, Value, Mistakes>::demand(const request& q, requireme
                                                      quorum::consistency_level level,
                                                      bool is_write) const {
     needs.clear();
-    for (const slots ring : {q.now, q.next}) {
+    for (const slot_set ring : {q.now, q.next}) {
         if (ring.empty()) continue;
         if (!q.next.empty()) {
             if (Mistakes::has(replication_mistake::old_quorum_alone) && ring != q.now) continue;
             if (Mistakes::has(replication_mistake::new_quorum_alone) && ring != q.next) continue;
         }
         if (count > ring.size() || primaries > ring.size()) return false;
-        const slots all = ring | q.reserved;
+        const slot_set all = ring | q.reserved;
         if (count > 0)
             needs.add(all, count);
         else if (!demand_by_level(q, needs, ring, level, is_write))
@@ -49327,7 +49500,7 @@ bool basic_coordinator<Key, Value, Mistakes>::demand(const request& q, requireme
 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_coordinator<Key, Value, Mistakes>::demand_by_level(const request& q, requirement& needs,
-                                                              slots ring,
+                                                              slot_set ring,
                                                               quorum::consistency_level level,
                                                               bool is_write) const {
     using quorum::consistency_level;
@@ -49345,7 +49518,7 @@ bool basic_coordinator<Key, Value, Mistakes>::demand_by_level(const request& q, 
         level == consistency_level::local_one || level == consistency_level::local_quorum;
 
     const bool is_by_zone = is_local || level == consistency_level::each_quorum;
-    std::array<slots, level_rule::max_datacenters> sites{};
+    std::array<slot_set, level_rule::max_datacenters> sites{};
     std::array<unsigned, level_rule::max_datacenters> sizes{};
     for (const unsigned slot : ring) {
         const std::uint32_t zone = is_by_zone ? at(q, slot).zone : 0;
@@ -49373,7 +49546,7 @@ bool basic_coordinator<Key, Value, Mistakes>::demand_by_level(const request& q, 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_coordinator<Key, Value, Mistakes>::begin_votes(request& q, std::optional<vote>& votes,
                                                           const requirement& needs) {
-    const slots replicas = q.now | q.next;
+    const slot_set replicas = q.now | q.next;
     votes.emplace(quorum::rule_ref(needs), replicas | q.reserved);
     for (const unsigned slot : replicas)
         if (!is_reachable(q, slot)) votes->failed(slot);
@@ -49459,7 +49632,7 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     q.has_seen = seen != nullptr && !Mistakes::has(replication_mistake::session_ignored);
     if (q.has_seen) q.seen = *seen;
     if (options.is_own && !keep_own(q)) return refuse(q, not_sent::unavailable);
-    if (q.is_sloppy) q.reserved = slots::all(2 * q.size) - slots::all(q.size);
+    if (q.is_sloppy) q.reserved = slot_set::all(2 * q.size) - slot_set::all(q.size);
     if (options.find_bad() != nullptr ||
         !demand(q, q.needs, options.r, options.pr, options.level, false) ||
         (options.max_age.count() > 0 && q.size > 1 && q.needs.missing({}).first == 1))
@@ -49514,7 +49687,7 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     if (options.find_bad() != nullptr ||
         (options.is_atomic && Mistakes::has(replication_mistake::strict_counts_fallbacks)))
         return std::unexpected(not_sent::invalid_option);
-    if (q.is_sloppy) q.reserved = slots::all(2 * q.size) - slots::all(q.size);
+    if (q.is_sloppy) q.reserved = slot_set::all(2 * q.size) - slot_set::all(q.size);
     if (!demand(q, q.needs, options.w, options.pw, options.level, true))
         return std::unexpected(not_sent::invalid_option);
     const unsigned dw = Mistakes::has(replication_mistake::durable_ignored) ? 0 : options.dw;
@@ -49585,7 +49758,7 @@ void basic_coordinator<Key, Value, Mistakes>::ask_for_value(request& q, unsigned
 
 template <class Key, replicated_value Value, class Mistakes>
 std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::nearest(const request& q,
-                                                                         slots some) const {
+                                                                         slot_set some) const {
     std::optional<unsigned> best;
     for (const unsigned slot : some)
         if (is_reachable(q, slot) &&
@@ -49596,7 +49769,7 @@ std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::nearest(const r
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::ask_enough(request& q, output& out) {
-    slots chosen = q.votes->answers() | q.asked;
+    slot_set chosen = q.votes->answers() | q.asked;
     for (std::uint8_t distance = 0; distance < 3; ++distance) {
         for (unsigned slot = 0; slot < q.size; ++slot) {
             if (at(q, slot).distance != distance || chosen.contains(slot) ||
@@ -49611,7 +49784,7 @@ void basic_coordinator<Key, Value, Mistakes>::ask_enough(request& q, output& out
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_coordinator<Key, Value, Mistakes>::ask_one_more(request& q, output& out) {
     std::optional<unsigned> next =
-        nearest(q, slots::all(q.size) - q.votes->answers() - q.asked - q.votes->failures());
+        nearest(q, slot_set::all(q.size) - q.votes->answers() - q.asked - q.votes->failures());
     if (!next.has_value() && q.is_sloppy) next = take_stand_in(q);
     if (!next.has_value()) return false;
     q.by_fingerprint = false;
@@ -49630,7 +49803,7 @@ void basic_coordinator<Key, Value, Mistakes>::send_value(request& q, unsigned sl
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::send_to_all(request& q, output& out) {
     q.at = phase::writing;
-    const slots all =
+    const slot_set all =
         Mistakes::has(replication_mistake::pending_not_written) ? q.now : q.now | q.next;
     for (const unsigned slot : all - q.holders) {
         if (is_reachable(q, slot))
@@ -50267,7 +50440,7 @@ auto basic_leader_follower<M>::send(const std::string& to, shipping_kind what, o
 }
 
 template <class M>
-auto basic_leader_follower<M>::check(const std::string& from, const message& m) const
+auto basic_leader_follower<M>::check_message(const std::string& from, const message& m) const
     -> result<void> {
     if (is_foreign(m)) return no(error::other_cluster);
     if (m.epoch == 0 || m.epoch > max_log_number || from == identity_.name)
@@ -50291,7 +50464,7 @@ auto basic_leader_follower<M>::check(const std::string& from, const message& m) 
 template <class M>
 auto basic_leader_follower<M>::receive(const std::string& from, const message& m, steady_time now,
                                        output& out) -> result<void> {
-    if (const auto good = check(from, m); !good.has_value()) {
+    if (const auto good = check_message(from, m); !good.has_value()) {
         if (good.error() == error::other_cluster) turn_away(from, m, now, out);
         if (good.error() == error::too_large) warn(kind::undeliverable, from, now, out);
         return refuse(good.error());
@@ -52165,7 +52338,7 @@ void basic_replica<Key, Value, Mistakes>::on_handed_over(const message& m, const
     handovers_.erase(at);
     if (!is_there && !std::holds_alternative<write_answer>(m.what)) return;
     ++counts_.handed_over;
-    const std::size_t bytes = is_there ? 0 : encode(h.value).size();
+    const std::uint64_t bytes = is_there ? 0 : encode(h.value).size();
     hints_.call_again(from, saturating_add(now, std::chrono::nanoseconds(static_cast<std::int64_t>(
                                                     1'000'000'000 * bytes / options_.hint_rate))));
     if (hints_.remove(from, h.key) && !is_ours(h.key.first))
@@ -57153,7 +57326,7 @@ private:
 
 namespace detail {
 
-struct unclaimed_exception {
+struct COTERIE_DETAIL_PROCESS_WIDE unclaimed_exception {
     static bool is_there() noexcept { return is_there_; }
     static void put(const std::exception_ptr& e) noexcept {
         if (std::exchange(is_there_, true)) return;
@@ -57495,7 +57668,7 @@ class program {
 public:
     virtual ~program() = default;
     [[nodiscard]] virtual void* object() noexcept = 0;
-    [[nodiscard]] virtual const void* type() const noexcept = 0;
+    [[nodiscard]] virtual const coterie::detail::type_tag& type() const noexcept = 0;
 };
 
 }
@@ -57803,9 +57976,6 @@ protected:
     ~any_network() = default;
 };
 
-template <class T>
-inline constexpr char type_tag = 0;
-
 template <class Object>
 class program_of final : public program {
 public:
@@ -57813,7 +57983,9 @@ public:
     explicit program_of(Arguments&&... arguments)
         : object_(std::forward<Arguments>(arguments)...) {}
     [[nodiscard]] void* object() noexcept override { return &object_; }
-    [[nodiscard]] const void* type() const noexcept override { return &type_tag<Object>; }
+    [[nodiscard]] const coterie::detail::type_tag& type() const noexcept override {
+        return coterie::detail::tag_of<Object>;
+    }
 
 private:
     Object object_;
@@ -57887,7 +58059,7 @@ template <class T>
 T* world::program(trace::node_id id) {
     detail::program* const p = at(id).program_;
     if (p == nullptr) return nullptr;
-    COTERIE_ASSERT(p->type() == &detail::type_tag<T>);
+    COTERIE_ASSERT(coterie::detail::is_tag_of<T>(p->type()));
     return static_cast<T*>(p->object());
 }
 
@@ -59269,7 +59441,7 @@ private:
 
     std::optional<std::size_t> claim(nanoseconds t, nanoseconds end) {
         if (nodes_.empty()) return {};
-        const std::size_t node = uniform_below(random_, nodes_.size());
+        const std::size_t node = coterie::detail::index_below(random_, nodes_.size());
         if (busy_[node] > t) return {};
         busy_[node] = end;
         return node;
@@ -59293,7 +59465,7 @@ private:
         if (!claim(network_busy_, t, end)) return;
         std::vector<std::string> order(nodes_.begin(), nodes_.end());
         for (std::size_t i = order.size(); i > 1; --i)
-            std::swap(order[i - 1], order[uniform_below(random_, i)]);
+            std::swap(order[i - 1], order[coterie::detail::index_below(random_, i)]);
         const auto middle = order.begin() + static_cast<std::ptrdiff_t>(
                                                 1 + uniform_below(random_, order.size() - 1));
         std::sort(order.begin(), middle);
@@ -59305,9 +59477,9 @@ private:
     }
 
     fault on_some_link(nanoseconds t, fault_kind kind) {
-        const std::size_t from = uniform_below(random_, nodes_.size());
+        const std::size_t from = coterie::detail::index_below(random_, nodes_.size());
         const std::size_t to =
-            (from + 1 + uniform_below(random_, nodes_.size() - 1)) % nodes_.size();
+            (from + 1 + coterie::detail::index_below(random_, nodes_.size() - 1)) % nodes_.size();
         return {.at = t, .kind = kind, .node = nodes_[from], .to = nodes_[to]};
     }
     void draw_closed_link(nanoseconds t, nanoseconds end, fault_kind kind) {

@@ -3,8 +3,8 @@
 """Checks the rules of the house that a compiler does not.
 
 Each header: the SPDX line, #pragma once, no barred or foreign include, includes that stay in their room or
-are on its list (ROOMS), `///` on what is public, to_string() where a type has a text. coterie.hpp: all of its
-rooms, but what stands apart; the header of another room: all of that room. The version: the same in
+are on its list (ROOMS), `///` on what is public, no name of a platform's macro, to_string() where a type has a text.
+coterie.hpp: all of its rooms, but what stands apart; the header of another room: all of that room. The version: the same in
 version.hpp, the vcpkg port and the changelog.
 """
 
@@ -144,6 +144,11 @@ def undocumented(text):
         starts = False
 
 
+# Macros of <windows.h> and of Qt, and those with arguments of Apple's <AssertMacros.h>. Users include these first.
+PLATFORM_MACRO = re.compile(r"\b(?:near|far|small|interface|slots|signals|emit|forever|foreach)\b"
+                            r"|\b(?:check|verify|require)(?=\()")
+
+
 def check_header(header, apart, forwarders):
     """Yields what is wrong with one header."""
     text = (headers.LIBRARY / header).read_text()
@@ -151,6 +156,10 @@ def check_header(header, apart, forwarders):
     if lines[:2] != ["// SPDX-License-Identifier: BSL-1.0", "#pragma once"]:
         yield "does not start with the SPDX line and #pragma once"
     yield from check_includes(header, apart, forwarders)
+    for name in sorted(set(PLATFORM_MACRO.findall(re.sub(r'"(?:\\.|[^"\\\n])*"|//.*', "", text)))):
+        yield f"uses the name {name}, which is a macro on some platform"
+    if header != "version.hpp" and "core/detail/platform.hpp" not in headers.reached_from(header):
+        yield "does not reach core/detail/platform.hpp, which says what an unfit compiler lacks"
     for number, line in undocumented("" if "/detail/" in header else text):
         yield f"line {number} is public and has no /// above it: {line.strip()}"
 

@@ -61,7 +61,7 @@ public:
         asio::error_code ignored;
         socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
         socket_.non_blocking(true, ignored);
-        arrived_.resize(small);
+        arrived_.resize(first_size);
         read();
     }
 
@@ -115,7 +115,7 @@ public:
 
 private:
     static constexpr std::size_t header = sizeof(std::uint32_t);
-    static constexpr std::size_t small = 4096;
+    static constexpr std::size_t first_size = 4096;
     static constexpr std::size_t batch = 64 * 1024;  // read at once where much comes
     static constexpr std::size_t kept = 256 * 1024;  // memory of an empty buffer
 
@@ -167,7 +167,7 @@ private:
         end_ -= begin;
         if (end_ == 0) {
             frame_since_.reset();
-            if (arrived_.size() > kept) arrived_ = std::vector<std::byte>(small);
+            if (arrived_.size() > kept) arrived_ = std::vector<std::byte>(first_size);
             return;
         }
         if (!frame_since_.has_value()) frame_since_ = boottime_clock::now();

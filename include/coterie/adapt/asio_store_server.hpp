@@ -112,7 +112,7 @@ public:
     void serve(hosted<coordination::server>& store) {
         store_ = &store;
         accept();
-        check();
+        check_streams();
     }
     /// Ends all connections, and accepts no more.
     void close();
@@ -149,7 +149,7 @@ private:
     void accept();
     void accepted(detail::tcp_socket socket);
     bool has_room();
-    void check();
+    void check_streams();
     void receive(std::uint64_t from, message&& m);
     void answer(const coordination::server_event& e);
     void send(clients::iterator to, std::uint64_t number, coordination::reply answer);
@@ -245,17 +245,17 @@ inline bool store_server::has_room() {
     return true;
 }
 
-inline void store_server::check() {
+inline void store_server::check_streams() {
     const steady_time now = boottime_clock::now();
     const auto interval = options_.times.check_interval();
     if (check_.is_due(now, interval))
         for (auto at = clients_.begin(); at != clients_.end();) {
             const auto stream = (at++)->second.stream;  // it may end, and erase the client
-            stream->check(check_, now);
+            stream->check_alive(check_, now);
         }
     next_check_.expires_after(interval);
     next_check_.async_wait([this, life = life_](asio::error_code stopped) {
-        if (*life != nullptr && !stopped) check();
+        if (*life != nullptr && !stopped) check_streams();
     });
 }
 

@@ -159,7 +159,7 @@ public:
     }
 
     /// Ends it if the other end takes too long. Tells that this end lives. `by` says how late the check is.
-    void check(const regular_check& by, steady_time now) {
+    void check_alive(const regular_check& by, steady_time now) {
         const auto self = shared_from_this();
         for (steady_time* t : {&since_, &heard_at_, &sent_at_}) by.forgive(*t, now);
         if (at_ == stage::greeting && now - since_ >= times_.connect_timeout)

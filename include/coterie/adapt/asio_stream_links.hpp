@@ -130,7 +130,8 @@ public:
         if (!is_accepting_) accept(now);
         if (check_.is_due(now, net_.check_interval())) {
             // A protocol may add some meanwhile.
-            for (std::size_t i = 0; i < links_.size(); ++i) check(*std::shared_ptr(links_[i]), now);
+            for (std::size_t i = 0; i < links_.size(); ++i)
+                check_link(*std::shared_ptr(links_[i]), now);
         }
         if (!links_.empty()) net_.wake_by(check_.next);
         serve_who_waits(now);
@@ -371,7 +372,7 @@ private:
 
     // --- upkeep ---
 
-    void check(link& l, steady_time now) {
+    void check_link(link& l, steady_time now) {
         const auto& options = net_.options();
         for (steady_time* t : {&l.since, &l.heard_at, &l.sent_at}) check_.forgive(*t, now);
         if (l.at == stage::greeting || l.at == stage::asking) {

@@ -239,7 +239,7 @@ private:
             const steady_time now = boottime_clock::now();
             if (check_.is_due(now, times_.check_interval()))
                 for (auto& [server, c] : connections_)
-                    if (const auto stream = c.stream) stream->check(check_, now);
+                    if (const auto stream = c.stream) stream->check_alive(check_, now);
             if (std::ranges::any_of(connections_,
                                     [](const auto& e) { return e.second.stream != nullptr; }))
                 check_later();

@@ -155,27 +155,29 @@ public:
 
     void get(const std::string& path, bool watches, done then) {
         call* const c = begin(std::move(then));
-        check(*c, zoo_aget(handle_, full(path).c_str(), watches ? 1 : 0, &got, c));
+        check_sent(*c, zoo_aget(handle_, full(path).c_str(), watches ? 1 : 0, &got, c));
     }
     void exists(const std::string& path, bool watches, done then) {
         call* const c = begin(std::move(then));
-        check(*c, zoo_aexists(handle_, full(path).c_str(), watches ? 1 : 0, &looked, c));
+        check_sent(*c, zoo_aexists(handle_, full(path).c_str(), watches ? 1 : 0, &looked, c));
     }
     void children(const std::string& path, bool watches, done then) {
         call* const c = begin(std::move(then));
-        check(*c, zoo_aget_children2(handle_, full(path).c_str(), watches ? 1 : 0, &listed, c));
+        check_sent(*c,
+                   zoo_aget_children2(handle_, full(path).c_str(), watches ? 1 : 0, &listed, c));
     }
     /// Is answered when the server has all that the others had by now.
     void sync(done then) {
         call* const c = begin(std::move(then));
-        check(*c, zoo_async(handle_, "/", &named, c));
+        check_sent(*c, zoo_async(handle_, "/", &named, c));
     }
     /// Ends the watches of a node.
     void unwatch(const std::string& path) {
         call* const c = begin([](answer&&) {});
         // What is said to be a pointer to a function's pointer is used as the function's.
-        check(*c, zoo_aremove_all_watches(handle_, full(path).c_str(), ZWATCHTYPE_ANY, 0,
-                                          reinterpret_cast<void_completion_t*>(&committed), c));
+        check_sent(*c,
+                   zoo_aremove_all_watches(handle_, full(path).c_str(), ZWATCHTYPE_ANY, 0,
+                                           reinterpret_cast<void_completion_t*>(&committed), c));
     }
     /// Keeps libzookeeper from setting the watches of a node again when it reconnects.
     void unwatch_locally(const std::string& path) {
@@ -184,8 +186,8 @@ public:
     /// Makes a node without data.
     void make_folder(const std::string& path, int mode, done then) {
         call* const c = begin(std::move(then));
-        check(*c, zoo_acreate(handle_, full(path).c_str(), nullptr, -1, folder_acl(path), mode,
-                              &named, c));
+        check_sent(*c, zoo_acreate(handle_, full(path).c_str(), nullptr, -1, folder_acl(path), mode,
+                                   &named, c));
     }
     /// Makes all changes or none. The answer's `stat` is that of a node that was set, if there is one.
     void commit(const std::vector<zookeeper_change>& changes, done then);
@@ -223,7 +225,7 @@ private:
         return &c;
     }
     // What was not sent is answered as well, and never at once.
-    static void check(const call& c, int code) {
+    static void check_sent(const call& c, int code) {
         if (code != ZOK) finish(&c, {.code = code});
     }
     static void finish(const void* data, answer&& a) {
@@ -315,16 +317,16 @@ inline void zookeeper_connection::make_chroot(std::size_t size, done then) {
                 a.code = ZOK;  // Newer servers say this of a node that may not be read.
             next(std::move(a));
         });
-        check(*c, zoo_aexists(handle_, path.c_str(), 0, &looked, c));
+        check_sent(*c, zoo_aexists(handle_, path.c_str(), 0, &looked, c));
     };
     look([this, size, look, then = std::move(then)](answer&& a) mutable {
         if (a.code != ZNONODE) return then(std::move(a));
         for (std::size_t end = 1; end <= size; ++end) {
             if (end != size && chroot_[end] != '/') continue;
             call* const c = begin([](answer&&) {});
-            check(*c, zoo_acreate(handle_, chroot_.substr(0, end).c_str(), nullptr, -1,
-                                  end == chroot_.size() ? acl_ : shared_acl_, ZOO_PERSISTENT,
-                                  &named, c));
+            check_sent(*c, zoo_acreate(handle_, chroot_.substr(0, end).c_str(), nullptr, -1,
+                                       end == chroot_.size() ? acl_ : shared_acl_, ZOO_PERSISTENT,
+                                       &named, c));
         }
         look(std::move(then));
     });
@@ -358,8 +360,8 @@ inline void zookeeper_connection::commit(const std::vector<zookeeper_change>& ch
                 break;
         }
     }
-    check(*c,
-          zoo_amulti(handle_, static_cast<int>(n), ops.data(), c->results.data(), &committed, c));
+    check_sent(
+        *c, zoo_amulti(handle_, static_cast<int>(n), ops.data(), c->results.data(), &committed, c));
 }
 
 inline void zookeeper_connection::take(std::uint64_t number, answer&& a) {

@@ -28,7 +28,9 @@ namespace coterie::inline v0::check::detail {
 class configurations {
 public:
     explicit configurations(const timeline& line)
-        : returning_(line.slots() / 64 + 1), stride_(1 + returning_.size()), groups_(64, none) {
+        : returning_(line.slot_count() / 64 + 1),
+          stride_(1 + returning_.size()),
+          groups_(64, none) {
         for (std::size_t slot = 0; slot < line.returning(); ++slot)
             returning_[slot / 64] |= std::uint64_t{1} << slot % 64;
     }
@@ -112,12 +114,12 @@ private:
     /// Adds a leaf to a group: where it first differs from the leaf that its slots lead to.
     void join(index& group, index leaf) {
         const std::uint64_t* const taken = taken_of(leaf);
-        index near = group;
-        while (is_fork(near)) near = next(near, taken);
+        index closest = group;
+        while (is_fork(closest)) closest = next(closest, taken);
         std::size_t w = 0;
-        while (taken_of(near)[w] == taken[w]) ++w;
+        while (taken_of(closest)[w] == taken[w]) ++w;
         const auto slot = static_cast<index>(64 * w) +
-                          static_cast<index>(std::countr_zero(taken_of(near)[w] ^ taken[w]));
+                          static_cast<index>(std::countr_zero(taken_of(closest)[w] ^ taken[w]));
         index* at = &group;
         while (is_fork(*at) && forks_[*at / 2].slot < slot) at = &next(*at, taken);
         const bool has_it = contains(taken, slot);
@@ -138,7 +140,7 @@ private:
         std::uint64_t hash = coterie::detail::mix64(where);
         for (std::size_t w = 0; w < returning_.size(); ++w)
             hash = coterie::detail::mix64(hash ^ (taken[w] & returning_[w]));
-        std::size_t at = hash & (groups_.size() - 1);
+        auto at = static_cast<std::size_t>(hash & (groups_.size() - 1));
         while (groups_[at] != none && !is_of(groups_[at], where, taken))
             at = (at + 1) & (groups_.size() - 1);
         return at;

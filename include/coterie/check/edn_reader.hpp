@@ -350,7 +350,9 @@ private:
 
     /// A number, a name, or nil.
     static void append_word(std::string& out, std::string_view word) {
-        const auto is_control = [](char c) { return (c >= 0 && c < ' ') || c == 0x7f; };
+        const auto is_control = [](char c) {
+            return static_cast<unsigned char>(c) < ' ' || c == 0x7f;
+        };
         if (std::any_of(word.begin(), word.end(), is_control)) return append_quoted(out, word);
         if (!append_decimal_number(out, word)) out.append(word == "null" ? "nil" : word);
     }

@@ -82,9 +82,9 @@ private:
     std::vector<index> twins() const {
         std::vector<index> result(line_->open_for_ever().size(), none);
         if constexpr (std::equality_comparable<typename M::input>) {
-            constexpr index near = 256;
+            constexpr index nearby = 256;
             for (index i = 1; i < result.size(); ++i) {
-                const index first = i < near ? 0 : i - near;
+                const index first = i < nearby ? 0 : i - nearby;
                 for (index k = i; k > first && result[i] == none; --k)
                     if (operation(line_->open_for_ever()[i]).input ==
                         operation(line_->open_for_ever()[k - 1]).input)
@@ -98,10 +98,10 @@ private:
     /// never wrong. Then those after which such a read is right, for that is hardly by chance. Then the one that has to be
     /// taken first; then those that make that one possible; then all.
     [[nodiscard]] index tries() const noexcept {
-        return 2 * line_->returning() + 1 + 2 * line_->slots();
+        return 2 * line_->returning() + 1 + 2 * line_->slot_count();
     }
     [[nodiscard]] std::uint64_t steps_of_a_try() const noexcept {
-        return line_->returning() + 3 + line_->slots() / slots_a_step * 2;
+        return line_->returning() + 3 + line_->slot_count() / slots_a_step * 2;
     }
 
     /// With thousands of slots, looking through them costs more than the model does. That work counts as steps too, so
@@ -124,12 +124,12 @@ private:
         } else if (n == 2 * returning) {
             if (steps_to(scratch_, state_, required)) take(required);
         } else {
-            const index pass = n - 2 * returning - 1, slot = pass % line_->slots();
+            const index pass = n - 2 * returning - 1, slot = pass % line_->slot_count();
             if (slot >= slots_a_step && slot % slots_a_look_ == 0) ++steps_;
             const index op = place_.waiting_in(slot);
             if (op == none || op == required || has_twin_waiting(slot) || can_wait(op)) return;
             if (!steps_to(scratch_, state_, op)) return;
-            if (pass < line_->slots() && !is_right_next(required)) return;
+            if (pass < line_->slot_count() && !is_right_next(required)) return;
             take(op);
         }
     }
@@ -278,7 +278,7 @@ private:
         if (does_not_need_last(op)) return;
         const move m{op, place_.position(), state_, tried_};
         const bool is_only_way = path_.empty() && is_only_way_on();
-        steps_ += line_->slots() / slots_a_step;
+        steps_ += line_->slot_count() / slots_a_step;
         place_.take(op);
         if (!is_same) state_ = states_.number_of(scratch_);
         if (place_.position() > farthest_) {

@@ -22,7 +22,7 @@ namespace coterie::inline v0::check::detail {
 /// A set of slots: 64 a word.
 class slot_set {
 public:
-    explicit slot_set(std::size_t slots) : words_(slots / 64 + 1) {}
+    explicit slot_set(std::size_t slot_count) : words_(slot_count / 64 + 1) {}
 
     [[nodiscard]] bool contains(std::size_t slot) const noexcept {
         return (words_[slot / 64] >> slot % 64 & 1) != 0;
@@ -79,7 +79,7 @@ public:
     [[nodiscard]] const std::vector<event>& events() const noexcept { return events_; }
     [[nodiscard]] index slot(index op) const noexcept { return slots_[op]; }
     [[nodiscard]] index returning() const noexcept { return returning_; }
-    [[nodiscard]] index slots() const noexcept {
+    [[nodiscard]] index slot_count() const noexcept {
         return returning_ + static_cast<index>(open_for_ever_.size());
     }
     /// The operations without a return, in the order of their calls.
@@ -107,7 +107,7 @@ private:
 class place {
 public:
     explicit place(const timeline& line)
-        : line_(&line), taken_(line.slots()), occupants_(line.returning(), none) {
+        : line_(&line), taken_(line.slot_count()), occupants_(line.returning(), none) {
         move_on();
     }
 

@@ -158,7 +158,7 @@ private:
         finish(c);
     }
     void pass(std::uint64_t revision, const task_context& c);
-    void check(const task_context& c);
+    void check_place(const task_context& c);
 
     std::string value_;
     wait_limit limit_;
@@ -214,11 +214,11 @@ inline void lock_task::pass(std::uint64_t revision, const task_context& c) {
     if (at_ + 1 == places_.size() && revision == places_[at_].created) places_[at_].seen = revision;
     if (++at_ < places_.size()) return enter(c);
     at_ = 0;
-    check(c);
+    check_place(c);
 }
 
 /// Nobody is before a place that was removed either. So each place is read before the lock counts as held.
-inline void lock_task::check(const task_context& c) {
+inline void lock_task::check_place(const task_context& c) {
     while (at_ < places_.size() && places_[at_].seen != 0) ++at_;
     if (at_ < places_.size()) {
         step_ = step::checking;
@@ -270,7 +270,7 @@ inline void lock_task::take(const session_result& r, const task_context& c) {
             if (a.error != store_errc::none) return leave(failure(a), c);
             if (!has_created(a, places_[at_].created)) return leave(lost_key(places_[at_].key), c);
             places_[at_].seen = std::max(a.revision, places_[at_].created);
-            return check(c);
+            return check_place(c);
         case step::leaving:
             if (a.error != store_errc::none) why_ = failure(a);
             return give_places_back(c);

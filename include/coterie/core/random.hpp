@@ -11,6 +11,7 @@
 
 #include <bit>
 #include <concepts>
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 #include <type_traits>
@@ -85,6 +86,12 @@ template <random_bit_generator G>
 // --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
+
+/// `uniform_below` for an index, which has 32 bits on some platforms.
+template <class G>
+[[nodiscard]] constexpr std::size_t index_below(G& g, std::size_t size) {
+    return static_cast<std::size_t>(uniform_below(g, size));
+}
 
 /// SplitMix64: a counter by the golden ratio, mixed.
 struct split_mix64 {

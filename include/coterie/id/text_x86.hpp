@@ -66,8 +66,15 @@ using u16x16 = vector<std::uint16_t, 32>::type;
 using u64x2 = vector<std::uint64_t, 16>::type;
 using u64x4 = vector<std::uint64_t, 32>::type;
 
+// These versions of clang have a feature of its own for registers of 64 bytes, which zig switches off.
+#if defined(__clang__) && __clang_major__ >= 18 && __clang_major__ < 22 && \
+    !defined(__apple_build_version__)
+#define COTERIE_DETAIL_VBMI_TARGET "avx2,avx512vl,avx512vbmi,evex512"
+#else
+#define COTERIE_DETAIL_VBMI_TARGET "avx2,avx512vl,avx512vbmi"
+#endif
 #define COTERIE_DETAIL_AVX2 [[gnu::target("avx2"), gnu::always_inline]] inline
-#define COTERIE_DETAIL_VBMI [[gnu::target("avx2,avx512vl,avx512vbmi"), gnu::always_inline]] inline
+#define COTERIE_DETAIL_VBMI [[gnu::target(COTERIE_DETAIL_VBMI_TARGET), gnu::always_inline]] inline
 
 // Instructions that the vector types of the compilers have no operator for. They are spelled out, since
 // compilers rename and drop the builtins behind <immintrin.h>, which itself costs 40,000 lines.
@@ -235,7 +242,7 @@ inline constexpr auto ulid_position = make_table<std::uint8_t>(
 inline constexpr auto crockford_0_to_31 =
     make_table<std::uint8_t>([](std::size_t i) { return crockford_alphabet[i]; });
 
-[[gnu::target("avx2,avx512vl,avx512vbmi")]] inline void write_ulid_vbmi(bits128 bits,
+[[gnu::target(COTERIE_DETAIL_VBMI_TARGET)]] inline void write_ulid_vbmi(bits128 bits,
                                                                         char* out) noexcept {
     const auto words = reinterpret_cast<u8x32>(to_register(bits));
     const u8x32 bytes = vpermb(words, read<u8x32>(ulid_word_bytes.data()));
@@ -280,7 +287,7 @@ inline constexpr auto crockford_16_values = make_table<std::uint8_t>(
     return true;
 }
 
-[[gnu::target("avx2,avx512vl,avx512vbmi")]] inline bool read_ulid_vbmi(const char* text,
+[[gnu::target(COTERIE_DETAIL_VBMI_TARGET)]] inline bool read_ulid_vbmi(const char* text,
                                                                        bits128& out) noexcept {
     const auto& table = crockford_values<crockford_aliases::none>;
     const u8x32 c = read_halves(text, text + ulid_overlap);
@@ -385,6 +392,7 @@ inline constexpr auto uuid_words =
 
 #undef COTERIE_DETAIL_AVX2
 #undef COTERIE_DETAIL_VBMI
+#undef COTERIE_DETAIL_VBMI_TARGET
 
 }  // namespace x86
 

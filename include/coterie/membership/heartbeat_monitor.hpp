@@ -135,8 +135,9 @@ private:
 template <keyed_hashable Node, failure_detector Detector>
 auto heartbeat_monitor<Node, Detector>::row_of(const Node& node) const -> std::optional<row> {
     if (!index_.is_built()) return std::nullopt;
-    const auto found =
-        index_.find(hash(node), [&](std::uint64_t r) { return nodes_[r].node == node; });
+    const auto found = index_.find(hash(node), [&](std::uint64_t r) {
+        return nodes_[static_cast<std::size_t>(r)].node == node;
+    });
     if (!found) return std::nullopt;
     return static_cast<row>(*found);
 }

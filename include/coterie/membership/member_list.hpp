@@ -302,7 +302,8 @@ public:
     template <class Random>
     row_id next_in_round(Random& random) {
         if (probed_ >= up_.size()) probed_ = 0;
-        const std::size_t chosen = probed_ + uniform_below(random, up_.size() - probed_);
+        const std::size_t chosen =
+            probed_ + coterie::detail::index_below(random, up_.size() - probed_);
         swap_places(probed_, chosen);
         return up_[probed_++];
     }

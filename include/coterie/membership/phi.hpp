@@ -213,9 +213,9 @@ constexpr std::int64_t elapsed_at(double x, const location_scale& where) noexcep
     if (!reaches(longest)) return longest;
     // The formula is right to a unit up to 2^52. Where it is not, more is left to search.
     const double guess = where.location + detail::unfused(x * where.scale);
-    const auto near = guess < 0x1p62 ? static_cast<std::int64_t>(guess) : longest / 2;
+    const auto rounded = guess < 0x1p62 ? static_cast<std::int64_t>(guess) : longest / 2;
     std::int64_t low = 0, high = longest;
-    for (const std::int64_t end : {near + 1, near, near - 1})
+    for (const std::int64_t end : {rounded + 1, rounded, rounded - 1})
         if (low < end && end < high) (reaches(end) ? high : low) = end;
     return detail::least(low, high, reaches);
 }

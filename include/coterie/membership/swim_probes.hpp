@@ -51,9 +51,10 @@ void basic_swim<M>::begin_round(steady_time t, output& out) {
 
 template <class M>
 void basic_swim<M>::begin_probe(steady_time t, output& out) {
-    const row_id target = options_.order == probe_order::round_robin
-                              ? rows_.next_in_round(random_)
-                              : rows_.up()[uniform_below(random_, rows_.up().size())];
+    const row_id target =
+        options_.order == probe_order::round_robin
+            ? rows_.next_in_round(random_)
+            : rows_.up()[coterie::detail::index_below(random_, rows_.up().size())];
     if (M::has(swim_mistake::newcomer_not_probed) && counts_.probes > 8 &&
         rows_[target].round_trip == 0)
         return;
@@ -179,12 +180,12 @@ std::span<const typename basic_swim<M>::row_id> basic_swim<M>::choose(std::size_
         for (const row_id id : up)
             if (is_good(id)) good[size++] = id;
         for (; chosen < count && size > 0; ++chosen) {
-            row_id& taken = good[uniform_below(random_, size)];
+            row_id& taken = good[coterie::detail::index_below(random_, size)];
             chosen_[chosen] = std::exchange(taken, good[--size]);
         }
     } else {
         for (std::size_t tries = 0; chosen < count && tries < 16 * count; ++tries) {
-            const row_id id = up[uniform_below(random_, up.size())];
+            const row_id id = up[coterie::detail::index_below(random_, up.size())];
             const auto end = chosen_.begin() + static_cast<std::ptrdiff_t>(chosen);
             if (is_good(id) && std::find(chosen_.begin(), end, id) == end) chosen_[chosen++] = id;
         }

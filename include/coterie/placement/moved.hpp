@@ -57,8 +57,8 @@ inline std::vector<node_index> places_among(std::span<const node> nodes,
 /// Joins ranges that touch and move between the same nodes.
 inline void add_range(std::vector<moved_range>& ranges, std::size_t copies, const moved_range& r) {
     // One range before this one there may be others, for other copies.
-    const std::size_t near = std::min(ranges.size(), 2 * copies);
-    for (std::size_t i = 1; i <= near; ++i) {
+    const std::size_t nearby = std::min(ranges.size(), 2 * copies);
+    for (std::size_t i = 1; i <= nearby; ++i) {
         moved_range& before = ranges[ranges.size() - i];
         if (before.from != r.from || before.to != r.to || before.last + 1 != r.first) continue;
         before.last = r.last;

@@ -134,7 +134,7 @@ public:
     /// \copydoc constant_delay::operator()
     template <random_bit_generator G>
     constexpr delay operator()(G&& random) const {
-        return sorted_[uniform_below(random, sorted_.size())];
+        return sorted_[coterie::detail::index_below(random, sorted_.size())];
     }
     /// Returns the share of samples that are at most t. Complexity: logarithmic.
     [[nodiscard]] constexpr double cdf(delay t) const noexcept;

@@ -263,7 +263,7 @@ public:
     }
 
 private:
-    using slots = quorum::node_set;
+    using slot_set = quorum::node_set;
     using vote = quorum::tally<quorum::rule_ref<requirement>>;
     static constexpr std::size_t max_slots = 48;
 
@@ -309,13 +309,13 @@ private:
 
         std::array<std::uint32_t, max_slots> nodes{};
         unsigned size = 0;
-        slots now, next;                        // replicas of either ring
-        slots reserved;                         // for nodes that stand in and count
-        slots asked;                            // and have not answered yet
-        slots tried;                            // have been asked to make the update
-        slots holders;                          // known to have all that `value` has
-        slots behind;                           // known not to
-        slots stood_in_for;                     // somebody else has their write
+        slot_set now, next;                     // replicas of either ring
+        slot_set reserved;                      // for nodes that stand in and count
+        slot_set asked;                         // and have not answered yet
+        slot_set tried;                         // have been asked to make the update
+        slot_set holders;                       // known to have all that `value` has
+        slot_set behind;                        // known not to
+        slot_set stood_in_for;                  // somebody else has their write
         std::vector<std::uint32_t> candidates;  // to stand in, the next one last
         bool has_candidates = false;
 
@@ -347,7 +347,7 @@ private:
     bool keep_own(request& q) const;
     bool demand(const request& q, requirement& needs, unsigned count, unsigned primaries,
                 quorum::consistency_level level, bool is_write) const;
-    bool demand_by_level(const request& q, requirement& needs, slots ring,
+    bool demand_by_level(const request& q, requirement& needs, slot_set ring,
                          quorum::consistency_level level, bool is_write) const;
     bool begin_votes(request& q, std::optional<vote>& votes, const requirement& needs);
     std::optional<unsigned> take_stand_in(request& q);
@@ -398,7 +398,7 @@ private:
     [[nodiscard]] bool is_reachable(const request& q, unsigned slot) const {
         return at(q, slot).is_reachable;
     }
-    [[nodiscard]] std::optional<unsigned> nearest(const request& q, slots some) const;
+    [[nodiscard]] std::optional<unsigned> nearest(const request& q, slot_set some) const;
     std::vector<std::uint32_t> know(const placement::hash_ring& ring);
 
     store_identity<Key> identity_;

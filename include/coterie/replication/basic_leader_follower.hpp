@@ -207,7 +207,7 @@ private:
     void write_entries(std::uint64_t after, output& out);
     void note_length(output& out);
     [[nodiscard]] follower* find(std::string_view name) noexcept;
-    [[nodiscard]] result<void> check(const std::string& from, const message& m) const;
+    [[nodiscard]] result<void> check_message(const std::string& from, const message& m) const;
 
     // Clusters and disks of peers.
     [[nodiscard]] bool is_foreign(const message& m) const noexcept;

@@ -131,7 +131,7 @@ bool basic_coordinator<Key, Value, Mistakes>::keep_own(request& q) const {
     if (own == q.size) return false;
     q.nodes[0] = q.nodes[own];
     q.size = 1;
-    q.now = slots::all(1);
+    q.now = slot_set::all(1);
     q.next = {};
     return true;
 }
@@ -173,14 +173,14 @@ bool basic_coordinator<Key, Value, Mistakes>::demand(const request& q, requireme
                                                      quorum::consistency_level level,
                                                      bool is_write) const {
     needs.clear();
-    for (const slots ring : {q.now, q.next}) {
+    for (const slot_set ring : {q.now, q.next}) {
         if (ring.empty()) continue;
         if (!q.next.empty()) {
             if (Mistakes::has(replication_mistake::old_quorum_alone) && ring != q.now) continue;
             if (Mistakes::has(replication_mistake::new_quorum_alone) && ring != q.next) continue;
         }
         if (count > ring.size() || primaries > ring.size()) return false;
-        const slots all = ring | q.reserved;
+        const slot_set all = ring | q.reserved;
         if (count > 0)
             needs.add(all, count);
         else if (!demand_by_level(q, needs, ring, level, is_write))
@@ -193,7 +193,7 @@ bool basic_coordinator<Key, Value, Mistakes>::demand(const request& q, requireme
 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_coordinator<Key, Value, Mistakes>::demand_by_level(const request& q, requirement& needs,
-                                                              slots ring,
+                                                              slot_set ring,
                                                               quorum::consistency_level level,
                                                               bool is_write) const {
     using quorum::consistency_level;
@@ -211,7 +211,7 @@ bool basic_coordinator<Key, Value, Mistakes>::demand_by_level(const request& q, 
         level == consistency_level::local_one || level == consistency_level::local_quorum;
     // For other levels all replicas are in one place: there may be many zones.
     const bool is_by_zone = is_local || level == consistency_level::each_quorum;
-    std::array<slots, level_rule::max_datacenters> sites{};
+    std::array<slot_set, level_rule::max_datacenters> sites{};
     std::array<unsigned, level_rule::max_datacenters> sizes{};
     for (const unsigned slot : ring) {
         const std::uint32_t zone = is_by_zone ? at(q, slot).zone : 0;
@@ -240,7 +240,7 @@ bool basic_coordinator<Key, Value, Mistakes>::demand_by_level(const request& q, 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_coordinator<Key, Value, Mistakes>::begin_votes(request& q, std::optional<vote>& votes,
                                                           const requirement& needs) {
-    const slots replicas = q.now | q.next;
+    const slot_set replicas = q.now | q.next;
     votes.emplace(quorum::rule_ref(needs), replicas | q.reserved);
     for (const unsigned slot : replicas)
         if (!is_reachable(q, slot)) votes->failed(slot);
@@ -330,7 +330,7 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     q.has_seen = seen != nullptr && !Mistakes::has(replication_mistake::session_ignored);
     if (q.has_seen) q.seen = *seen;
     if (options.is_own && !keep_own(q)) return refuse(q, not_sent::unavailable);
-    if (q.is_sloppy) q.reserved = slots::all(2 * q.size) - slots::all(q.size);
+    if (q.is_sloppy) q.reserved = slot_set::all(2 * q.size) - slot_set::all(q.size);
     if (options.find_bad() != nullptr ||
         !demand(q, q.needs, options.r, options.pr, options.level, false) ||
         (options.max_age.count() > 0 && q.size > 1 && q.needs.missing({}).first == 1))
@@ -385,7 +385,7 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     if (options.find_bad() != nullptr ||
         (options.is_atomic && Mistakes::has(replication_mistake::strict_counts_fallbacks)))
         return std::unexpected(not_sent::invalid_option);
-    if (q.is_sloppy) q.reserved = slots::all(2 * q.size) - slots::all(q.size);
+    if (q.is_sloppy) q.reserved = slot_set::all(2 * q.size) - slot_set::all(q.size);
     if (!demand(q, q.needs, options.w, options.pw, options.level, true))
         return std::unexpected(not_sent::invalid_option);
     const unsigned dw = Mistakes::has(replication_mistake::durable_ignored) ? 0 : options.dw;
@@ -460,7 +460,7 @@ void basic_coordinator<Key, Value, Mistakes>::ask_for_value(request& q, unsigned
 /// The nearest of some nodes that are in reach.
 template <class Key, replicated_value Value, class Mistakes>
 std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::nearest(const request& q,
-                                                                         slots some) const {
+                                                                         slot_set some) const {
     std::optional<unsigned> best;
     for (const unsigned slot : some)
         if (is_reachable(q, slot) &&
@@ -472,7 +472,7 @@ std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::nearest(const r
 /// Asks the nearest ones, until a quorum could answer.
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::ask_enough(request& q, output& out) {
-    slots chosen = q.votes->answers() | q.asked;
+    slot_set chosen = q.votes->answers() | q.asked;
     for (std::uint8_t distance = 0; distance < 3; ++distance) {
         for (unsigned slot = 0; slot < q.size; ++slot) {
             if (at(q, slot).distance != distance || chosen.contains(slot) ||
@@ -488,7 +488,7 @@ void basic_coordinator<Key, Value, Mistakes>::ask_enough(request& q, output& out
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_coordinator<Key, Value, Mistakes>::ask_one_more(request& q, output& out) {
     std::optional<unsigned> next =
-        nearest(q, slots::all(q.size) - q.votes->answers() - q.asked - q.votes->failures());
+        nearest(q, slot_set::all(q.size) - q.votes->answers() - q.asked - q.votes->failures());
     if (!next.has_value() && q.is_sloppy) next = take_stand_in(q);
     if (!next.has_value()) return false;
     q.by_fingerprint = false;  // the one that should send the value may be the slow one
@@ -507,7 +507,7 @@ void basic_coordinator<Key, Value, Mistakes>::send_value(request& q, unsigned sl
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::send_to_all(request& q, output& out) {
     q.at = phase::writing;
-    const slots all =
+    const slot_set all =
         Mistakes::has(replication_mistake::pending_not_written) ? q.now : q.now | q.next;
     for (const unsigned slot : all - q.holders) {
         if (is_reachable(q, slot))

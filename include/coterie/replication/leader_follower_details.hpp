@@ -97,7 +97,7 @@ auto basic_leader_follower<M>::send(const std::string& to, shipping_kind what, o
 
 // What no correct node sends is found before it has changed anything.
 template <class M>
-auto basic_leader_follower<M>::check(const std::string& from, const message& m) const
+auto basic_leader_follower<M>::check_message(const std::string& from, const message& m) const
     -> result<void> {
     if (is_foreign(m)) return no(error::other_cluster);
     if (m.epoch == 0 || m.epoch > max_log_number || from == identity_.name)
@@ -121,7 +121,7 @@ auto basic_leader_follower<M>::check(const std::string& from, const message& m) 
 template <class M>
 auto basic_leader_follower<M>::receive(const std::string& from, const message& m, steady_time now,
                                        output& out) -> result<void> {
-    if (const auto good = check(from, m); !good.has_value()) {
+    if (const auto good = check_message(from, m); !good.has_value()) {
         if (good.error() == error::other_cluster) turn_away(from, m, now, out);
         if (good.error() == error::too_large) warn(kind::undeliverable, from, now, out);
         return refuse(good.error());

@@ -496,7 +496,7 @@ void basic_replica<Key, Value, Mistakes>::on_handed_over(const message& m, const
     handovers_.erase(at);
     if (!is_there && !std::holds_alternative<write_answer>(m.what)) return;
     ++counts_.handed_over;
-    const std::size_t bytes = is_there ? 0 : encode(h.value).size();
+    const std::uint64_t bytes = is_there ? 0 : encode(h.value).size();
     hints_.call_again(from, saturating_add(now, std::chrono::nanoseconds(static_cast<std::int64_t>(
                                                     1'000'000'000 * bytes / options_.hint_rate))));
     if (hints_.remove(from, h.key) && !is_ours(h.key.first))

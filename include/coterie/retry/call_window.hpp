@@ -142,7 +142,8 @@ call_tally count_ring<Sharing>::record(std::uint32_t period, steady_time /*now*/
         return {capacity(), 0, 0};
     }
     for (;;) {
-        auto& place = places_[next_.fetch_add(1, std::memory_order_relaxed) % places_.size()];
+        auto& place = places_[static_cast<std::size_t>(
+            next_.fetch_add(1, std::memory_order_relaxed) % places_.size())];
         std::uint32_t old = place.load(std::memory_order_acquire);
         if (old == mine) return tally(period, {});
         if ((old & 7) == taken ||
@@ -245,7 +246,7 @@ template <class Sharing>
 call_tally time_slices<Sharing>::add(std::uint32_t period, steady_time now,
                                      const call_tally& more) noexcept {
     const std::uint64_t number = advance(period, now);
-    slice& s = slices_[number % count];
+    slice& s = slices_[static_cast<std::size_t>(number % count)];
     std::uint64_t turn = s.turn.load(std::memory_order_acquire);
     while (turn / marks <= number) {
         if (turn / marks < number) {
@@ -293,7 +294,7 @@ call_tally time_slices<Sharing>::sum(std::uint64_t number) const noexcept {
             }
         }
     };
-    const std::size_t newest = number % count;
+    const auto newest = static_cast<std::size_t>(number % count);
     add(newest + 1, 0);
     add(count, newest + 1);
     return all;

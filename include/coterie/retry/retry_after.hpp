@@ -255,7 +255,7 @@ constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after
         date.error().position += first;
         return std::unexpected(date.error());
     }
-    constexpr auto far =
+    constexpr auto most_seconds =
         std::chrono::duration_cast<std::chrono::seconds>(std::chrono::nanoseconds::max()).count();
     if (value == ".") return std::unexpected(parse_error{parse_errc::wrong_length, first + 1});
     const std::size_t point = value.find('.');
@@ -271,13 +271,13 @@ constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after
             unit /= 10;
             fraction += unit * (c - '0');
             if (unit == 0 && c != '0') has_rest = true;
-        } else if (seconds <= far) {
+        } else if (seconds <= most_seconds) {
             seconds = seconds * 10 + (c - '0');
         }
     }
     constexpr auto longest = std::chrono::nanoseconds::max();
     const std::chrono::nanoseconds part(fraction + (has_rest ? 1 : 0));
-    if (seconds > far || part > longest - std::chrono::seconds(seconds)) return longest;
+    if (seconds > most_seconds || part > longest - std::chrono::seconds(seconds)) return longest;
     return std::chrono::seconds(seconds) + part;
 }
 

@@ -151,7 +151,7 @@ public:
     [[nodiscard]] std::uint32_t retries(steady_time now) noexcept;
 
 private:
-    static constexpr std::size_t slots = 10;
+    static constexpr std::size_t slot_count = 10;
 
     static constexpr std::uint64_t reserve_of(const options& o) noexcept {
         return coterie::detail::most_of_share(o.min_per_second / 1e9,
@@ -164,10 +164,10 @@ private:
         std::uint32_t lap;
         std::uint32_t count;
     };
-    using counts = std::array<typename Sharing::template cell<std::uint64_t>, slots>;
+    using counts = std::array<typename Sharing::template cell<std::uint64_t>, slot_count>;
 
     static constexpr std::uint64_t last_number =
-        std::uint64_t{std::numeric_limits<std::uint32_t>::max()} * slots;
+        std::uint64_t{std::numeric_limits<std::uint32_t>::max()} * slot_count;
     static constexpr std::uint64_t to_word(slot s) noexcept {
         return std::uint64_t{s.lap} << 32 | s.count;
     }
@@ -175,7 +175,7 @@ private:
         return {static_cast<std::uint32_t>(word >> 32), static_cast<std::uint32_t>(word)};
     }
     static constexpr std::uint32_t lap_of(std::uint64_t number) noexcept {
-        return static_cast<std::uint32_t>(number / slots);
+        return static_cast<std::uint32_t>(number / slot_count);
     }
 
     std::uint64_t advance(steady_time now) noexcept;
@@ -347,7 +347,7 @@ inline void detail::basic_token_budget<Sharing>::take(std::int32_t thousandths) 
 
 template <class Sharing>
 inline detail::basic_ratio_budget<Sharing>::basic_ratio_budget(const options& o) noexcept
-    : slot_ns_(coterie::detail::checked(o).ttl.count() / static_cast<std::int64_t>(slots)),
+    : slot_ns_(coterie::detail::checked(o).ttl.count() / static_cast<std::int64_t>(slot_count)),
       ratio_(o.ratio),
       reserve_(reserve_of(o)) {}
 
@@ -368,7 +368,7 @@ inline std::uint64_t detail::basic_ratio_budget<Sharing>::advance(steady_time no
 template <class Sharing>
 inline bool detail::basic_ratio_budget<Sharing>::add(counts& all, std::uint64_t number) noexcept {
     const std::uint32_t lap = lap_of(number);
-    auto& word = all[number % slots];
+    auto& word = all[static_cast<std::size_t>(number % slot_count)];
     std::uint64_t old = word.load(std::memory_order_relaxed);
     for (;;) {
         slot s = to_slot(old);
@@ -383,7 +383,7 @@ inline bool detail::basic_ratio_budget<Sharing>::add(counts& all, std::uint64_t 
 template <class Sharing>
 inline void detail::basic_ratio_budget<Sharing>::take_back(counts& all,
                                                            std::uint64_t number) noexcept {
-    auto& word = all[number % slots];
+    auto& word = all[static_cast<std::size_t>(number % slot_count)];
     std::uint64_t old = word.load(std::memory_order_relaxed);
     for (;;) {
         slot s = to_slot(old);
@@ -398,9 +398,9 @@ template <class Sharing>
 inline std::uint64_t detail::basic_ratio_budget<Sharing>::sum(const counts& all,
                                                               std::uint64_t number) noexcept {
     std::uint64_t total = 0;
-    for (std::size_t i = 0; i < slots; ++i) {
+    for (std::size_t i = 0; i < slot_count; ++i) {
         const slot s = to_slot(all[i].load());
-        if ((std::uint64_t{s.lap} + 1) * slots + i > number) total += s.count;
+        if ((std::uint64_t{s.lap} + 1) * slot_count + i > number) total += s.count;
     }
     return total;
 }
@@ -421,7 +421,7 @@ inline std::uint32_t detail::basic_ratio_budget<Sharing>::retries(steady_time no
     const std::uint64_t number = advance(now);
     const std::uint64_t most = granted(number), taken = sum(retries_, number);
     if (most <= taken) return 0;
-    const slot present = to_slot(retries_[number % slots].load());
+    const slot present = to_slot(retries_[static_cast<std::size_t>(number % slot_count)].load());
     const std::uint32_t in_slot = present.lap < lap_of(number) ? 0 : present.count;
     const std::uint32_t room = std::numeric_limits<std::uint32_t>::max() - in_slot;
     return most - taken < room ? static_cast<std::uint32_t>(most - taken) : room;

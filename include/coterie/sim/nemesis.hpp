@@ -430,7 +430,7 @@ private:
     // A node that has no fault until `t`, and has one until `end` now.
     std::optional<std::size_t> claim(nanoseconds t, nanoseconds end) {
         if (nodes_.empty()) return {};
-        const std::size_t node = uniform_below(random_, nodes_.size());
+        const std::size_t node = coterie::detail::index_below(random_, nodes_.size());
         if (busy_[node] > t) return {};
         busy_[node] = end;
         return node;
@@ -454,7 +454,7 @@ private:
         if (!claim(network_busy_, t, end)) return;
         std::vector<std::string> order(nodes_.begin(), nodes_.end());
         for (std::size_t i = order.size(); i > 1; --i)
-            std::swap(order[i - 1], order[uniform_below(random_, i)]);
+            std::swap(order[i - 1], order[coterie::detail::index_below(random_, i)]);
         const auto middle = order.begin() + static_cast<std::ptrdiff_t>(
                                                 1 + uniform_below(random_, order.size() - 1));
         std::sort(order.begin(), middle);
@@ -466,9 +466,9 @@ private:
     }
 
     fault on_some_link(nanoseconds t, fault_kind kind) {
-        const std::size_t from = uniform_below(random_, nodes_.size());
+        const std::size_t from = coterie::detail::index_below(random_, nodes_.size());
         const std::size_t to =
-            (from + 1 + uniform_below(random_, nodes_.size() - 1)) % nodes_.size();
+            (from + 1 + coterie::detail::index_below(random_, nodes_.size() - 1)) % nodes_.size();
         return {.at = t, .kind = kind, .node = nodes_[from], .to = nodes_[to]};
     }
     void draw_closed_link(nanoseconds t, nanoseconds end, fault_kind kind) {

@@ -63,7 +63,8 @@ private:
         const std::size_t excess = n - std::min(n, c_.options.max_keys);
         const auto first = static_cast<std::uint64_t>(all.stat.pzxid) * sample_size;
         for (std::size_t i = 0; i < std::min(excess, sample_size); ++i) {
-            const std::string path = zookeeper_child(folder, all.names[(first + i) % n]);
+            const std::string path =
+                zookeeper_child(folder, all.names[static_cast<std::size_t>((first + i) % n)]);
             server().exists(
                 path, false, then([this, path](const answer& a) {
                     newest_ = std::max(newest_, a.stat.mtime);

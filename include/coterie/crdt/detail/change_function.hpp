@@ -14,6 +14,11 @@
 
 namespace coterie::inline v0::crdt::detail {
 
+// libc++ 22 cannot be asked whether void converts to an optional.
+template <class Result>
+concept is_optional_error =
+    !std::is_void_v<Result> && std::convertible_to<Result, std::optional<crdt_errc>>;
+
 /// The error that the function returned, or else the value that it returned, if any.
 template <class Value>
 using change_result = std::expected<std::optional<Value>, crdt_errc>;
@@ -46,7 +51,7 @@ change_result<Value> call_change(F& f, Value& value) {
         const plain returned = f(value);
         if (!returned.has_value()) return std::unexpected(returned.error());
         return {};
-    } else if constexpr (std::convertible_to<result, std::optional<crdt_errc>>) {
+    } else if constexpr (is_optional_error<result>) {
         const std::optional<crdt_errc> error = f(value);
         if (error.has_value()) return std::unexpected(*error);
         return {};
