@@ -20,6 +20,8 @@ option(COTERIE_BUILD_EXAMPLES "Build the example programs" ${PROJECT_IS_TOP_LEVE
 option(COTERIE_BUILD_BENCHMARKS "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(COTERIE_BUILD_CHECKS "Add the checks of headers, consumers, snippets and format to ctest" OFF)
 option(COTERIE_BUILD_FUZZERS "Build the fuzzers (clang only)" OFF)
+option(COTERIE_PLATFORM_TESTS "Of the tests, build only those for another platform" OFF)
+option(COTERIE_INSTALL "Add the headers, the CMake package and the tools to cmake --install" ON)
 option(COTERIE_FETCH_DEPS "Fetch the dependencies that are not installed" OFF)
 
 # The library: headers, and nothing that a consumer would inherit but the include path and C++23.
@@ -31,16 +33,15 @@ target_sources(coterie INTERFACE FILE_SET HEADERS BASE_DIRS include FILES ${head
 target_compile_features(coterie INTERFACE cxx_std_23)
 
 include(cmake/dependencies.cmake)
-include(cmake/install.cmake)
 
 if(COTERIE_BUILD_TESTS OR COTERIE_BUILD_EXAMPLES OR COTERIE_BUILD_BENCHMARKS OR COTERIE_BUILD_CHECKS
-   OR COTERIE_BUILD_FUZZERS)
+   OR COTERIE_BUILD_FUZZERS OR COTERIE_PLATFORM_TESTS)
     include(cmake/project.cmake)
     enable_testing()
     if(COTERIE_BUILD_EXAMPLES)
         add_subdirectory(examples)
     endif()
-    if(COTERIE_BUILD_TESTS)
+    if(COTERIE_BUILD_TESTS OR COTERIE_PLATFORM_TESTS)
         add_subdirectory(tests)
     endif()
     if(COTERIE_BUILD_BENCHMARKS)
@@ -52,4 +53,8 @@ if(COTERIE_BUILD_TESTS OR COTERIE_BUILD_EXAMPLES OR COTERIE_BUILD_BENCHMARKS OR 
     if(COTERIE_BUILD_CHECKS)
         include(cmake/checks.cmake)
     endif()
+endif()
+
+if(COTERIE_INSTALL)
+    include(cmake/install.cmake)
 endif()

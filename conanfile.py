@@ -32,12 +32,12 @@ class Coterie(ConanFile):
 
     def requirements(self):
         if self.options.with_asio:
-            self.requires("asio/[>=1.22 <2]")
+            self.requires("asio/[>=1.22 <1.37]")
         if self.options.with_etcd:
-            self.requires("cpp-httplib/[>=0.11 <1]", options={"with_openssl": True})
+            self.requires("cpp-httplib/[>=0.11.4 <0.54]", options={"with_openssl": True})
             self.requires("nlohmann_json/[>=3.11 <4]")
         if self.options.with_fmt:
-            self.requires("fmt/[>=9 <12]")
+            self.requires("fmt/[>=9.1 <13]")
         if self.options.with_sodium:
             self.requires("libsodium/[>=1.0.18 <2]")
         if self.options.with_sqlite:
@@ -85,3 +85,4 @@ class Coterie(ConanFile):
         if self.options.with_zookeeper:
             self.cpp_info.components["zookeeper"].set_property("cmake_target_name", "coterie::zookeeper")
             self.cpp_info.components["zookeeper"].requires = ["headers", "zookeeper-client-c::zookeeper-client-c"]
+            self.cpp_info.components["zookeeper"].defines = ["THREADED"]

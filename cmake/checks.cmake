@@ -57,7 +57,7 @@ if(NOT TARGET coterie::asio)
 endif()
 
 if(NOT TARGET coterie::etcd)
-    message(FATAL_ERROR "cpp-httplib was not found by pkg-config: the checks compile every header. Install libcpp-httplib-dev")
+    message(FATAL_ERROR "cpp-httplib was not found: the checks compile every header. Install libcpp-httplib-dev")
 endif()
 
 if(NOT TARGET coterie::zookeeper)

@@ -24,21 +24,21 @@ if(TARGET PkgConfig::sqlite3 AND NOT TARGET coterie::sqlite)
     target_link_libraries(coterie::sqlite INTERFACE coterie::coterie PkgConfig::sqlite3)
 endif()
 
-if(TARGET PkgConfig::httplib AND TARGET nlohmann_json::nlohmann_json AND NOT TARGET coterie::etcd)
+if(coterie_httplib AND TARGET nlohmann_json::nlohmann_json AND NOT TARGET coterie::etcd)
     find_package(Threads)
     if(TARGET Threads::Threads)
         add_library(coterie::etcd INTERFACE IMPORTED GLOBAL)
         target_link_libraries(
-            coterie::etcd INTERFACE coterie::coterie PkgConfig::httplib nlohmann_json::nlohmann_json Threads::Threads
+            coterie::etcd INTERFACE coterie::coterie ${coterie_httplib} nlohmann_json::nlohmann_json Threads::Threads
         )
     endif()
 endif()
 
-if(ZOOKEEPER_INCLUDE_DIR AND ZOOKEEPER_LIBRARY AND NOT TARGET coterie::zookeeper)
+if(ZOOKEEPER_INCLUDE_DIR AND coterie_zookeeper AND NOT TARGET coterie::zookeeper)
     add_library(coterie::zookeeper INTERFACE IMPORTED GLOBAL)
     target_include_directories(coterie::zookeeper SYSTEM INTERFACE ${ZOOKEEPER_INCLUDE_DIR})
     target_compile_definitions(coterie::zookeeper INTERFACE THREADED)
-    target_link_libraries(coterie::zookeeper INTERFACE coterie::coterie ${ZOOKEEPER_LIBRARY})
+    target_link_libraries(coterie::zookeeper INTERFACE coterie::coterie ${coterie_zookeeper})
 endif()
 
 if(ASIO_INCLUDE_DIR AND NOT TARGET coterie::asio)

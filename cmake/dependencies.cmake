@@ -6,6 +6,7 @@
 # adapt/etcd.hpp or adapt/zookeeper.hpp.
 
 include(FetchContent)
+include(${CMAKE_CURRENT_LIST_DIR}/coterie-find.cmake)
 
 # coterie_require(<name> <GitHub repository> <tag> [<arguments of FetchContent_Declare>...])
 # Finds a package, or fetches it with COTERIE_FETCH_DEPS, or stops and says what to do.
@@ -65,26 +66,20 @@ if(XXHASH_INCLUDE_DIR AND CMAKE_CROSSCOMPILING)
     set(XXHASH_INCLUDE_DIR ${PROJECT_BINARY_DIR}/generated/xxhash)
 endif()
 
-# These come without a CMake configuration, and what needs them is left out where they are not installed.
+# What needs these is left out where they are not installed.
 if(NOT CMAKE_CROSSCOMPILING)
     find_package(PkgConfig QUIET)
     if(PKG_CONFIG_FOUND)
         pkg_check_modules(libsodium QUIET IMPORTED_TARGET GLOBAL libsodium)
         pkg_check_modules(sqlite3 QUIET IMPORTED_TARGET GLOBAL sqlite3)
-        # Without the flags that it says its header and its library do not fit together.
-        pkg_check_modules(httplib QUIET IMPORTED_TARGET GLOBAL cpp-httplib openssl)
     endif()
+    coterie_find_httplib()
+    coterie_find_zookeeper()
 endif()
 
 # Asio without Boost is headers alone, and what needs it is left out where it is not installed.
 if(NOT CMAKE_CROSSCOMPILING)
     find_path(ASIO_INCLUDE_DIR asio/io_context.hpp)
-endif()
-
-# ZooKeeper's C client has neither a CMake configuration nor one of pkg-config.
-if(NOT CMAKE_CROSSCOMPILING)
-    find_path(ZOOKEEPER_INCLUDE_DIR zookeeper/zookeeper.h)
-    find_library(ZOOKEEPER_LIBRARY zookeeper_mt)
 endif()
 
 if(NOT TARGET nlohmann_json::nlohmann_json AND NOT CMAKE_CROSSCOMPILING)

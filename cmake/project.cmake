@@ -15,6 +15,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
 endif()
 
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are none, and the scan needs a tool that clang may lack.
 
 # -Og inlines the small functions of templates, which makes the tests about five times as fast as with -O0. Without the passes
 # below, which mostly tune machine code, GCC also compiles no longer than with -O0.
@@ -26,6 +27,11 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Debug" AN
     )
 endif()
 
+# For clang -Og is -O1, which compiles for much longer than the tests then save.
+if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+    string(REPLACE -Og -O0 CMAKE_CXX_FLAGS_DEBUG "${CMAKE_CXX_FLAGS_DEBUG}")
+endif()
+
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # GCC takes the files of a unity build for headers, in which a type of an anonymous namespace would be a mistake.
     # Its garbage collector finds little to free in them, so it starts late.
@@ -34,7 +40,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(coterie_warnings INTERFACE -ffold-simple-inlines)
     include(CheckLinkerFlag)
     check_linker_flag(CXX -fuse-ld=gold COTERIE_HAS_GOLD)
-    if(COTERIE_HAS_GOLD)
+    if(COTERIE_HAS_GOLD AND NOT CMAKE_CROSSCOMPILING)
         add_link_options(-fuse-ld=gold)
     endif()
 endif()
@@ -52,7 +58,7 @@ function(coterie_leave_out what missing)
     set(coterie::asio "Asio (libasio-dev)")
     set(coterie::sodium "libsodium (libsodium-dev, pkg-config)")
     set(coterie::sqlite "SQLite (libsqlite3-dev, pkg-config)")
-    set(coterie::etcd "cpp-httplib (libcpp-httplib-dev, pkg-config)")
+    set(coterie::etcd "cpp-httplib (libcpp-httplib-dev)${coterie_httplib_reason}")
     set(coterie::zookeeper "libzookeeper_mt (libzookeeper-mt-dev)")
     set(rapidcheck "RapidCheck (librapidcheck-dev)")
     set(ZLIB::ZLIB "zlib (zlib1g-dev)")

@@ -1,0 +1,139 @@
+# SPDX-License-Identifier: BSL-1.0
+"""Each way to get coterie builds a program of the README, outside the checkout, and it prints what the README says.
+
+COTERIE_BUILD names a build folder with the examples built.
+"""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT / "tools"))
+
+import headers  # noqa: E402
+import snippets  # noqa: E402
+
+BUILD = pathlib.Path(os.environ["COTERIE_BUILD"])
+VERSION = ".".join(headers.version())
+PROGRAM = next(snippet for snippet in snippets.read_page(ROOT / "README.md") if "or_set" in snippet.code)
+FIND = "find_package(coterie CONFIG REQUIRED)"
+
+
+def needs(*programs):
+    missing = [program for program in programs if shutil.which(program) is None]
+    return unittest.skipIf(missing, f"{', '.join(missing)} is not installed")
+
+
+def files_in(folder):
+    return sorted(path.relative_to(folder).as_posix() for path in folder.rglob("*") if path.is_file())
+
+
+class Packages(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+
+    def call(self, *command, **environment):
+        ran = subprocess.run(command, cwd=self.folder, env=os.environ | environment, capture_output=True, text=True)
+        self.assertEqual(ran.returncode, 0, f"{command}\n{ran.stdout}{ran.stderr}")
+        return ran.stdout
+
+    def copy_of_sources(self):
+        return shutil.copytree(ROOT, self.folder / "coterie", ignore=shutil.ignore_patterns("build", ".git", "tests"))
+
+    def check_program(self, get_coterie, *options):
+        (self.folder / "app").mkdir(exist_ok=True)
+        (self.folder / "app/main.cpp").write_text(PROGRAM.code)
+        (self.folder / "app/CMakeLists.txt").write_text(f"""
+            cmake_minimum_required(VERSION 3.25)
+            project(app LANGUAGES CXX)
+            {get_coterie}
+            add_executable(app main.cpp)
+            target_link_libraries(app PRIVATE coterie::coterie)
+            install(TARGETS app)""")
+        self.call("cmake", "-S", "app", "-B", "built", "-G", "Ninja", *options)
+        self.call("cmake", "--build", "built")
+        self.assertEqual(self.call("built/app"), PROGRAM.expected)
+
+    def check_found_in(self, prefix, *options):
+        self.check_program(FIND, *options)
+        self.assertIn(f"coterie_DIR:PATH={prefix}", (self.folder / "built/CMakeCache.txt").read_text())
+
+    def check_prefix(self, prefix):
+        self.check_found_in(prefix, f"-DCMAKE_PREFIX_PATH={prefix}")
+        self.assertEqual((prefix / "share/doc/coterie/LICENSE").read_text(), (ROOT / "LICENSE").read_text())
+        tools = files_in(prefix / "bin")
+        self.assertIn("coterie-quorum", tools)
+        self.assertEqual([tool for tool in tools if not tool.startswith("coterie-")], [])
+        self.assertIn("2016-07-30", self.call(prefix / "bin/coterie-id", "explain", "01ARZ3NDEKTSV4RRFFQ69G5FAV"))
+
+    def pack(self, generator):
+        self.call("cpack", "--config", BUILD / "CPackConfig.cmake", "-G", generator, "-B", self.folder)
+
+    @needs("dpkg-deb", "dpkg-shlibdeps", "file")
+    def test_debian_packages(self):
+        self.pack("DEB")
+        [tools] = self.folder.glob(f"coterie-tools_{VERSION}_*.deb")
+        self.assertIn("libstdc++6", self.call("dpkg-deb", "--field", tools, "Depends"))
+        for package in f"libcoterie-dev_{VERSION}_all.deb", tools:
+            self.call("dpkg-deb", "--extract", package, "root")
+        self.check_prefix(self.folder / "root/usr")
+
+    def test_tarball(self):
+        self.pack("TGZ")
+        [tarball] = self.folder.glob("*.tar.gz")
+        self.call("tar", "--extract", "--file", tarball)
+        self.check_prefix(self.folder / tarball.name.removesuffix(".tar.gz"))
+
+    def test_each_component_installs_alone(self):
+        for component in "headers", "tools":
+            self.call("cmake", "--install", BUILD, "--component", component, "--prefix", self.folder / component)
+        self.assertEqual(sorted(os.listdir(self.folder / "headers")), ["include", "share"])
+        self.assertEqual(sorted(os.listdir(self.folder / "tools")), ["bin", "share"])
+
+    @needs("git")
+    def test_fetch_content_from_git(self):
+        git = "git", "-C", self.copy_of_sources(), "-c", "user.name=test", "-c", "user.email=test@example.com"
+        for command in ["init", "--initial-branch=main"], ["add", "."], ["commit", "--no-gpg-sign", "--message=all"]:
+            self.call(*git, *command)
+        fetch = f"""
+            include(FetchContent)
+            FetchContent_Declare(coterie GIT_REPOSITORY {(self.folder / "coterie").as_uri()} GIT_TAG main)
+            FetchContent_MakeAvailable(coterie)"""
+        self.check_program(fetch)
+        self.call("cmake", "--install", "built", "--prefix", self.folder / "with")
+        self.assertIn("include/coterie/coterie.hpp", files_in(self.folder / "with"))
+        shutil.rmtree(self.folder / "built")
+        self.check_program(f"set(COTERIE_INSTALL OFF){fetch}")
+        self.call("cmake", "--install", "built", "--prefix", self.folder / "without")
+        self.assertEqual(files_in(self.folder / "without"), ["bin/app"])
+
+    @needs("conan")
+    def test_conan(self):
+        home = {"CONAN_HOME": str(self.folder / "home")}
+        settings = "--no-remote", "--settings=compiler.cppstd=23"
+        self.call("conan", "profile", "detect", **home)
+        self.call("conan", "create", self.copy_of_sources(), *settings, **home)
+        self.call("conan", "install", f"--requires=coterie/{VERSION}", "-g", "CMakeDeps", "-g", "CMakeToolchain",
+                  "--output-folder=conan", *settings, **home)
+        self.check_found_in(self.folder / "conan", f"--toolchain={self.folder}/conan/conan_toolchain.cmake",
+                            "-DCMAKE_BUILD_TYPE=Release")
+
+    @needs("vcpkg")
+    def test_vcpkg(self):
+        installed = self.folder / "installed"
+        install = ["vcpkg", "install", "--disable-metrics", "--no-downloads", "--binarysource=clear",
+                   f"--overlay-ports={self.copy_of_sources()}/packaging/vcpkg", f"--x-install-root={installed}",
+                   *(f"--{name}-root={self.folder}/vcpkg/{name}" for name in ("x-buildtrees", "x-packages", "downloads"))]
+        features = "asio,etcd,fmt,sodium,sqlite,xxhash,zookeeper"
+        plan = self.call(*install, "--dry-run", f"coterie[{features}]", VCPKG_FORCE_SYSTEM_BINARIES="1")
+        self.assertIn("zookeeper[core,sync]", plan)
+        self.call(*install, "coterie", VCPKG_FORCE_SYSTEM_BINARIES="1")
+        self.check_found_in(installed, f"--toolchain={os.environ['VCPKG_ROOT']}/scripts/buildsystems/vcpkg.cmake",
+                            f"-DVCPKG_INSTALLED_DIR={installed}")
