@@ -1,5 +1,10 @@
 # SPDX-License-Identifier: BSL-1.0
 
+if(COTERIE_PLATFORM_TESTS)
+    include(${PROJECT_SOURCE_DIR}/cmake/platform_tests.cmake)
+    return()
+endif()
+
 add_compile_definitions(CATCH_CONFIG_FAST_COMPILE)  # an exception ends a test case, not only its assertion
 include(${PROJECT_SOURCE_DIR}/cmake/precompiled_catch.cmake)
 include(${PROJECT_SOURCE_DIR}/cmake/module_tests.cmake)
@@ -50,7 +55,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     )
 endif()
 
-foreach(module IN ITEMS causality check id placement quorum replication retry sim trace)
+foreach(module IN ITEMS causality check id placement platforms quorum replication retry sim trace)
     coterie_add_module_tests(${module})
 endforeach()
 foreach(module IN ITEMS coordination crdt membership)
@@ -173,6 +178,23 @@ else()
     coterie_add_skipped(same_results.fused same_results "this processor lacks AVX2 or FMA")
 endif()
 
+# Two shared objects with hidden symbols, and a program that uses both.
+add_executable(shared_objects platforms/shared_objects/shared_objects_test.cpp)
+target_link_libraries(shared_objects PRIVATE coterie_test_support coterie_warnings)
+foreach(which IN ITEMS FIRST SECOND)
+    add_library(shared_object_${which} SHARED platforms/shared_objects/library.cpp)
+    target_include_directories(shared_object_${which} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+    target_compile_definitions(shared_object_${which} PRIVATE ${which}_LIBRARY)
+    target_link_libraries(shared_object_${which} PRIVATE coterie::coterie coterie_warnings)
+    target_link_libraries(shared_objects PRIVATE shared_object_${which})
+endforeach()
+set_target_properties(
+    shared_objects shared_object_FIRST shared_object_SECOND PROPERTIES CXX_VISIBILITY_PRESET hidden
+                                                                       VISIBILITY_INLINES_HIDDEN ON
+)
+coterie_add_test(platforms.shared_objects platforms shared_objects)
+coterie_module_needs(platforms shared_objects)
+
 # Nodes as processes of their own: processes/*_test.py start, kill and attack them.
 if(TARGET coterie::asio)
     foreach(program IN ITEMS node attacker)
@@ -229,6 +251,14 @@ if(COTERIE_BUILD_EXAMPLES)
         endif()
     endforeach()
     coterie_module_needs(examples examples)
+    if(COTERIE_INSTALL AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+        coterie_add_test(
+            packages.all packages ${CMAKE_COMMAND} -E env COTERIE_BUILD=${PROJECT_BINARY_DIR} CXX=${CMAKE_CXX_COMPILER}
+            ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/support/run_unittest.py
+            ${CMAKE_CURRENT_SOURCE_DIR}/packages/packages_test.py
+        )
+        coterie_module_needs(packages examples)
+    endif()
     add_custom_target(
         update_transcripts
         COMMAND ${transcript} --update ${scripts}

@@ -405,6 +405,12 @@ TEST_CASE("an SQLite store opens whole after an operator's maintenance", "[sqlit
         run(file,
             "CREATE INDEX i ON copies (token, key, value) WHERE 0; PRAGMA writable_schema = ON;"
             "UPDATE sqlite_schema SET sql = replace(sql, 'WHERE 0', '') WHERE name = 'i'");
+        // The quick check of a newer SQLite counts the rows of each index, and finds this damage.
+        if (const auto s = store::open(file); !s.has_value()) {
+            CHECK(s.error().code == sqlite_errc::damaged);
+            REQUIRE(s.error().detail == "wrong # of entries in index i");
+            run(file, "REINDEX");
+        }
     }
     SECTION("a copy") {
         run(file, ("VACUUM INTO '" + file + ".copy'").c_str());

@@ -47,7 +47,7 @@ inline std::string content_of(const std::filesystem::path& file) {
 inline std::map<std::string, std::string> files_in(const std::filesystem::path& folder) {
     std::map<std::string, std::string> files;
     for (const auto& entry : std::filesystem::directory_iterator(folder))
-        files[entry.path().filename()] = content_of(entry.path());
+        files[entry.path().filename().string()] = content_of(entry.path());
     return files;
 }
 

@@ -43,7 +43,8 @@ inline std::string hex_of(std::span<const std::byte> bytes) {
 
 /// The record with this number in the record logs. The first one is empty.
 inline std::vector<std::byte> log_record(std::uint64_t number) {
-    return bytes_of(std::string((number - 1) * 10, static_cast<char>('a' + number)));
+    return bytes_of(
+        std::string(static_cast<std::size_t>(number - 1) * 10, static_cast<char>('a' + number)));
 }
 
 // --- stores of replicas ------------------------------------------------------------------------------

@@ -9,19 +9,15 @@
 #include <cstdint>
 #include <cstdio>
 #include <expected>
-#include <filesystem>
 #include <fstream>
-#include <iterator>
 #include <map>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include <coterie/adapt/file_mark.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
-#include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/envelope.hpp>
 #include <coterie/crdt/or_set.hpp>
@@ -33,7 +29,6 @@
 #include "core/bytes.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
-#include "support/temporary_folder.hpp"
 
 using namespace coterie;
 using namespace coterie::test::stored;
@@ -98,11 +93,6 @@ std::vector<std::string> later_bytes(const std::string& commit, const value_row&
 std::string pinned_bytes(const std::string& commit, const value_row& row) {
     const auto later = later_bytes(commit, row);
     return later.empty() ? test::to_hex(row.bytes) : later.back();
-}
-
-std::string contents_of(const std::filesystem::path& file) {
-    std::ifstream in(file);
-    return {std::istreambuf_iterator<char>(in), {}};
 }
 
 }  // namespace
@@ -178,31 +168,6 @@ TEST_CASE("a value of a newer version is refused as such, at the byte of the ver
         CHECK(x.error() == decode_error{decode_errc::unsupported_version, at});
     }
     CHECK(tried.size() == version_at.size());
-}
-
-TEST_CASE("the high-water marks of each release load, and are stored as the same bytes") {
-    const sys_milliseconds stored(std::chrono::milliseconds(1'770'076'800'123));
-    const test::temporary_folder folder;
-    const auto mark = adapt::file_mark::create(folder.path() / "mark");
-    REQUIRE(mark.has_value());
-    const auto created = values_folder("ec43dc4") / "created.mark";
-    CHECK(adapt::file_mark(created).load() == sys_milliseconds::min());
-    CHECK(contents_of(mark->path()) == contents_of(created));
-    REQUIRE(mark->store(stored).has_value());
-    for (const auto& release : releases_with_values) {
-        const auto file = values_folder(release.commit) / "stored.mark";
-        CHECK(adapt::file_mark(file).load() == stored);
-        CHECK(contents_of(mark->path()) == contents_of(file));
-    }
-}
-
-TEST_CASE("a high-water mark of another form is refused and left as it is") {
-    const test::temporary_folder folder;
-    const std::string other = "v2 1770076800123\n";
-    std::ofstream(folder.path() / "mark") << other;
-    CHECK(adapt::file_mark(folder.path() / "mark").load() ==
-          std::unexpected(mark_errc::load_failed));
-    CHECK(contents_of(folder.path() / "mark") == other);
 }
 
 TEST_CASE(

@@ -584,7 +584,7 @@ private:
         node.after(nanoseconds(uniform_below(node.random(), soon)), [&ours] {
             ours.call([&](watched& p, steady_time now, output& out) {
                 p.act(out, [&] {
-                    p.with_log(now, out, [&](auto& raft) { return raft.campaign(now, out); });
+                    (void)p.with_log(now, out, [&](auto& raft) { return raft.campaign(now, out); });
                 });
             });
         });

@@ -160,7 +160,7 @@ static_assert(!std::convertible_to<std::uint64_t, mine> &&
 static_assert(!std::convertible_to<mine, std::uint64_t>);
 static_assert(!std::equality_comparable_with<mine, full_id>);  // ids of two layouts do not mix
 static_assert(coterie::bounded_text<mine>);
-static_assert(noexcept(mine::parse("")) && noexcept(mine::from_value(0)));
+static_assert(noexcept(mine::parse(std::string_view())) && noexcept(mine::from_value(0)));
 static_assert(mine().value() == 0 && prints(mine(), "0") && mine().timestamp() == my_layout::epoch);
 
 static_assert(mine::total_bits == 64 && mine::timestamp_bits == 41 && mine::node_bits == 10 &&

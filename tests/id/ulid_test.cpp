@@ -69,7 +69,8 @@ static_assert(std::same_as<decltype(ulid() <=> ulid()), std::strong_ordering>);
 static_assert(!std::convertible_to<std::string_view, ulid>);
 static_assert(!std::convertible_to<std::uint64_t, ulid>);
 static_assert(coterie::bounded_text<ulid>);
-static_assert(noexcept(ulid::parse("")) && noexcept(ulid::parse_lenient("")));
+static_assert(noexcept(ulid::parse(std::string_view())) &&
+              noexcept(ulid::parse_lenient(std::string_view())));
 static_assert(noexcept(std::hash<ulid>{}(ulid())));
 
 static_assert(ulid() == ulid::from_words(0, 0));

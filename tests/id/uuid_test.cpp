@@ -80,7 +80,8 @@ static_assert(!std::convertible_to<ulid, uuid> && !std::convertible_to<uuid, uli
 static_assert(!std::equality_comparable_with<ulid, uuid>);
 static_assert(!std::convertible_to<std::string_view, uuid>);
 static_assert(coterie::bounded_text<uuid>);
-static_assert(noexcept(uuid::parse("")) && noexcept(uuid::parse_lenient("")));
+static_assert(noexcept(uuid::parse(std::string_view())) &&
+              noexcept(uuid::parse_lenient(std::string_view())));
 
 static_assert(uuid() == "00000000-0000-0000-0000-000000000000"_uuid);
 static_assert(prints(uuid(), "00000000-0000-0000-0000-000000000000"));

@@ -295,7 +295,7 @@ constexpr known_layout describe_layout{
     Layout::fields,     &read_flake<Layout>,
     &make_flake<Layout>};
 
-inline const known_layout& find_layout(const std::string& name) {
+inline const known_layout& find_layout(std::string_view name) {
     static const std::array<known_layout, 7> all{
         describe_layout<id::layouts::twitter>,      describe_layout<id::layouts::discord>,
         describe_layout<id::layouts::instagram>,    describe_layout<id::layouts::sonyflake_v1>,
@@ -304,7 +304,7 @@ inline const known_layout& find_layout(const std::string& name) {
     for (const known_layout& layout : all) {
         if (layout.name == name) return layout;
     }
-    throw unknown{"layout \"" + name + "\" is not one of the library's"};
+    throw unknown{"layout \"" + std::string(name) + "\" is not one of the library's"};
 }
 
 inline void check_layout(row& r) {

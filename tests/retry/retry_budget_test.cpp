@@ -46,7 +46,8 @@ struct amplification {
 template <class Budget>
 amplification amplify(Budget& budget, double failure_rate, int calls, rng& random,
                       steady_time now = start) {
-    constexpr retry::retry_policy policy{.backoff = retry::constant_backoff{}, .max_attempts = 4};
+    // As constexpr, in a template, this crashes g++ 16.2.
+    const retry::retry_policy policy{.backoff = retry::constant_backoff{}, .max_attempts = 4};
     int attempts = 0, successes = 0;
     for (int i = 0; i < calls; ++i) {
         now += 1ms;

@@ -31,7 +31,7 @@ public:
 
     bool try_take(steady_time now, std::int64_t tokens) {
         if (now > filled_) {
-            credit_ = std::min(5 * each_, credit_ + (now - filled_).count());
+            credit_ = std::min<std::int64_t>(5 * each_, credit_ + (now - filled_).count());
             filled_ = now;
         }
         if (credit_ < tokens * each_) return false;

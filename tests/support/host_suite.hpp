@@ -236,7 +236,7 @@ inline void check_promises(host_cluster& nodes, int restarts) {
 
 /// Lets a node greet another one. Returns: its protocol.
 template <std::uint8_t Newest>
-const greeter<Newest>& greet(host_cluster& nodes, const std::string& from, const std::string& to,
+const greeter<Newest>& greet(host_cluster& nodes, const char* from, const char* to,
                              channel via = channel::datagram) {
     hosted<greeter<Newest>>* const there = nodes.at(from).find<greeter<Newest>>("greetings");
     there->call([&](greeter<Newest>&, steady_time, auto& out) {

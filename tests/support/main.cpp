@@ -52,7 +52,9 @@ std::uint64_t coterie::test::seed() {
 int main(int argc, char** argv) {
     const std::uint64_t seed = coterie::test::seed();
     const std::string text = std::to_string(seed);
+#ifndef _WIN32
     ::setenv("RC_PARAMS", ("seed=" + text).c_str(), 0);
+#endif
 
     Catch::Session session;
     session.configData().rngSeed = static_cast<std::uint32_t>(seed);

@@ -3,13 +3,10 @@
 
 // A folder for the files of one test. Its name is unique, since tests run side by side.
 
-#include <stdlib.h>
-
 #include <filesystem>
+#include <random>
 #include <string>
 #include <system_error>
-
-#include "support/catch.hpp"
 
 namespace coterie::test {
 
@@ -17,8 +14,10 @@ namespace coterie::test {
 class temporary_folder {
 public:
     temporary_folder() {
-        REQUIRE(::mkdtemp(name_.data()) != nullptr);
-        path_ = name_;
+        std::random_device random;
+        do path_ = std::filesystem::temp_directory_path() / ("coterie-" + std::to_string(random()));
+        while (!std::filesystem::create_directory(path_));
+        std::filesystem::permissions(path_, std::filesystem::perms::owner_all);
     }
     temporary_folder(const temporary_folder&) = delete;
     temporary_folder& operator=(const temporary_folder&) = delete;
@@ -30,7 +29,6 @@ public:
     [[nodiscard]] const std::filesystem::path& path() const noexcept { return path_; }
 
 private:
-    std::string name_ = (std::filesystem::temp_directory_path() / "coterie-XXXXXX").string();
     std::filesystem::path path_;
 };
 

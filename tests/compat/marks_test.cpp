@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// The high-water marks that each release wrote to files.
+
+#include <chrono>
+#include <expected>
+#include <fstream>
+#include <string>
+
+#include <coterie/adapt/file_mark.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/high_water_mark.hpp>
+
+#include "compat/library_files.hpp"
+#include "compat/stored_values.hpp"
+#include "support/catch.hpp"
+#include "support/temporary_folder.hpp"
+
+using namespace coterie;
+using namespace coterie::test::stored;
+using test::library::content_of;
+
+TEST_CASE("the high-water marks of each release load, and are stored as the same bytes") {
+    const sys_milliseconds stored(std::chrono::milliseconds(1'770'076'800'123));
+    const test::temporary_folder folder;
+    const auto mark = adapt::file_mark::create(folder.path() / "mark");
+    REQUIRE(mark.has_value());
+    const auto created = values_folder("ec43dc4") / "created.mark";
+    CHECK(adapt::file_mark(created).load() == sys_milliseconds::min());
+    CHECK(content_of(mark->path()) == content_of(created));
+    REQUIRE(mark->store(stored).has_value());
+    for (const auto& release : releases_with_values) {
+        const auto file = values_folder(release.commit) / "stored.mark";
+        CHECK(adapt::file_mark(file).load() == stored);
+        CHECK(content_of(mark->path()) == content_of(file));
+    }
+}
+
+TEST_CASE("a high-water mark of another form is refused and left as it is") {
+    const test::temporary_folder folder;
+    const std::string other = "v2 1770076800123\n";
+    std::ofstream(folder.path() / "mark") << other;
+    CHECK(adapt::file_mark(folder.path() / "mark").load() ==
+          std::unexpected(mark_errc::load_failed));
+    CHECK(content_of(folder.path() / "mark") == other);
+}

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: BSL-1.0
+# shellcheck shell=bash
+#
+# The steps of `./dev check platforms`, for ./dev to source. CONTRIBUTING.md says what each one covers.
+
+# shellcheck disable=SC2034  # ./dev reads it.
+platform_steps="newest aarch64 s390x armhf posix windows macos"
+
+# conda_tools <name> <package>...: installs the newest of each from conda-forge, into the folder that `tools` then names.
+conda_tools() {
+    if ! command -v micromamba >/dev/null; then
+        echo "This step takes its tools from conda-forge. Install micromamba: https://mamba.readthedocs.io" >&2
+        return 1
+    fi
+    tools=${XDG_CACHE_HOME:-$HOME/.cache}/coterie/conda/$1
+    micromamba create --yes --quiet --prefix "$tools" --override-channels --channel conda-forge "${@:2}" &&
+        micromamba list --prefix "$tools" | awk -v asked=" ${*:2} " 'asked ~ " " $1 "[ =]" { print $1, $2 }' | paste -sd ,
+}
+
+# build_for <name> <targets> <option of CMake>...
+build_for() {
+    local headers=/usr tools targets
+    read -ra targets <<<"$2"
+    # Catch2 3 is a library, which would have to be built for each platform. Version 2 is one header.
+    if [[ ! -f /usr/include/catch2/catch.hpp ]]; then
+        conda_tools catch2 catch2=2 || return
+        headers=$tools
+    fi
+    cmake --preset platform -B "build/$1" "-DCMAKE_INCLUDE_PATH=$headers/include" "${@:3}" &&
+        cmake --build "build/$1" --target "${targets[@]}"
+}
+
+# The same, and runs the targets that are tests.
+test_on() {
+    build_for "$@" && ctest --test-dir "build/$1" --tests-regex "^(${2// /|})\$" --no-tests=error --output-on-failure -j 2
+}
+
+# test_on_qemu <name> <Debian's triplet> [<targets>]
+test_on_qemu() {
+    local processor=${2%%-*}
+    need "check platforms" "g++-$2:$2-g++" "qemu-user:qemu-$processor"
+    test_on "$1" "${3:-every_header runs bytes values stores}" -DCMAKE_SYSTEM_NAME=Linux \
+        "-DCMAKE_SYSTEM_PROCESSOR=$processor" "-DCMAKE_CXX_COMPILER=$2-g++" \
+        "-DCMAKE_CXX_FLAGS=-Wno-psabi -D_FILE_OFFSET_BITS=64" "-DCMAKE_CROSSCOMPILING_EMULATOR=qemu-$processor;-L;/usr/$2"
+}
+
+# build_for_macos <processor> <targets>, by the zig and the Asio in `tools`.
+# The libc++ of zig would declare std::unexpected as a function.
+build_for_macos() {
+    CXX="$tools/bin/zig c++ -target $1-macos" build_for "macos-$1" "$2" -DCMAKE_SYSTEM_NAME=Darwin \
+        "-DCMAKE_PREFIX_PATH=$tools" -DCMAKE_CXX_FLAGS=-U_LIBCPP_ENABLE_CXX17_REMOVED_UNEXPECTED_FUNCTIONS
+}
+
+# readme_commands <name> <compiler> <its flags> <package>...: in a copy of the checkout, with no library of the system.
+readme_commands() {
+    local copy=$PWD/build/$1 tools
+    conda_tools "$1" cmake ninja pkg-config sysroot_linux-64=2.34 asio cli11 cpp-httplib fmt libsodium nlohmann_json sqlite \
+        xxhash zlib "${@:4}" || return
+    rm -rf "$copy" && mkdir -p "$copy" || return
+    git ls-files -z --cached --others --exclude-standard | tar --null --files-from=- --create | tar --extract -C "$copy"
+    echo 'set(CMAKE_IGNORE_PREFIX_PATH /usr /usr/local /)' >"$copy/toolchain.cmake"
+    # Without CI, a test whose library conda-forge lacks is skipped, and reported.
+    (cd "$copy" && env --unset=CI "PATH=$tools/bin:$PATH" "CXX=$tools/bin/$2" "CXXFLAGS=$3" "CMAKE_PREFIX_PATH=$tools" \
+        "CMAKE_TOOLCHAIN_FILE=$copy/toolchain.cmake" "PKG_CONFIG_LIBDIR=$tools/lib/pkgconfig" \
+        "LDFLAGS=-Wl,-rpath,$tools/lib" bash -c './dev demo && ./dev test')
+}
+
+check_platform() {
+    local tools
+    case $1 in
+        newest)
+            readme_commands newest-gcc x86_64-conda-linux-gnu-g++ "" gxx_impl_linux-64 catch2 rapidcheck || return
+            # The libraries of conda-forge are built for libstdc++, so libc++ takes only those that are headers.
+            # Catch2 2 forgets to include <new>.
+            readme_commands newest-clang clang++ "-stdlib=libc++ -DFMT_HEADER_ONLY -include new" clangxx libcxx-devel catch2=2
+            ;;
+        aarch64) test_on_qemu aarch64 aarch64-linux-gnu ;;
+        s390x) test_on_qemu s390x s390x-linux-gnu ;;
+        armhf) test_on_qemu armhf arm-linux-gnueabihf ;;
+        # Linux does not know this command of fcntl, and so refuses F_FULLFSYNC as a network file system of macOS does.
+        posix) test_on posix adapters "-DCMAKE_CXX_FLAGS=-DCOTERIE_PORTABLE_POSIX -DF_FULLFSYNC=51" ;;
+        windows)
+            need "check platforms" g++-mingw-w64-x86-64-posix:x86_64-w64-mingw32-g++-posix wine:wine wine64:
+            WINEPREFIX=$PWD/build/windows/wine WINEDEBUG=-all test_on windows "every_header runs bytes values" \
+                -DCMAKE_SYSTEM_NAME=Windows -DCMAKE_CXX_COMPILER=x86_64-w64-mingw32-g++-posix -DCMAKE_CXX_FLAGS=-Wa,-mbig-obj \
+                -DCMAKE_EXE_LINKER_FLAGS=-static -DCMAKE_CROSSCOMPILING_EMULATOR=wine
+            ;;
+        macos)
+            conda_tools zig zig asio || return
+            build_for_macos aarch64 "every_header adapters" && build_for_macos x86_64 "every_header bytes"
+            ;;
+    esac
+}
+
+# What CI runs: 32 bits with an unsigned char, and the portable POSIX paths.
+sample_platforms() { test_on_qemu armhf arm-linux-gnueabihf "every_header runs" && check_platform posix; }
