@@ -66,8 +66,8 @@ constexpr std::uint32_t crc32c_portable(std::span<const std::byte> bytes,
 
 #if defined(__GNUC__) && defined(__x86_64__)
 
-[[gnu::target("sse4.2")]] inline std::uint32_t crc32c_sse42(std::span<const std::byte> bytes,
-                                                            std::uint32_t before) noexcept {
+[[gnu::target("sse4.2,crc32")]] inline std::uint32_t crc32c_sse42(std::span<const std::byte> bytes,
+                                                                  std::uint32_t before) noexcept {
     std::uint64_t sum = ~before;
     for (; bytes.size() >= 8; bytes = bytes.subspan(8)) {
         sum = __builtin_ia32_crc32di(sum, load<std::uint64_t, std::endian::little>(bytes.data()));
