@@ -493,11 +493,15 @@ std::string when_getrandom_fails(int error) {
                os_entropy warm;
                (void)take(warm, 1);
                if (!fail_getrandom(error)) ::_exit(1);
-               system_entropy system;
-               os_entropy cold;
+               // From glibc 2.41 on, getrandom makes no system call once it has a key. A fork wipes that key.
+               const auto unkeyed = in_child([](int inner) {
+                   system_entropy system;
+                   os_entropy cold;
+                   const std::string errors = take(system, 16) + "; " + take(cold, 16) + "; ";
+                   write_all(inner, errors.data(), errors.size());
+               });
                const std::string text =
-                   take(system, 16) + "; " + take(cold, 16) + "; " +
-                   (take(warm, 16).size() == 32 ? "what lay ready" : "nothing");
+                   unkeyed.output + (take(warm, 16).size() == 32 ? "what lay ready" : "nothing");
                write_all(descriptor, text.data(), text.size());
            })
         .output;
