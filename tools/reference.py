@@ -136,7 +136,7 @@ def struct_members(lines):
         in_function = code.endswith("{")
         if not code.endswith((";", "{", "}")):
             continue
-        found = MEMBER.fullmatch(code)
+        found = MEMBER.fullmatch(re.sub(r"\(\*(\w+)\)\(.*?\)", r"\1", code))  # A pointer to a function is one too.
         if found:
             text = comment_text([*above, "///" + comment] if comment else above)
             members.append([found["type"], found["name"], plain_default(found["default"] or found["braces"] or ""), text])

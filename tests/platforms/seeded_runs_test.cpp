@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// A seed gives the same run on every platform. The hash of a run covers each event with its time and its bytes.
+// A seed gives the same run on every platform. The hash of a run covers each event with its time and its label.
 // A change of a protocol changes these runs: the test then leaves a new seeded_runs.txt, to be taken over.
 
 #include <chrono>
