@@ -107,6 +107,8 @@ TEST_CASE("where the library reads no doubles, ours are the same to a part in 10
         if (a.ec != b.ec) {
             // What is too small for a double is zero here.
             CHECK((b.ec == std::errc::result_out_of_range && ours >= -1e-300 && ours <= 1e-300));
+        } else if (a.ec == std::errc{} && !std::isfinite(theirs)) {
+            CHECK(std::fpclassify(ours) == std::fpclassify(theirs));
         } else if (a.ec == std::errc{}) {
             CHECK(std::abs(ours - theirs) <= 1e-14 * std::abs(theirs));
         }
@@ -141,6 +143,8 @@ TEST_CASE("where the library reads no doubles, ours are the same to a part in 10
                              "1,5"}) {
         check(text);
     }
+    for (const char* text : {"inf", "-Inf", "INFINITY", "infinite", "in", "NaN", "nano", ".inf"})
+        check(text);
     std::mt19937_64 random(coterie::test::seed());
     for (int round = 0; round < 5000; ++round) {
         std::string text;

@@ -39,12 +39,23 @@ namespace coterie::inline v0::quorum {
 
 namespace detail {
 
-/// Reads a decimal number as std::from_chars does, to about one part in 10^15: for libraries that cannot, libc++
-/// before version 20 among them. Neither infinity nor nan is a number here.
+/// Reads a decimal number as std::from_chars does, to about one part in 10^15: for libraries without
+/// __cpp_lib_to_chars, libc++ among them.
 inline std::from_chars_result read_decimal(const char* first, const char* last, double& value) {
     const char* at = first;
     const bool is_negative = at != last && *at == '-';
     if (is_negative) ++at;
+    const auto take = [&at, last](std::string_view word) {
+        for (std::size_t i = 0; i < word.size(); ++i)
+            if (at + i == last || (at[i] | 0x20) != word[i]) return false;
+        at += word.size();
+        return true;
+    };
+    if (const bool is_nan = take("nan"); is_nan || take("infinity") || take("inf")) {
+        using limits = std::numeric_limits<double>;
+        value = (is_negative ? -1 : 1) * (is_nan ? limits::quiet_NaN() : limits::infinity());
+        return {at, std::errc{}};
+    }
     const auto is_digit = [&at, last] { return at != last && *at >= '0' && *at <= '9'; };
     double digits = 0;
     int exponent = 0;
