@@ -115,6 +115,7 @@ private:
     detail::http_address at_;
     std::string authorities_;
     std::unique_ptr<httplib::ClientImpl> client_;
+    const detail::httplib_findings* findings_ = nullptr;  // of client_, if it has any
     http_message last_;
     bool has_answered_ = false;
     std::atomic<bool> is_stopped_ = false;
@@ -132,6 +133,7 @@ inline httplib_transport::httplib_transport(const std::string& server,
     : at_(detail::http_address::parse(server)), authorities_(security.authorities) {
     const auto take = [this](auto client) {
         prepare(*client);
+        if constexpr (requires { client->is_other_protocol; }) findings_ = client.get();
         client_ = std::move(client);
     };
     if (at_.host.empty()) {
@@ -225,8 +227,7 @@ inline http_kind httplib_transport::diagnose(const httplib::Result& result) {
         if ((!at_.is_secure || error == Error::SSLConnection) && wants_other_scheme())
             return refuse(at_.is_secure ? "the server does not use TLS: expected http://"
                                         : "the server uses TLS: expected https://");
-        const auto* const findings = dynamic_cast<const detail::httplib_findings*>(client_.get());
-        if (findings != nullptr && findings->is_other_protocol)
+        if (findings_ != nullptr && findings_->is_other_protocol)
             return refuse("the server does not speak HTTP");
     }
     if (error == Error::SSLConnection)
