@@ -5,9 +5,9 @@
 
 #include <string>
 
-#include <coterie/replication/store_event.hpp>
-
 #pragma GCC diagnostic error "-Wdeprecated-declarations"
+
+#include <coterie/replication/store_event.hpp>
 
 #if COTERIE_MUST_FAIL
 using key = double;
