@@ -18,6 +18,7 @@ namespace coterie::inline v0::adapt {
 struct boottime_clock {
     [[nodiscard]] static steady_time now() noexcept {
 #if COTERIE_DETAIL_LINUX
+        // NOLINTNEXTLINE(misc-include-cleaner): <time.h> brings CLOCK_BOOTTIME.
         return steady_time(coterie::detail::read_clock(CLOCK_BOOTTIME));
 #else
         return steady_clock::now();

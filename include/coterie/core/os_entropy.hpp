@@ -23,7 +23,7 @@ extern "C" __declspec(dllimport) unsigned char __stdcall SystemFunction036(void*
 #pragma comment(lib, "advapi32")
 #endif
 #else
-#include <unistd.h>
+#include <unistd.h>  // IWYU pragma: keep
 #if defined(__linux__) || defined(__APPLE__)
 #include <sys/random.h>
 #endif

@@ -28,6 +28,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <coterie/core/bits.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/bits128.hpp>

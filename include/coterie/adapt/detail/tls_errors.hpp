@@ -11,7 +11,9 @@
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/types.h>
 #include <openssl/x509.h>
+#include <openssl/x509_vfy.h>
 
 #include <system_error>
 #endif
