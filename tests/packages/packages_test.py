@@ -130,7 +130,7 @@ class Packages(unittest.TestCase):
         installed = self.folder / "installed"
         install = ["vcpkg", "install", "--disable-metrics", "--no-downloads", "--binarysource=clear",
                    f"--overlay-ports={self.copy_of_sources()}/packaging/vcpkg", f"--x-install-root={installed}",
-                   *(f"--{name}-root={self.folder}/vcpkg/{name}" for name in ("x-buildtrees", "x-packages", "downloads"))]
+                   *(f"--{name}-root={self.folder}/{name}" for name in ("x-buildtrees", "x-packages", "downloads"))]
         features = "asio,fmt,sodium,sqlite,xxhash,zookeeper"
         # The ports of conda-forge's vcpkg are of April 2023, when cpp-httplib had no feature for TLS.
         if "openssl" in pathlib.Path(os.environ["VCPKG_ROOT"], "ports/cpp-httplib/vcpkg.json").read_text():
