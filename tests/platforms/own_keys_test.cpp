@@ -5,7 +5,6 @@
 #define COTERIE_NO_DEPRECATION_WARNINGS
 
 #include <cstddef>
-#include <cstdint>
 #include <expected>
 #include <functional>
 #include <optional>
@@ -22,7 +21,6 @@
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_operation.hpp>
-#include <coterie/replication/value.hpp>
 
 #include "support/catch.hpp"
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <expected>
 #include <string>
+#include <tuple>
 
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/core/clock.hpp>
@@ -15,11 +16,13 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/id/uuid.hpp>
 #include <coterie/membership/swim.hpp>
+#include <coterie/membership/swim_options.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/memory_store.hpp>
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/store_driver.hpp>
+#include <coterie/replication/store_event.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
 
@@ -27,7 +30,7 @@
 #include "support/golden.hpp"
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::seconds;
 
 namespace {
 
@@ -52,7 +55,7 @@ namespace {
 
 template <class Step>
 void repeat(host& node, Step step, std::uint64_t round = 0) {
-    node.after(300ms, [&node, step, round] {
+    node.after(std::chrono::milliseconds(300), [&node, step, round] {
         step(round);
         repeat(node, step, round + 1);
     });
@@ -72,8 +75,9 @@ void run_raft(host& node, unsigned& events) {
              .value();
     shared.on_event([&events](const auto& e) { events += e.what == e.answered ? 1U : 0U; });
     repeat(node, [&shared](std::uint64_t) {
-        (void)shared.call(
-            [](auto& c, steady_time now, auto& out) { return c.submit(-3, now, out); });
+        // A refusal during a fault is a part of the run.
+        std::ignore =
+            shared.call([](auto& c, steady_time now, auto& out) { return c.submit(-3, now, out); });
     });
 }
 
@@ -90,7 +94,7 @@ void run_map(host& node, unsigned& events) {
     repeat(node, [&map](std::uint64_t round) {
         const auto key =
             id::uuid::parse("017f22e2-79b0-7cc3-98c4-dc0c0c073" + std::to_string(100 + round % 50));
-        (void)map.call([&](auto& m, steady_time now, auto& out) {
+        std::ignore = map.call([&](auto& m, steady_time now, auto& out) {
             return m.write(key.value(), round, {}, now, out);
         });
     });
@@ -102,14 +106,14 @@ std::string run(void (*program)(host&, unsigned&), std::uint64_t seed) {
     sim::host_network net(world);
     for (const char* name : {"a", "b", "c"})
         net.add(name, [&](host& node) { program(node, events); });
-    world.run_for(5s);
+    world.run_for(seconds(5));
     world.partition({{0}, {1, 2}});
-    world.run_for(10s);
+    world.run_for(seconds(10));
     world.heal();
     world.crash(1);
-    world.run_for(10s);
+    world.run_for(seconds(10));
     world.restart(1);
-    world.run_for(15s);
+    world.run_for(seconds(15));
     REQUIRE(events > 0);
     return std::to_string(seed) + ' ' + std::to_string(events) + ' ' +
            std::to_string(world.hash()) + '\n';

@@ -19,20 +19,22 @@ library second_library() {
 #else
 library first_library() {
 #endif
-    return {.ulid = [] { return id::generate_ulid().value(); },
-            .snowflake =
-                [] {
-                    return id::snowflake_generator<own_layout>(id::static_lease(1))
-                        .next()
-                        .value()
-                        .value();
-                },
-            .default_hash_key = [] { return default_hash_key(); },
-            .break_precondition = [] { COTERIE_ASSERT(false); },
-            .add_swim =
-                [](host& node) {
-                    (void)node.add(
-                        "members",
-                        membership::swim({.name = node.name(), .address = node.address()}, {}));
-                }};
+    return {
+        .ulid = [] { return id::generate_ulid().value(); },
+        .snowflake =
+            [] {
+                return id::snowflake_generator<own_layout>(id::static_lease(1))
+                    .next()
+                    .value()
+                    .value();
+            },
+        .default_hash_key = [] { return default_hash_key(); },
+        .break_precondition = [] { COTERIE_ASSERT(false); },
+        .add_swim =
+            [](host& node) {
+                COTERIE_ASSERT(
+                    node.add("members",
+                             membership::swim({.name = node.name(), .address = node.address()}, {}))
+                        .has_value());
+            }};
 }

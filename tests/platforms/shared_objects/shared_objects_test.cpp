@@ -8,7 +8,6 @@
 #include <vector>
 
 #include <coterie/core/hash_key.hpp>
-#include <coterie/core/host.hpp>
 #include <coterie/membership/swim.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
