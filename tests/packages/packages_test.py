@@ -125,18 +125,27 @@ class Packages(unittest.TestCase):
         self.check_found_in(self.folder / "conan", f"--toolchain={self.folder}/conan/conan_toolchain.cmake",
                             "-DCMAKE_BUILD_TYPE=Release")
 
+    def vcpkg_install(self, *arguments):
+        roots = (f"--{name}-root={self.folder}/{name}" for name in ("x-buildtrees", "x-packages", "downloads"))
+        return self.call("vcpkg", "install", "--disable-metrics", "--no-downloads", "--binarysource=clear",
+                         f"--overlay-ports={self.copy_of_sources()}/packaging/vcpkg", "--x-install-root=installed",
+                         *roots, *arguments, VCPKG_FORCE_SYSTEM_BINARIES="1")
+
     @needs("vcpkg")
     def test_vcpkg(self):
         installed = self.folder / "installed"
-        install = ["vcpkg", "install", "--disable-metrics", "--no-downloads", "--binarysource=clear",
-                   f"--overlay-ports={self.copy_of_sources()}/packaging/vcpkg", f"--x-install-root={installed}",
-                   *(f"--{name}-root={self.folder}/{name}" for name in ("x-buildtrees", "x-packages", "downloads"))]
-        features = "asio,fmt,sodium,sqlite,xxhash,zookeeper"
-        # The ports of conda-forge's vcpkg are of April 2023, when cpp-httplib had no feature for TLS.
-        if "openssl" in pathlib.Path(os.environ["VCPKG_ROOT"], "ports/cpp-httplib/vcpkg.json").read_text():
-            features += ",etcd"
-        plan = self.call(*install, "--dry-run", f"coterie[{features}]", VCPKG_FORCE_SYSTEM_BINARIES="1")
-        self.assertIn("zookeeper[core,sync]", plan)
-        self.call(*install, "coterie", VCPKG_FORCE_SYSTEM_BINARIES="1")
+        self.vcpkg_install("coterie")
         self.check_found_in(installed, f"--toolchain={os.environ['VCPKG_ROOT']}/scripts/buildsystems/vcpkg.cmake",
                             f"-DVCPKG_INSTALLED_DIR={installed}")
+
+    @needs("vcpkg")
+    def test_vcpkg_resolves_the_features(self):
+        plan = self.vcpkg_install("--dry-run", "coterie[asio,fmt,sodium,sqlite,xxhash,zookeeper]")
+        self.assertIn("zookeeper[core,sync]", plan)
+
+    @needs("vcpkg")
+    def test_vcpkg_resolves_the_feature_etcd(self):
+        # The ports of conda-forge's vcpkg are of April 2023, when cpp-httplib had no feature for TLS.
+        if "openssl" not in pathlib.Path(os.environ["VCPKG_ROOT"], "ports/cpp-httplib/vcpkg.json").read_text():
+            self.skipTest("this vcpkg's port of cpp-httplib has no feature openssl")
+        self.assertRegex(self.vcpkg_install("--dry-run", "coterie[etcd]"), r"cpp-httplib\[[^]]*openssl")
