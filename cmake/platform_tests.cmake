@@ -38,9 +38,11 @@ set_source_files_properties(
     support/data.cpp PROPERTIES COMPILE_DEFINITIONS COTERIE_TEST_DATA_DIR="${CMAKE_CURRENT_SOURCE_DIR}/data"
 )
 
+# A platform that we cannot link for builds <name>_objects.
 function(coterie_add_platform_tests name)
     coterie_units(units ${name} NAMESPACES SOURCES ${ARGN})
-    add_executable(${name} ${units})
+    add_library(${name}_objects OBJECT ${units})
+    add_executable(${name} $<TARGET_OBJECTS:${name}_objects>)
     target_link_libraries(${name} PRIVATE support)
     add_test(NAME ${name} COMMAND ${name})
 endfunction()

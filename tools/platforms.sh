@@ -89,7 +89,7 @@ check_platform() {
             conda_tools zig zig asio || return
             build_for_macos aarch64 "every_header adapters" || return
             # The runtime library of zig has no __cpu_model, so the vector code for x86-64 is compiled but not linked.
-            build_for_macos x86_64 "every_header tests/CMakeFiles/bytes.dir/units/bytes.cpp.o"
+            build_for_macos x86_64 "every_header bytes_objects"
             ;;
     esac
 }
