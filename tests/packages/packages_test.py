@@ -72,6 +72,8 @@ class Packages(unittest.TestCase):
         self.assertIn("coterie-quorum", tools)
         self.assertEqual([tool for tool in tools if not tool.startswith("coterie-")], [])
         self.assertIn("2016-07-30", self.call(prefix / "bin/coterie-id", "explain", "01ARZ3NDEKTSV4RRFFQ69G5FAV"))
+        for tool in tools:
+            self.assertIn(f"Usage: {tool} ", self.call(prefix / "bin" / tool, "--help"))
 
     def pack(self, generator):
         self.call("cpack", "--config", BUILD / "CPackConfig.cmake", "-G", generator, "-B", self.folder)
