@@ -81,7 +81,10 @@ check_platform() {
         posix) test_on posix adapters "-DCMAKE_CXX_FLAGS=-DCOTERIE_PORTABLE_POSIX -DF_FULLFSYNC=51" ;;
         windows)
             need "check platforms" g++-mingw-w64-x86-64-posix:x86_64-w64-mingw32-g++-posix wine:wine wine64:
-            WINEPREFIX=$PWD/build/windows/wine WINEDEBUG=-all test_on windows "every_header runs bytes values" \
+            local -x WINEPREFIX=$PWD/build/windows/wine WINEDEBUG=-all
+            # Two tests that start together would race to create the prefix.
+            mkdir -p "$WINEPREFIX" && wine wineboot --init || return
+            test_on windows "every_header runs bytes values" \
                 -DCMAKE_SYSTEM_NAME=Windows -DCMAKE_CXX_COMPILER=x86_64-w64-mingw32-g++-posix -DCMAKE_CXX_FLAGS=-Wa,-mbig-obj \
                 -DCMAKE_EXE_LINKER_FLAGS=-static -DCMAKE_CROSSCOMPILING_EMULATOR=wine
             ;;
