@@ -57,6 +57,7 @@ public:
     /// Returns true if an event is in the set.
     [[nodiscard]] bool contains(const dot<Replica>& d) const {
         if (d.counter <= seen_.at(d.replica)) return d.counter != 0;
+        if (cloud_.empty()) return false;
         const auto after = first_after(d.replica, d.counter);
         return after != cloud_.begin() && holds(*(after - 1), d);
     }
@@ -139,10 +140,14 @@ private:
     }
 
     [[nodiscard]] std::uint64_t last_of(const Replica& r) const {
+        if (cloud_.empty()) return seen_.at(r);
         const auto after = first_after(r, max_counter);
         if (after != cloud_.begin() && (after - 1)->replica == r) return (after - 1)->last;
         return seen_.at(r);
     }
+
+    /// Adds events that go beyond the `seen` contiguous ones of their replica.
+    [[gnu::noinline]] void join_cloud(const range& r, std::uint64_t seen);
 
     version_vector<Replica> seen_;
     std::vector<range> cloud_;  // no two meet, and none continues seen_
@@ -155,6 +160,14 @@ void causal_context<Replica>::insert_range(const range& r) {
     COTERIE_ASSERT(r.first >= 1 && r.first <= r.last && r.last <= max_counter);
     const std::uint64_t seen = seen_.at(r.replica);
     if (r.last <= seen) return;
+    if (!cloud_.empty()) return join_cloud(r, seen);
+    if (r.first <= seen + 1) return seen_.raise(r.replica, r.last);
+    cloud_.reserve(2);  // Most deltas name one event, and the one that it replaces.
+    cloud_.push_back(r);
+}
+
+template <replica_name Replica>
+void causal_context<Replica>::join_cloud(const range& r, std::uint64_t seen) {
     range grown{r.replica, std::max(r.first, seen + 1), r.last};
 
     // Ranges that overlap it or lie next to it become part of it.
@@ -218,12 +231,12 @@ void causal_context<Replica>::insert_all(std::vector<dot<Replica>> events) {
 
 template <replica_name Replica>
 void causal_context<Replica>::merge(const causal_context& other) {
+    if (cloud_.empty() && other.cloud_.empty()) return seen_.merge(other.seen_);
     if (other.seen_.size() + other.cloud_.size() <= 8) {  // each may move those after it
         other.for_each_range([this](const range& r) { insert_range(r); });
         return;
     }
     seen_.merge(other.seen_);
-    if (cloud_.empty() && other.cloud_.empty()) return;
     // Each range once more, since the vector may have caught up with it.
     std::vector<range> ranges;
     ranges.reserve(cloud_.size() + other.cloud_.size());

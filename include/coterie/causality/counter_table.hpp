@@ -17,44 +17,62 @@
 #include <vector>
 
 #include <coterie/causality/counters_x86.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline v0::causality::detail {
 
 /// Counters by replica; those that are not there are zero, and zeros are not there. A regular type.
-template <class Replica>
+///
+/// `Inline` replicas need no allocation. With none the arrays are std::vectors, which version_vector hands out.
+template <class Replica, std::size_t Inline = 0>
     requires std::regular<Replica> && std::totally_ordered<Replica>
 class counter_table {
+    template <class T>
+    using array =
+        std::conditional_t<Inline == 0, std::vector<T>, coterie::detail::small_vector<T, Inline>>;
+
 public:
-    [[nodiscard]] std::size_t size() const noexcept { return replicas_.size(); }
-    [[nodiscard]] bool empty() const noexcept { return replicas_.empty(); }
+    [[nodiscard]] std::size_t size() const noexcept { return counters_.size(); }
+    [[nodiscard]] bool empty() const noexcept { return counters_.empty(); }
 
     /// The replicas in their order, and their counters.
-    [[nodiscard]] const std::vector<Replica>& replicas() const noexcept { return replicas_; }
-    [[nodiscard]] const std::vector<std::uint64_t>& counters() const noexcept { return counters_; }
+    [[nodiscard]] const array<Replica>& replicas() const noexcept { return replicas_; }
+    [[nodiscard]] const array<std::uint64_t>& counters() const noexcept { return counters_; }
 
     /// The counter of a replica, or zero. Complexity: logarithmic.
     [[nodiscard]] std::uint64_t at(const Replica& r) const {
-        const std::size_t i = place_of(r);
-        return is_at(i, r) ? counters_[i] : 0;
+        if (size() > most_to_scan) {
+            const std::size_t i = search(r);
+            return i == size() ? 0 : counters_[i];
+        }
+        const Replica* name = replicas_.data();
+        for (const std::uint64_t& counter : counters_) {
+            if (*name++ == r) return counter;
+        }
+        return 0;
     }
 
     /// Raises a counter to `counter`, if it is smaller.
     void raise(const Replica& r, std::uint64_t counter) {
-        if (counter == 0) return;
-        const std::size_t i = place_of(r);
-        if (is_at(i, r)) {
+        if (const std::size_t i = find(r); i != size()) {
             counters_[i] = std::max(counters_[i], counter);
-            return;
+        } else if (counter != 0) {
+            insert(r, counter);
         }
-        replicas_.insert(replicas_.begin() + static_cast<std::ptrdiff_t>(i), r);
-        counters_.insert(counters_.begin() + static_cast<std::ptrdiff_t>(i), counter);
+    }
+
+    /// Adds to a counter. Requires: the sum fits. Returns: the sum.
+    std::uint64_t add(const Replica& r, std::uint64_t n) {
+        if (const std::size_t i = find(r); i != size()) return counters_[i] += n;
+        if (n != 0) insert(r, n);
+        return n;
     }
 
     /// Forgets a replica.
     void erase(const Replica& r) {
-        const std::size_t i = place_of(r);
-        if (!is_at(i, r)) return;
+        const std::size_t i = find(r);
+        if (i == size()) return;
         replicas_.erase(replicas_.begin() + static_cast<std::ptrdiff_t>(i));
         counters_.erase(counters_.begin() + static_cast<std::ptrdiff_t>(i));
     }
@@ -67,19 +85,23 @@ public:
 
     /// The larger of each two counters.
     void merge(const counter_table& other) {
-        if (same_replicas(other)) {
-            raise_counters(counters_.data(), other.counters_.data(), size());
+        const std::size_t n = size(), m = other.size();
+        if (m >= least_for_vector_code && same_replicas(other)) {
+            raise_counters(counters_.data(), other.counters_.data(), n);
             return;
         }
-        if (other.size() < size() / 16 && raise_known(other)) return;
-        counter_table merged;
-        merged.replicas_.reserve(size() + other.size());
-        merged.counters_.reserve(size() + other.size());
-        for_each_pair(*this, other, [&](const Replica& r, std::uint64_t a, std::uint64_t b) {
-            merged.append(r, std::max(a, b));
-            return true;
-        });
-        *this = std::move(merged);
+        std::size_t j = 0;
+        if (m >= n / most_to_scan) {
+            const Replica *const mine = replicas_.data(), *const theirs = other.replicas_.data();
+            std::uint64_t* const to = counters_.data();
+            const std::uint64_t* const from = other.counters_.data();
+            for (std::size_t i = 0; j < m && i < n; ++i) {
+                if (!(mine[i] == theirs[j])) continue;
+                to[i] = std::max(to[i], from[j]);
+                ++j;
+            }
+        }
+        if (j != m) merge_from(j, other);
     }
 
     /// The counters that are larger here.
@@ -96,23 +118,15 @@ public:
     /// less where no counter of `a` is larger and they differ, and so on. Complexity: linear; concurrent
     /// tables are told early.
     friend std::partial_ordering compare(const counter_table& a, const counter_table& b) {
-        bool any_less = false, any_greater = false;
-        if (a.same_replicas(b)) {
-            const counters_order order =
-                compare_counters(a.counters_.data(), b.counters_.data(), a.size());
-            any_less = order.any_less;
-            any_greater = order.any_greater;
-        } else {
-            for_each_pair(a, b, [&](const Replica&, std::uint64_t x, std::uint64_t y) {
-                any_less = any_less || x < y;
-                any_greater = any_greater || x > y;
-                return !(any_less && any_greater);
-            });
+        const counters_order order = a.size() >= least_for_vector_code && a.size() == b.size()
+                                         ? a.compare_equal_sizes(b)
+                                         : a.compare_by_name(b);
+        if (order.any_less) {
+            return order.any_greater ? std::partial_ordering::unordered
+                                     : std::partial_ordering::less;
         }
-        if (any_less) {
-            return any_greater ? std::partial_ordering::unordered : std::partial_ordering::less;
-        }
-        return any_greater ? std::partial_ordering::greater : std::partial_ordering::equivalent;
+        return order.any_greater ? std::partial_ordering::greater
+                                 : std::partial_ordering::equivalent;
     }
 
     /// Calls `f(replica, a's counter, b's counter)` for the replicas of either, in order, while it says so.
@@ -150,7 +164,8 @@ public:
     {
         counter_table table;
         const std::size_t size = r.count();  // a byte of each counter; a replica may have none
-        table.replicas_.reserve(r.reservable(size, sizeof(Replica)));
+        if (size > table.replicas_.capacity())
+            table.replicas_.reserve(r.reservable(size, sizeof(Replica)));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto replica = r.value<Replica>();
             if (r.ok() && i > 0 && !(table.replicas_.back() < replica)) {
@@ -158,7 +173,8 @@ public:
             }
             table.replicas_.push_back(std::move(replica));
         }
-        table.counters_.reserve(r.reservable(size, sizeof(std::uint64_t)));
+        if (size > table.counters_.capacity())
+            table.counters_.reserve(r.reservable(size, sizeof(std::uint64_t)));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             const std::uint64_t counter = r.varint();
             if (r.ok() && counter == 0) r.fail(decode_errc::invalid_value);
@@ -169,29 +185,93 @@ public:
     }
 
 private:
+    /// Up to this many replicas, a scan for an equal one is quicker than a binary search.
+    static constexpr std::size_t most_to_scan = 16;
+    /// With fewer replicas, the calls of memcmp and of vector code cost more than they save.
+    static constexpr std::size_t least_for_vector_code = 5;
+
     [[nodiscard]] std::size_t place_of(const Replica& r) const {
         return static_cast<std::size_t>(std::lower_bound(replicas_.begin(), replicas_.end(), r) -
                                         replicas_.begin());
     }
 
-    [[nodiscard]] bool is_at(std::size_t i, const Replica& r) const {
-        return i < replicas_.size() && replicas_[i] == r;
+    /// The place of a replica, or size().
+    [[nodiscard, gnu::always_inline]] std::size_t find(const Replica& r) const {
+        const std::size_t n = size();
+        if (n > most_to_scan) return search(r);
+        const Replica* const all = replicas_.data();
+        for (std::size_t i = 0; i < n; ++i) {
+            if (all[i] == r) return i;
+        }
+        return n;
+    }
+    [[nodiscard, gnu::noinline]] std::size_t search(const Replica& r) const {
+        const std::size_t i = place_of(r);
+        return i < size() && replicas_[i] == r ? i : size();
     }
 
-    /// Raises the counters of the replicas that are here. Returns: whether that was all, with a few insertions.
-    [[nodiscard]] bool raise_known(const counter_table& other) {
-        std::vector<std::size_t> others;
-        for (std::size_t i = 0; i < other.size(); ++i) {
-            const std::size_t own = place_of(other.replicas_[i]);
-            if (!is_at(own, other.replicas_[i])) {
-                others.push_back(i);
+    [[gnu::noinline]] void insert(const Replica& r, std::uint64_t counter) {
+        const auto i = static_cast<std::ptrdiff_t>(place_of(r));
+        replicas_.insert(replicas_.begin() + i, r);
+        counters_.insert(counters_.begin() + i, counter);
+    }
+
+    /// Merges the replicas of `other` from the j-th on.
+    [[gnu::noinline]] void merge_from(std::size_t j, const counter_table& other) {
+        for (; j < other.size(); ++j) {
+            const std::size_t i = find(other.replicas_[j]);
+            if (i != size()) {
+                counters_[i] = std::max(counters_[i], other.counters_[j]);
+            } else if (other.size() - j <= 4) {  // Each insertion moves the replicas after it.
+                insert(other.replicas_[j], other.counters_[j]);
             } else {
-                counters_[own] = std::max(counters_[own], other.counters_[i]);
+                return join(other);
             }
         }
-        if (others.size() > 4) return false;  // each moves those after it
-        for (const std::size_t i : others) raise(other.replicas_[i], other.counters_[i]);
-        return true;
+    }
+
+    void join(const counter_table& other) {
+        counter_table merged;
+        merged.replicas_.reserve(size() + other.size());
+        merged.counters_.reserve(size() + other.size());
+        for_each_pair(*this, other, [&](const Replica& r, std::uint64_t a, std::uint64_t b) {
+            merged.append(r, std::max(a, b));
+            return true;
+        });
+        *this = std::move(merged);
+    }
+
+    [[nodiscard, gnu::noinline]] counters_order compare_equal_sizes(
+        const counter_table& other) const {
+        return same_replicas(other)
+                   ? compare_counters(counters_.data(), other.counters_.data(), size())
+                   : compare_by_name(other);
+    }
+    [[nodiscard, gnu::always_inline]] counters_order compare_by_name(
+        const counter_table& other) const {
+        const Replica *x = replicas_.data(), *y = other.replicas_.data();
+        const std::uint64_t *p = counters_.data(), *q = other.counters_.data();
+        const std::uint64_t *const p_end = p + size(), *const q_end = q + other.size();
+        bool any_less = false, any_greater = false;
+        while (p != p_end && q != q_end) {
+            if (*x == *y) [[likely]] {
+                if (*p != *q) [[unlikely]] {
+                    any_less = any_less || *p < *q;
+                    any_greater = any_greater || *p > *q;
+                    if (any_less && any_greater) break;
+                }
+                ++x, ++p, ++y, ++q;
+            } else if (*x < *y) {
+                any_greater = true;
+                if (any_less) break;
+                ++x, ++p;
+            } else {
+                any_less = true;
+                if (any_greater) break;
+                ++y, ++q;
+            }
+        }
+        return {any_less || q != q_end, any_greater || p != p_end};
     }
 
     [[nodiscard]] bool same_replicas(const counter_table& other) const {
@@ -205,8 +285,8 @@ private:
         }
     }
 
-    std::vector<Replica> replicas_;
-    std::vector<std::uint64_t> counters_;
+    array<Replica> replicas_;
+    array<std::uint64_t> counters_;
 };
 
 }  // namespace coterie::inline v0::causality::detail

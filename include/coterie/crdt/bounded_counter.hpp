@@ -168,8 +168,8 @@ private:
         return delta;
     }
 
-    causality::detail::counter_table<move_type> moved_;
-    causality::detail::counter_table<Replica> taken_;
+    causality::detail::counter_table<move_type, 1> moved_;
+    causality::detail::counter_table<Replica, 1> taken_;
 };
 
 }  // namespace coterie::inline v0::crdt

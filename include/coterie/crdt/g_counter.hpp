@@ -39,8 +39,8 @@ class pn_counter;
 
 /// A counter that only grows.
 ///
-/// A regular type; a lattice. Complexity: increment logarithmic in the number of replicas; merge and value linear,
-/// with vector code if both have the same replicas. Thread safety: that of a value.
+/// A regular type; a lattice. Complexity: linear in the number of replicas; the merge of a delta is logarithmic. Only
+/// a new replica may allocate. Thread safety: that of a value.
 template <causality::replica_name Replica = causality::replica_id>
 class g_counter {
 public:
@@ -56,12 +56,12 @@ public:
     /// Errors: invalid_amount if it is negative or not whole; counter_overflow if the replica's count, or the value,
     /// does not fit 64 bits.
     std::expected<g_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
-        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
-        const std::uint64_t n = amount.magnitude();
-        if (n > ~std::uint64_t{0} - value()) return std::unexpected(crdt_errc::counter_overflow);
-        g_counter delta;
-        delta.counts_.raise(r, counts_.at(r) + n);
-        counts_.raise(r, counts_.at(r) + n);
+        std::expected<g_counter, crdt_errc> delta;
+        if (!amount.is_count()) {
+            delta = std::unexpected(crdt_errc::invalid_amount);
+        } else if (!count(r, amount.magnitude(), *delta)) {
+            delta = std::unexpected(crdt_errc::counter_overflow);
+        }
         return delta;
     }
 
@@ -96,7 +96,14 @@ private:
         return detail::sum_of(counts_.counters());
     }
 
-    causality::detail::counter_table<Replica> counts_;
+    /// Adds to the count of `r`, and makes an empty counter the delta. Returns: whether the value fits.
+    [[nodiscard]] bool count(const Replica& r, std::uint64_t n, g_counter& delta) {
+        if (n > ~std::uint64_t{0} - value()) return false;
+        if (const std::uint64_t total = counts_.add(r, n)) delta.counts_.append(r, total);
+        return true;
+    }
+
+    causality::detail::counter_table<Replica, 2> counts_;
 };
 
 }  // namespace coterie::inline v0::crdt
@@ -108,7 +115,7 @@ struct coterie::codec<coterie::crdt::g_counter<Replica>> {
 
     static void encode(writer& w, const counter& c) { c.counts_.encode(w); }
     static std::expected<counter, decode_error> decode(reader& r) {
-        auto table = causality::detail::counter_table<Replica>::decode(r, ~std::uint64_t{0});
+        auto table = decltype(counter::counts_)::decode(r, ~std::uint64_t{0});
         if (!table.has_value()) return std::unexpected(table.error());
         counter c;
         c.counts_ = std::move(*table);

@@ -82,11 +82,12 @@ private:
 
     std::expected<pn_counter, crdt_errc> count(g_counter<Replica> pn_counter::* side,
                                                const Replica& r, detail::amount amount) {
-        if (!amount.is_exact()) return std::unexpected(crdt_errc::invalid_amount);
-        auto change = (this->*side).increment(r, amount.magnitude());
-        if (!change.has_value()) return std::unexpected(change.error());
-        pn_counter delta;
-        delta.*side = std::move(*change);
+        std::expected<pn_counter, crdt_errc> delta;
+        if (!amount.is_exact()) {
+            delta = std::unexpected(crdt_errc::invalid_amount);
+        } else if (!(this->*side).count(r, amount.magnitude(), (*delta).*side)) {
+            delta = std::unexpected(crdt_errc::counter_overflow);
+        }
         return delta;
     }
 

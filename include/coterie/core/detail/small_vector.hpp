@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// A vector that keeps its first elements inside itself. Most deltas have one element, and an allocation would cost
+// more than all other work on them. For the library's own headers.
+
+#include <cstddef>
+#include <cstdint>
+#include <new>
+#include <type_traits>
+#include <utility>
+#include <vector>  // IWYU pragma: keep (std::allocator)
+
+#include <coterie/core/assert.hpp>
+
+namespace coterie::inline v0::detail {
+
+/// A part of std::vector, with room for `Inline` elements without an allocation.
+///
+/// A regular type. A move invalidates pointers to elements, and leaves the source empty.
+template <class T, std::size_t Inline>
+class small_vector {
+public:
+    using value_type = T;
+
+    /// An element whose move may throw stays on the heap, so that a move of the vector cannot throw.
+    static constexpr std::uint32_t inline_capacity =
+        std::is_nothrow_move_constructible_v<T> && sizeof(T) <= 256 ? Inline : 0;
+
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would then zero the buffer
+    constexpr small_vector() noexcept {}
+    small_vector(const small_vector& other) : small_vector() {
+        reserve(other.size_);
+        construct_all<const T&>(other);
+    }
+    small_vector(small_vector&& other) noexcept { take(other); }
+    small_vector& operator=(const small_vector& other) {
+        if (this != &other) *this = small_vector(other);
+        return *this;
+    }
+    small_vector& operator=(small_vector&& other) noexcept {
+        release();
+        data_ = buffer();
+        capacity_ = inline_capacity;
+        take(other);
+        return *this;
+    }
+    ~small_vector() { release(); }
+
+    [[nodiscard]] std::size_t size() const noexcept { return size_; }
+    [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
+    [[nodiscard]] std::size_t capacity() const noexcept { return capacity_; }
+    [[nodiscard]] std::size_t heap_bytes() const noexcept {
+        return capacity_ > inline_capacity ? capacity_ * sizeof(T) : 0;
+    }
+
+    [[nodiscard]] T* data() noexcept { return data_; }
+    [[nodiscard]] const T* data() const noexcept { return data_; }
+    [[nodiscard]] T* begin() noexcept { return data_; }
+    [[nodiscard]] const T* begin() const noexcept { return data_; }
+    [[nodiscard]] T* end() noexcept { return data_ + size_; }
+    [[nodiscard]] const T* end() const noexcept { return data_ + size_; }
+    [[nodiscard]] T& operator[](std::size_t i) noexcept { return data_[i]; }
+    [[nodiscard]] const T& operator[](std::size_t i) const noexcept { return data_[i]; }
+    [[nodiscard]] const T& front() const noexcept { return data_[0]; }
+    [[nodiscard]] T& back() noexcept { return data_[size_ - 1]; }
+    [[nodiscard]] const T& back() const noexcept { return data_[size_ - 1]; }
+
+    void reserve(std::size_t capacity) {
+        if (capacity > capacity_) reallocate(capacity);
+    }
+    void shrink_to_fit() {
+        if (capacity_ > size_ && capacity_ > inline_capacity) reallocate(size_);
+    }
+
+    /// Requires: no argument refers to an element.
+    template <class... Args>
+    [[gnu::always_inline]] T& emplace_back(Args&&... args) {
+        if (size_ == capacity_) [[unlikely]] {
+            // Small elements start with a cache line, since each growth costs more than that memory.
+            constexpr std::size_t least = sizeof(T) <= 16   ? 64 / sizeof(T)
+                                          : sizeof(T) <= 32 ? 4
+                                                            : 2;
+            reallocate(2 * size() < least ? least : 2 * size());
+        }
+        const std::uint32_t size = size_;
+        T* const added = ::new (static_cast<void*>(data_ + size)) T(std::forward<Args>(args)...);
+        size_ = size + 1;
+        return *added;
+    }
+    void push_back(const T& x) { emplace_back(x); }
+    void push_back(T&& x) { emplace_back(std::move(x)); }
+
+    // Where it is inlined, g++ 12 warns of an index below zero on a path that cannot be taken.
+    [[gnu::noinline]] void insert(const T* before, T x) {
+        const auto at = static_cast<std::size_t>(before - data_);
+        if (at == size_) return push_back(std::move(x));
+        emplace_back(T(std::move(back())));
+        for (std::size_t i = size_ - 2; i > at; --i) data_[i] = std::move(data_[i - 1]);
+        data_[at] = std::move(x);
+    }
+
+    void erase(const T* first, const T* last) {
+        if (first == last) return;
+        T* to = data_ + (first - data_);
+        for (T* from = data_ + (last - data_); from != end(); ++from) *to++ = std::move(*from);
+        truncate(static_cast<std::uint32_t>(to - data_));
+    }
+    void erase(const T* at) { erase(at, at + 1); }
+    void clear() noexcept { truncate(0); }
+
+    friend bool operator==(const small_vector& a, const small_vector& b) {
+        if (a.size_ != b.size_) return false;
+        for (std::size_t i = 0; i < a.size_; ++i) {
+            if (!(a[i] == b[i])) return false;
+        }
+        return true;
+    }
+
+private:
+    // NOLINTNEXTLINE(misc-include-cleaner): <vector> has it too, and <memory> costs too much to compile
+    using allocator = std::allocator<T>;
+
+    [[nodiscard]] constexpr T* buffer() noexcept {
+        if constexpr (inline_capacity == 0) {
+            return nullptr;
+        } else {
+            return buffer_;
+        }
+    }
+
+    void truncate(std::uint32_t size) noexcept {
+        if constexpr (!std::is_trivially_destructible_v<T>) {
+            for (T *x = data_ + size, *const last = end(); x != last; ++x) x->~T();
+        }
+        size_ = size;
+    }
+    [[gnu::always_inline]] void release() noexcept {
+        clear();
+        if (data_ != buffer()) allocator().deallocate(data_, capacity_);
+    }
+
+    /// Copies or moves the elements of another vector. Requires: this one is empty, and has room.
+    template <class Reference, class Other>
+    void construct_all(Other& other) {
+        if constexpr (std::is_trivially_copyable_v<T>) {
+            // Without a count of each element, compilers make this one copy.
+            T* const to = data_;
+            const T* const from = other.data_;
+            for (std::size_t i = 0, n = other.size_; i < n; ++i) {
+                ::new (static_cast<void*>(to + i)) T(from[i]);
+            }
+            size_ = other.size_;
+        } else {
+            for (; size_ < other.size_; ++size_) {
+                ::new (static_cast<void*>(end())) T(static_cast<Reference>(other[size_]));
+            }
+        }
+    }
+
+    /// Requires: this one is empty, and not on the heap.
+    void take(small_vector& other) noexcept {
+        if (other.data_ != other.buffer()) {
+            data_ = std::exchange(other.data_, other.buffer());
+            capacity_ = std::exchange(other.capacity_, inline_capacity);
+            size_ = std::exchange(other.size_, 0);
+        } else if constexpr (inline_capacity != 0) {
+            for (std::size_t i = 0; i < inline_capacity && i < other.size_; ++i) {
+                ::new (static_cast<void*>(buffer() + i)) T(std::move(other.buffer()[i]));
+                other.buffer()[i].~T();
+            }
+            size_ = std::exchange(other.size_, 0);
+        }
+    }
+
+    [[gnu::noinline]] void reallocate(std::size_t capacity) {
+        COTERIE_ASSERT(capacity < std::size_t{1} << 31);
+        small_vector other;
+        if (capacity > inline_capacity) {
+            other.data_ = allocator().allocate(capacity);
+            other.capacity_ = static_cast<std::uint32_t>(capacity);
+        }
+        other.construct_all<decltype(std::move_if_noexcept(*data_))>(*this);
+        *this = std::move(other);
+    }
+
+    union {
+        bool is_unused_ = true;  // A constant initialiser needs an active member.
+        std::conditional_t<inline_capacity == 0, bool, T>
+            buffer_[inline_capacity == 0 ? 1 : inline_capacity];
+    };
+    T* data_ = buffer();
+    std::uint32_t size_ = 0;
+    std::uint32_t capacity_ = inline_capacity;
+};
+
+}  // namespace coterie::inline v0::detail

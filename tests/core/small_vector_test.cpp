@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/detail/small_vector.hpp>
+
+#include <algorithm>
+#include <cstddef>
+#include <random>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "support/catch.hpp"
+#include "support/seed.hpp"
+
+using namespace coterie;
+
+namespace {
+
+/// A string whose move is a copy, which may throw.
+struct copied_text {
+    explicit copied_text(std::string s) : text(std::move(s)) {}
+    copied_text(const copied_text&) = default;
+    copied_text& operator=(const copied_text&) = default;
+    ~copied_text() = default;
+    friend bool operator==(const copied_text&, const copied_text&) = default;
+
+    std::string text;
+};
+
+static_assert(detail::small_vector<copied_text, 2>::inline_capacity == 0);
+
+template <class T, class Make>
+void check_as_vector(Make make) {
+    std::mt19937_64 random(test::seed());
+    detail::small_vector<T, 2> ours;
+    std::vector<T> plain;
+    for (std::size_t step = 0; step < 3'000; ++step) {
+        const auto at = static_cast<std::ptrdiff_t>(random() % (plain.size() + 1));
+        const auto what = random() % 10;
+        if (what < 3) {
+            ours.push_back(make(step));
+            plain.push_back(make(step));
+        } else if (what < 6) {
+            ours.insert(ours.begin() + at, make(step));
+            plain.insert(plain.begin() + at, make(step));
+        } else if (what == 6) {
+            ours.erase(ours.begin() + (at / 2), ours.begin() + at);
+            plain.erase(plain.begin() + (at / 2), plain.begin() + at);
+        } else if (what == 7) {
+            ours.erase(ours.begin() + at, ours.end());
+            plain.erase(plain.begin() + at, plain.end());
+            ours.shrink_to_fit();
+            REQUIRE((ours.heap_bytes() == 0) == (plain.size() <= ours.inline_capacity));
+        } else {
+            auto copy = ours;
+            const auto moved = std::move(ours);
+            REQUIRE(moved == copy);
+            ours = std::move(copy);
+        }
+        REQUIRE(std::ranges::equal(ours, plain));
+    }
+}
+
+}  // namespace
+
+TEST_CASE("a small_vector is a vector, inline and on the heap") {
+    const auto text = [](std::size_t i) { return std::string(i % 40, 'x') + std::to_string(i); };
+    check_as_vector<std::size_t>([](std::size_t i) { return i; });
+    check_as_vector<std::string>(text);
+    check_as_vector<copied_text>([&text](std::size_t i) { return copied_text(text(i)); });
+}
