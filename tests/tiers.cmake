@@ -35,6 +35,7 @@ set(slow_files
     crdt/any_update
     crdt/dot_store
     crdt/replicated_.*
+    crdt/sharing
     id/shared_types
     id/snowflake_adoption
     id/snowflake_retry_after

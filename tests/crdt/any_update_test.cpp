@@ -76,7 +76,7 @@ std::expected<Value, crdt_errc> any_calls(Value& v, std::uint64_t r,
 /// What a key holds, without the context that it shares with the other keys.
 template <class Map>
 auto rows_of(const Map& m, const text& key) {
-    const auto* const rows = crdt::detail::causal_access::state(m).store.find(key);
+    const auto* const rows = crdt::detail::causal_access::state(m).store().find(key);
     std::vector<std::byte> bytes;
     writer w(bytes);
     if (rows != nullptr)

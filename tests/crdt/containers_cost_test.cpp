@@ -124,6 +124,59 @@ TEST_CASE(
         "an or_map in an or_map", less);
 }
 
+TEST_CASE("a large value of a map is read and changed at the cost of a small one") {
+    const auto check_value = []<class Value>(const char* name, Value /*kind*/) {
+        INFO(name);
+        constexpr test::under_one_key where;
+        crdt::or_map<number, Value> m;
+        std::vector<cost> reads, changes;
+        number size = 0;
+        for (number n = 1'000; n <= 100'000; n *= 10) {
+            (void)m.update(here, 0, [&](Value& x) {
+                for (; size < n; ++size) (void)test::put(x, here, at(size));
+            });
+            std::vector<std::uint64_t> read, changed;
+            for (number i = 0; i < 33; ++i) {
+                changed.push_back(test::steps_of([&] { (void)where.put(m, here, at(size++)); }));
+                bool is_there = false;
+                read.push_back(test::steps_of([&] { is_there = m.find(0)->contains(at(i)); }));
+                REQUIRE(is_there);
+            }
+            reads.push_back({n, median(read)});
+            changes.push_back({n, median(changed)});
+        }
+        CHECK(test::spread_of(reads) < 2);
+        CHECK(test::spread_of(changes) < 2);
+    };
+    check_value("or_set", crdt::or_set<number>());
+    check_value("or_map", crdt::or_map<number, crdt::pn_counter<>>());
+    check_value("g_set", crdt::g_set<number>());
+}
+
+TEST_CASE("a peer that only gains fields of a nested map checks each delta at a constant cost") {
+    using document = crdt::or_map<number, crdt::or_map<number, crdt::pn_counter<>>>;
+    constexpr test::under_one_key where;
+    document mine;
+    std::vector<cost> costs;
+    number size = 0;
+    for (number n = 1'000; n <= 100'000; n *= 10) {
+        for (; size < n; ++size) (void)where.put(mine, here, at(size));
+        document peer = mine;
+        std::vector<std::uint64_t> steps;
+        for (number i = 0; i < 9; ++i) {
+            const document delta = where.put(mine, here, at(size++));
+            bool is_reused = true;
+            steps.push_back(test::steps_of([&] {
+                is_reused = peer.find_reused_dot(delta).has_value();
+                peer.merge(delta);
+            }));
+            REQUIRE_FALSE(is_reused);
+        }
+        costs.push_back({n, median(steps)});
+    }
+    CHECK(test::spread_of(costs) < 2);
+}
+
 TEST_CASE("the merge of a small delta costs the same in an mv_register of many values as of few") {
     std::vector<cost> filling, replacing, removing, questions;
     for (number n = 100; n <= 100'000; n *= 10) {

@@ -278,3 +278,28 @@ TEST_CASE("an or_map finds a dot that was used twice: under two keys, or in one 
     };
     test::check_reused_dot_is_found<amounts>(count(1), count(2));
 }
+
+TEST_CASE("a nested map finds a dot that was used under two inner keys") {
+    using document = crdt::or_map<std::string, crdt::or_map<std::string, set>>;
+    const auto with = [](const char* outer, const char* inner, const char* element) {
+        document d;
+        (void)d.update(a, outer, [&](auto& fields) {
+            return fields.update(a, inner, [&](set& s) { return s.add(a, element); });
+        });
+        return d;
+    };
+    const document first = with("k", "f", "x");
+    CHECK_FALSE(first.find_reused_dot(with("k", "f", "x")).has_value());
+    CHECK(first.find_reused_dot(with("k", "f", "y")).has_value());
+    CHECK(first.find_reused_dot(with("k", "g", "x")).has_value());
+    CHECK(first.find_reused_dot(with("l", "f", "x")).has_value());
+}
+
+TEST_CASE("a value in static storage is ready before any code runs") {
+    static constinit set words;
+    static constinit crdt::pn_counter<> counter;
+    static constinit crdt::or_map<int, crdt::ew_flag<>> map;
+    CHECK(words.empty());
+    CHECK(counter.value() == 0);
+    CHECK(map.empty());
+}

@@ -34,6 +34,11 @@ bool is_same(const runs& a, const runs& b) {
                       });
 }
 
+runs read_runs(reader& r) {
+    const auto read = crdt::detail::decode_runs(r);
+    return {read.begin(), read.end()};
+}
+
 /// The runs of some counters.
 runs runs_of(const std::set<std::uint64_t>& counters) {
     runs all;
@@ -89,7 +94,7 @@ std::vector<std::byte> as_bitmap(const std::set<std::uint64_t>& counters) {
 /// What decoding says: "ok", or the error.
 std::string outcome(std::span<const std::byte> bytes) {
     reader r(bytes);
-    const runs decoded = crdt::detail::decode_runs(r);
+    const runs decoded = read_runs(r);
     if (r.ok()) return "ok";
     REQUIRE(decoded.empty());
     REQUIRE(r.error().offset <= bytes.size());
@@ -102,7 +107,7 @@ void check_hostile(const runs& x) {
     const std::vector<std::byte> bytes = encoded(x);
     CAPTURE(to_hex(bytes));
     reader whole(bytes);
-    REQUIRE(is_same(crdt::detail::decode_runs(whole), x));
+    REQUIRE(is_same(read_runs(whole), x));
     REQUIRE(whole.finish());
 
     for (std::size_t size = 0; size < bytes.size(); ++size) {
@@ -115,7 +120,7 @@ void check_hostile(const runs& x) {
         std::vector<std::byte> flipped = bytes;
         flipped[bit / 8] ^= std::byte{1} << bit % 8;
         reader r(flipped);
-        const runs decoded = crdt::detail::decode_runs(r);
+        const runs decoded = read_runs(r);
         if (!r.ok()) continue;
         flipped.resize(flipped.size() - r.remaining());
         REQUIRE_FALSE(is_same(decoded, x));
@@ -205,7 +210,7 @@ TEST_CASE("short bytes of runs are refused, or are the one form of what they say
     std::size_t accepted = 0;
     const auto decode = [&accepted](const std::vector<std::byte>& bytes) {
         reader r(bytes);
-        const runs x = crdt::detail::decode_runs(r);
+        const runs x = read_runs(r);
         if (!r.finish()) return;
         ++accepted;
         REQUIRE(encoded(x) == bytes);

@@ -59,20 +59,39 @@ def text(value):
 # --- the library's own containers ---------------------------------------------------------------------
 
 
+def array(value):
+    """The elements of a small_vector, or of a std::vector."""
+    if str(value.type.strip_typedefs().unqualified()).startswith("std::"):
+        return items(value)
+    return (value["data_"][i] for i in range(int(value["size_"])))
+
+
+def unshared(value):
+    """The value of a copy_on_write, or any other value itself."""
+    is_shared = re.match(r"[\w:]+::copy_on_write<", str(value.type.strip_typedefs().unqualified()))
+    return value["node_"]["value"] if is_shared else value
+
+
+def store(value):
+    """The store of a value over dots: its own, or the one that it shares with a map."""
+    state = value["state_"]
+    return unshared(state["shared_"]) if state["shared_"]["node_"] else state["own_"]
+
+
 def rows(table):
-    """The rows of a sorted_rows, or of a vector in its place."""
+    """The rows of a sorted_rows, or of an array in its place."""
     if not any(field.name == "first_" for field in table.type.strip_typedefs().fields()):
-        yield from items(table)
+        yield from array(table)
         return
-    yield from items(table["first_"])
-    if table["more_"]["at_"]:
-        for chunk in items(table["more_"]["at_"]["chunks"]):
-            yield from items(chunk)
+    yield from array(table["first_"])
+    if table["more_"]["node_"]:
+        for chunk in items(unshared(table["more_"])["chunks"]):
+            yield from array(chunk)
 
 
 def counters(table):
     """The replicas of a counter_table, each with its counter."""
-    return zip(items(table["replicas_"]), items(table["counters_"]))
+    return zip(array(table["replicas_"]), array(table["counters_"]))
 
 
 def total(table):
@@ -82,22 +101,20 @@ def total(table):
 def dot_table(table):
     """The different values of a dot_table."""
     columns = table["columns_"]
-    blocks, all_columns = list(items(columns["blocks_"])), list(items(columns["columns_"]))
     seen = set()
-    for place in items(columns["order_"]):
-        for part in items(all_columns[int(place)]["parts"]):
-            for value in items(blocks[int(part["ordinal"])]["dots"]["values_"]):
-                if table["duplicates_"]["n_"]:
-                    if text(value) in seen:
-                        continue
-                    seen.add(text(value))
-                yield value
+    for ordinal in array(columns["order_"]):
+        for value in array(columns["blocks_"]["data_"][int(ordinal)]["dots"]["values_"]):
+            if table["duplicates_"]["n_"]:
+                if text(value) in seen:
+                    continue
+                seen.add(text(value))
+            yield value
 
 
 def keyed(stores):
     """The keys of a keyed_stores, each with its store."""
     for row in rows(stores["entries_"]):
-        yield row["at_"]["first"], row["at_"]["second"]
+        yield row["at_"]["first"], unshared(row["at_"]["second"])
 
 
 def rw_elements(stores):
@@ -257,7 +274,7 @@ def bounded_counter(value):
 
 
 def is_marked(value):
-    return any(True for _ in rows(value["state_"]["store"]["entries_"]))
+    return any(True for _ in rows(store(value)["entries_"]))
 
 
 def joined(g_counters):
@@ -277,7 +294,7 @@ def dot_values(value):
         shares = [entry["value"]["counts"]["_M_elems"] for entry in entries]
         has_down = bool(shares) and shares[0].type.strip_typedefs().range()[1] == 1
         counted = sum(int(share[0]) - (int(share[1]) if has_down else 0) for share in shares)
-        carried = [counter for entry in entries for counter in items(entry["value"]["carried"])]
+        carried = [unshared(entry["value"]["carried"]) for entry in entries if entry["value"]["carried"]["node_"]]
         if has_down:
             return Text(str(counted + joined(c["up_"] for c in carried) - joined(c["down_"] for c in carried)))
         return Text(str(counted + joined(carried)))
@@ -313,16 +330,16 @@ PRINTERS = {
 
     "crdt::g_set": lambda v: Set("g_set", rows(v["elements_"])),
     "crdt::two_phase_set": two_phase_set,
-    "crdt::or_set": lambda v: Set("or_set", dot_table(v["state_"]["store"])),
-    "crdt::rw_set": lambda v: Set("rw_set", rw_elements(v["state_"]["store"])),
+    "crdt::or_set": lambda v: Set("or_set", dot_table(store(v))),
+    "crdt::rw_set": lambda v: Set("rw_set", rw_elements(store(v))),
     "crdt::lww_map": lww_map,
-    "crdt::or_map": lambda v: Map("or_map", keyed(v["state_"]["store"])),
+    "crdt::or_map": lambda v: Map("or_map", keyed(store(v))),
     "crdt::g_counter": lambda v: Text(str(total(v["counts_"]))),
     "crdt::pn_counter": lambda v: Text(str(total(v["up_"]["counts_"]) - total(v["down_"]["counts_"]))),
     "crdt::bounded_counter": bounded_counter,
     "crdt::lww_register": lww_register,
     "crdt::mv_register": lambda v: Set(
-        "mv_register", (entry["value"] for entry in rows(v["state_"]["store"]["entries_"]))),
+        "mv_register", (entry["value"] for entry in rows(store(v)["entries_"]))),
     "crdt::max_register": extreme_register,
     "crdt::min_register": extreme_register,
     "crdt::ew_flag": lambda v: Text("enabled" if is_marked(v) else "disabled"),

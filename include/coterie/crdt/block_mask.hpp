@@ -36,11 +36,12 @@ constexpr std::uint64_t counter_of(std::uint64_t number, std::size_t slot) noexc
     return number * block_dots + slot + 1;
 }
 
-/// A set of slots. A regular type.
+/// A set of slots. A regular type. Loops are unrolled by a pragma, since g++ leaves them at -O2.
 class block_mask {
 public:
     [[nodiscard]] constexpr bool any() const noexcept {
         std::uint64_t all = 0;
+#pragma GCC unroll 8
         for (const auto w : words_) all |= w;
         return all != 0;
     }
@@ -64,8 +65,9 @@ public:
 
     /// The number of slots in the set.
     [[nodiscard]] constexpr std::size_t count() const noexcept {
+        if (!any_from(64)) return popcount(words_[0]);
         std::size_t n = 0;
-        for (const auto w : words_) n += popcount(w);
+        for (const auto w : words_) n += w == 0 ? 0 : popcount(w);
         return n;
     }
     /// The number of slots in the set that are before `slot`.
@@ -77,6 +79,22 @@ public:
         const std::uint64_t below = (std::uint64_t{1} << slot % 64) - 1;
         return n + popcount(words_[slot / 64] & below);
     }
+    /// Whether the set has a slot from `slot` on.
+    [[nodiscard]] constexpr bool any_from(std::size_t slot) const noexcept {
+        std::uint64_t all = 0;
+#pragma GCC unroll 8
+        for (std::size_t w = word_count - 1; w > 0; --w) {
+            if (w == slot / 64) break;
+            all |= words_[w];
+        }
+        all |= words_[slot / 64] >> slot % 64;
+        return all != 0;
+    }
+    /// Removes the slots before `slot`.
+    constexpr void reset_before(std::size_t slot) noexcept {
+        for (std::size_t w = 0; w < slot / 64; ++w) words_[w] = 0;
+        words_[slot / 64] &= ~std::uint64_t{0} << slot % 64;
+    }
     /// The last slot in the set. Requires: any().
     [[nodiscard]] constexpr std::size_t last() const noexcept {
         std::size_t w = word_count - 1;
@@ -86,7 +104,9 @@ public:
     /// Calls `f(slot)` for each slot in the set, in order.
     template <class F>
     constexpr void for_each(F&& f) const {
-        for (std::size_t w = 0; w < word_count; ++w) {
+        // Small sets are in the first word.
+        const std::size_t words = any_from(64) ? word_count : 1;
+        for (std::size_t w = 0; w < words; ++w) {
             for (std::uint64_t rest = words_[w]; rest != 0; rest &= rest - 1) {
                 f(w * 64 + static_cast<std::size_t>(std::countr_zero(rest)));
             }
@@ -94,19 +114,23 @@ public:
     }
 
     friend constexpr block_mask operator&(block_mask a, const block_mask& b) noexcept {
+#pragma GCC unroll 8
         for (std::size_t w = 0; w < word_count; ++w) a.words_[w] &= b.words_[w];
         return a;
     }
     friend constexpr block_mask operator|(block_mask a, const block_mask& b) noexcept {
+#pragma GCC unroll 8
         for (std::size_t w = 0; w < word_count; ++w) a.words_[w] |= b.words_[w];
         return a;
     }
     friend constexpr block_mask operator~(block_mask a) noexcept {
+#pragma GCC unroll 8
         for (auto& w : a.words_) w = ~w;
         return a;
     }
     friend constexpr bool operator==(const block_mask& a, const block_mask& b) noexcept {
         std::uint64_t differs = 0;
+#pragma GCC unroll 8
         for (std::size_t w = 0; w < word_count; ++w) differs |= a.words_[w] ^ b.words_[w];
         return differs == 0;
     }

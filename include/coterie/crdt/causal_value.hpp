@@ -42,9 +42,8 @@ public:
         return *this;
     }
     causal_value& operator=(causal_value&& other) noexcept {
-        if (this != &other) {
-            assign(other.loan_.is_lent() ? state_type(other.state_) : std::move(other.state_));
-        }
+        if (other.loan_.is_lent()) return *this = other;
+        if (this != &other) assign(std::move(other.state_));
         return *this;
     }
     ~causal_value() = default;
@@ -66,7 +65,7 @@ public:
         context_type theirs = other.state_.context;
         if (!keep_whole()) return;
         retired.restore_in(state_.context, theirs);
-        if (&other.state_ != &state_) state_.merge(other.state_.store, theirs);
+        if (&other.state_ != &state_) state_.merge(other.state_.store(), theirs);
         forget(retired);
     }
 
@@ -76,7 +75,7 @@ public:
     /// linear.
     [[nodiscard]] bool is_done_with(const Replica& r, std::uint64_t last) const {
         bool is_done = state_.context.has_just(r, last);
-        state_.store.for_each_dot(
+        state_.store().for_each_dot(
             [&](const dot<Replica>& d) { is_done = is_done && !(d.replica == r); });
         return is_done;
     }
@@ -94,7 +93,7 @@ public:
         Derived delta;
         // The difference to the value of another key would be a remove of all of that value. The whole state is a
         // valid delta too, and the merge recognises it as foreign.
-        delta.state_ = other.is_foreign(state_.store) ? state_ : state_.since(other.state_);
+        delta.state_ = other.is_foreign(state_.store()) ? state_ : state_.since(other.state_);
         return delta;
     }
 
@@ -104,7 +103,7 @@ public:
     /// elements. Only elements that are alive in both states are compared. Complexity: that of a merge; for maps and
     /// rw_set also that of a sort.
     [[nodiscard]] std::optional<dot<Replica>> find_reused_dot(const Derived& other) const {
-        return state_.store.find_conflict(other.state_.store);
+        return state_.store().find_conflict(other.state_.store());
     }
 
     /// Returns all events that this state knows.
@@ -158,8 +157,8 @@ protected:
 
     /// Empties the store.
     void take_all() {
-        if (auto* const log = loan_.log()) log->keep_all(std::move(state_.store));
-        state_.store.clear();
+        if (auto* const log = loan_.log()) log->keep_all(std::move(state_.store()));
+        state_.store().clear();
     }
 
     /// The name of the next event of `r`.
@@ -172,10 +171,14 @@ protected:
     /// The context of all dots of a store, or of a part of one.
     template <class Part>
     [[nodiscard]] static context_type dots_of(const Part& store) {
-        std::vector<dot<Replica>> dots;
-        store.for_each_dot([&dots](const dot<Replica>& d) { dots.push_back(d); });
         context_type context;
-        context.insert_all(std::move(dots));
+        if (store.rows_up_to(5) < 5) {
+            store.for_each_dot([&context](const dot<Replica>& d) { context.insert(d); });
+        } else {
+            std::vector<dot<Replica>> dots;
+            store.for_each_dot([&dots](const dot<Replica>& d) { dots.push_back(d); });
+            context.insert_all(std::move(dots));
+        }
         return context;
     }
 
@@ -214,7 +217,7 @@ private:
 
     [[nodiscard]] context_type alive_of(const context_type& events) const {
         std::vector<dot<Replica>> dots;
-        state_.store.collect_alive(events, dots);
+        state_.store().collect_alive(events, dots);
         context_type alive;
         alive.insert_all(std::move(dots));
         return alive;
@@ -224,14 +227,15 @@ private:
         if (loan_.refuses_change()) return;
         auto* const log = loan_.log();
         if (other.is_away()) return log->refuse(crdt_errc::update_in_progress);
-        const auto& [rows, theirs] = other.state_;
+        const Store& rows = other.state_.store();
+        const context_type& theirs = other.state_.context;
         if (log->has_whole()) return state_.merge(rows, theirs);
-        if constexpr (requires { state_.store.prepare_to_find_events(); })
-            state_.store.prepare_to_find_events();
+        if constexpr (requires { state_.store().prepare_to_find_events(); })
+            state_.store().prepare_to_find_events();
         if (is_foreign(rows)) return log->refuse(crdt_errc::foreign_value);
         context_type events = dots_of(rows);
         const context_type shared = alive_of(events);
-        if (!(state_.store.select(shared) == rows.since(theirs.without(shared))))
+        if (!(state_.store().select(shared) == rows.since(theirs.without(shared))))
             return log->refuse(crdt_errc::reused_dot);
         if (log->writer() == nullptr) return merge_logged(rows, theirs);
         // The context of a value in a map is that of a whole map. Only the events of this key are taken from it:
@@ -272,8 +276,9 @@ template <class Value>
 class lending {
 public:
     /// `writer` is the replica that updates a key, if the value is one of a map.
-    explicit lending(Value& value, const Value::replica_type* writer = nullptr) noexcept
+    explicit lending(Value& value, const Value::replica_type* writer = nullptr)
         : value_(&value), log_(writer) {
+        (void)causal_access::state(value).store();  // An undo must not have to copy a shared store.
         causal_access::set_log(value, &log_);
     }
     lending(const lending&) = delete;
@@ -286,9 +291,11 @@ public:
     /// Calls `f(value)`, and merges a value that it returns. Returns: the delta of all of that, or an error.
     template <class F>
     std::expected<Value, crdt_errc> call(F& f) {
-        const auto returned = call_change(f, *value_);
-        if (!returned.has_value()) return std::unexpected(returned.error());
-        return finish(*returned);
+        std::optional<Value> returned;
+        const auto error =
+            call_change(f, *value_, [&](Value&& x) { returned.emplace(std::move(x)); });
+        if (error.has_value()) return std::unexpected(*error);
+        return finish(returned);
     }
 
     /// What was done stays.
@@ -329,10 +336,10 @@ template <class V, replica_name Replica, template <class, class> class Rows>
 inline constexpr bool is_store_encodable<dot_values<V, Replica, Rows>> =
     encodable_with_default<V> && encodable<Replica>;
 template <class Store>
-    requires requires { typename Store::entry::second_type; }
+    requires requires { typename Store::inner_type; }
 inline constexpr bool is_store_encodable<Store> =
     encodable_with_default<std::remove_const_t<typename Store::entry::first_type>> &&
-    is_store_encodable<typename Store::entry::second_type>;
+    is_store_encodable<typename Store::inner_type>;
 
 /// A replicated value over a dot store.
 template <class V>
@@ -346,24 +353,29 @@ template <causal Value>
 void encode_causal(writer& w, const Value& value) {
     const auto& state = causal_access::state(value);
     encode_to(w, state.context);
-    state.store.encode(w);
+    state.store().encode(w);
 }
 
 /// Reads the context, then the store, whose dots must all be in it, each once. `how` goes to the store's decoder.
 template <causal Value, class... How>
 std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
-    Value value;
-    auto& state = causal_access::state(value);
+    std::expected<Value, decode_error> value;
+    auto& state = causal_access::state(*value);
     state.context = r.value<typename Value::context_type>();
-    if (r.ok()) state.store = Value::store_type::decode(r, state.context, how...);
-    if constexpr (requires { state.store.has_dot_twice(); }) {
+    if constexpr (requires { state.store().decode_here(r, state.context); }) {
+        if (r.ok()) state.store().decode_here(r, state.context);
+    } else if (r.ok()) {
+        state.store() = Value::store_type::decode(r, state.context, how...);
+    }
+    if constexpr (requires { state.store().has_dot_twice(); }) {
         if (r.ok() &&
-            r.count_memory(state.store.rows(),
+            r.count_memory(state.store().rows(),
                            sizeof(causality::dot<typename Value::replica_type>)) &&
-            state.store.has_dot_twice())
+            state.store().has_dot_twice())
             r.fail(decode_errc::invalid_value);
     }
-    return r.result(std::move(value));
+    if (!r.ok()) value = std::unexpected(r.error());
+    return value;
 }
 
 }  // namespace coterie::inline v0::crdt::detail

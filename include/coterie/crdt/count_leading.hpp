@@ -5,15 +5,14 @@
 // own headers.
 
 #include <cstddef>
-#include <vector>
 
 #include <coterie/core/detail/platform.hpp>
 
 namespace coterie::inline v0::crdt::detail {
 
 /// How many elements at the beginning have a property that no later one has. Complexity: logarithmic.
-template <class T, class Property>
-std::size_t count_leading(const std::vector<T>& elements, Property has_it) {
+template <class Array, class Property>
+std::size_t count_leading(const Array& elements, Property has_it) {
     std::size_t first = 0;
     for (std::size_t size = elements.size(); size != 0;) {
         const std::size_t half = size / 2;

@@ -15,10 +15,9 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <utility>
-#include <vector>
 
+#include <coterie/crdt/detail/copy_on_write.hpp>
 #include <coterie/crdt/dot_store.hpp>
 #include <coterie/crdt/exact_sum.hpp>
 #include <coterie/crdt/g_counter.hpp>
@@ -55,19 +54,18 @@ struct count_share {
     std::array<std::uint64_t, counts_of<Value>> counts{};
     /// What was counted under 6e15778: one counter that is not empty, or none. An optional would make every share
     /// much larger.
-    std::vector<Value> carried;
+    copy_on_write<Value> carried;
 
     /// Sets the carried counter. Requires: there is none.
     void carry(Value counter) {
-        if (!(counter == Value())) carried.push_back(std::move(counter));
+        if (!(counter == Value())) carried = copy_on_write<Value>(std::move(counter));
     }
 
     /// Returns whether it carries counts of another replica than `r`.
     [[nodiscard]] bool carries_others(const typename Value::replica_type& r) const {
-        for (const Value& counter : carried) {
-            for (const auto* const table : counter_access::tables(counter)) {
-                if (table->size() > (table->at(r) == 0 ? 0U : 1U)) return true;
-            }
+        if (!carried.has_value()) return false;
+        for (const auto* const table : counter_access::tables(carried.read())) {
+            if (table->size() > (table->at(r) == 0 ? 0U : 1U)) return true;
         }
         return false;
     }
@@ -84,14 +82,14 @@ template <shareable Value, replica_name Replica>
 [[nodiscard]] Value carried_by(const count_shares<Value, Replica>& shares) {
     Value all;
     for (const auto& e : shares.entries()) {
-        for (const Value& counter : e.value.carried) all.merge(counter);
+        if (e.value.carried.has_value()) all.merge(e.value.carried.read());
     }
     return all;
 }
 
 /// The counter of some shares. A replica may have two: an old one of which the remove has not arrived yet.
 template <shareable Value, replica_name Replica>
-[[nodiscard]] Value counter_of_shares(const count_shares<Value, Replica>& shares) {
+[[nodiscard, gnu::flatten]] Value counter_of_shares(const count_shares<Value, Replica>& shares) {
     Value counter = carried_by<Value, Replica>(shares);
     const auto tables = counter_access::tables(counter);
     const auto& entries = shares.entries();
@@ -117,7 +115,7 @@ template <shareable Value, replica_name Replica>
 /// The shares that an update by `r` replaces: its own. One that carries counts of others stays, so that a remove that
 /// does not know of the update takes those counts away.
 template <shareable Value, replica_name Replica>
-[[nodiscard]] count_shares<Value, Replica> shares_replaced_by(
+[[nodiscard, gnu::flatten]] count_shares<Value, Replica> shares_replaced_by(
     const count_shares<Value, Replica>& shares, const Replica& r) {
     count_shares<Value, Replica> own;
     for (const auto& e : shares.entries()) {
@@ -126,25 +124,25 @@ template <shareable Value, replica_name Replica>
     return own;
 }
 
-/// The share that takes the place of `replaced` after an update by `r` has made `after` of the counter of some shares,
-/// or nothing where it does not fit. Counts under whatever name are the updating replica's.
+/// Makes an empty share the one that takes the place of `replaced`, after an update by `r` has made `after` of the
+/// counter of some shares. Counts under whatever name are the updating replica's. Returns: whether it fits.
 template <shareable Value, replica_name Replica>
-[[nodiscard]] std::optional<count_share<Value>> share_after(
-    const count_shares<Value, Replica>& shares, const count_shares<Value, Replica>& replaced,
-    const Replica& r, const Value& after) {
-    count_share<Value> share;
+[[nodiscard, gnu::flatten]] bool share_after(const count_shares<Value, Replica>& shares,
+                                             const count_shares<Value, Replica>& replaced,
+                                             const Replica& r, const Value& after,
+                                             count_share<Value>& share) {
     const Value carried = carried_by<Value, Replica>(shares);
-    Value carried_on;
     const auto tables = counter_access::tables(after);
     const auto old_tables = counter_access::tables(carried);
     for (std::size_t i = 0; i < tables.size(); ++i) {
+        const bool carries = !old_tables[i]->empty();
         exact_sum own;
         auto e = shares.entries().begin();
         for (std::size_t k = 0; k < tables[i]->size(); ++k) {
             const Replica& name = tables[i]->replicas()[k];
             const std::uint64_t is = tables[i]->counters()[k];
             exact_sum was;
-            was.add(old_tables[i]->at(name));
+            if (carries) was.add(old_tables[i]->at(name));
             for (; e != shares.entries().end() && !(name < e->at.replica); ++e) {
                 if (e->at.replica == name) was.add(e->value.counts[i]);
             }
@@ -152,12 +150,14 @@ template <shareable Value, replica_name Replica>
         }
         for (const auto& old : replaced.entries()) own.add(old.value.counts[i]);
         share.counts[i] = own.saturated();
-        own.add(old_tables[i]->at(r));
-        if (!own.fits()) return std::nullopt;
-        counter_access::tables(carried_on)[i]->raise(r, old_tables[i]->at(r));
+        if (const std::uint64_t old = carries ? old_tables[i]->at(r) : 0) {
+            own.add(old);
+            if (!share.carried.has_value()) share.carried = copy_on_write<Value>(Value());
+            counter_access::tables(share.carried.edit())[i]->raise(r, old);
+        }
+        if (!own.fits()) return false;
     }
-    share.carry(std::move(carried_on));
-    return share;
+    return true;
 }
 
 }  // namespace coterie::inline v0::crdt::detail

@@ -6,10 +6,9 @@
 // its own size. For the library's own headers.
 
 #include <cstddef>
-#include <type_traits>
 #include <utility>
-#include <vector>
 
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/crdt/block_mask.hpp>
 
 namespace coterie::inline v0::crdt::detail {
@@ -18,15 +17,19 @@ namespace coterie::inline v0::crdt::detail {
 template <class T>
 class dot_block {
 public:
+    using value_array = coterie::detail::small_vector<T, 1>;
+
+    constexpr dot_block() noexcept {}  // NOLINT(modernize-use-equals-default): as small_vector
+
     /// The slots that have a value.
     [[nodiscard]] const block_mask& alive() const noexcept { return alive_; }
     /// The values, in the order of their slots.
-    [[nodiscard]] const std::vector<T>& values() const noexcept { return values_; }
+    [[nodiscard]] const value_array& values() const noexcept { return values_; }
 
     /// The value of a slot. Requires: it is alive.
-    [[nodiscard]] const T& at(std::size_t slot) const { return values_[alive_.rank(slot)]; }
+    [[nodiscard]] const T& at(std::size_t slot) const { return values_[place_of(slot)]; }
     /// \copydoc at
-    [[nodiscard]] T& at(std::size_t slot) { return values_[alive_.rank(slot)]; }
+    [[nodiscard]] T& at(std::size_t slot) { return values_[place_of(slot)]; }
 
     /// Calls `f(slot, value)` for each slot that is alive, in order.
     template <class F>
@@ -37,8 +40,31 @@ public:
 
     /// Adds a value. Requires: the slot is not alive.
     void insert(std::size_t slot, T&& x) {
-        values_.insert(place_of(slot), std::move(x));
+        if (!alive_.any_from(slot)) return append(slot, std::move(x));
+        values_.insert(values_.begin() + place_of(slot), std::move(x));
         alive_.set(slot);
+    }
+    /// The same. Requires: no later slot is alive either.
+    void append(std::size_t slot, T&& x) {
+        values_.push_back(std::move(x));
+        alive_.set(slot);
+    }
+
+    /// Gives an empty block some slots, with the values that `next()` returns. Returns: how many there were.
+    template <class F>
+    std::size_t fill(const block_mask& slots, F&& next) {
+        const std::size_t count = slots.count();
+        values_.reserve(count);
+        for (std::size_t i = 0; i < count; ++i) values_.push_back(next());
+        alive_ = slots;
+        return count;
+    }
+
+    /// Removes a value. Requires: the slot is alive.
+    void erase(std::size_t slot) {
+        values_.erase(values_.begin() + place_of(slot));
+        alive_.reset(slot);
+        trim();
     }
 
     /// Removes slots. Requires: all of them are alive. Returns: how many there were.
@@ -52,12 +78,17 @@ public:
     }
 
 private:
-    [[nodiscard]] auto place_of(std::size_t slot) {
-        return values_.begin() + static_cast<std::ptrdiff_t>(alive_.rank(slot));
+    [[nodiscard]] std::size_t place_of(std::size_t slot) const noexcept {
+        return values_.size() == block_dots ? slot : alive_.rank(slot);
+    }
+
+    /// Gives memory back. New dots go to new blocks, so the room of removed ones is rarely used again.
+    void trim() {
+        if (2 * values_.size() < values_.capacity()) values_.shrink_to_fit();
     }
 
     block_mask alive_;
-    std::vector<T> values_;
+    value_array values_;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -65,64 +96,52 @@ private:
 template <class T>
 std::size_t dot_block<T>::remove(const block_mask& removed) {
     const std::size_t count = removed.count();
-    if (count == values_.size()) {
-        values_.clear();
-    } else if (count < 8) {
-        // From the last on, so that the ranks of those before stay.
-        auto rest = removed;
-        for (std::size_t n = 0; n < count; ++n) {
-            const std::size_t slot = rest.last();
-            rest.reset(slot);
-            values_.erase(place_of(slot));
-        }
-    } else {
-        std::size_t from = 0, to = 0;
-        alive_.for_each([&](std::size_t slot) {
-            if (!removed.test(slot)) {
-                if (from != to) values_[to] = std::move(values_[from]);
-                ++to;
-            }
-            ++from;
-        });
-        values_.erase(values_.begin() + static_cast<std::ptrdiff_t>(to), values_.end());
+    if (count < 8) {
+        removed.for_each([this](std::size_t slot) { erase(slot); });
+        return count;
     }
+    std::size_t from = 0, to = 0;
+    alive_.for_each([&](std::size_t slot) {
+        if (!removed.test(slot)) {
+            if (from != to) values_[to] = std::move(values_[from]);
+            ++to;
+        }
+        ++from;
+    });
+    values_.erase(values_.begin() + to, values_.end());
     alive_ = alive_ & ~removed;
+    trim();
     return count;
 }
 
 template <class T>
 std::size_t dot_block<T>::add(const block_mask& added, const dot_block& from) {
+    if (values_.empty() && added == from.alive_) {
+        values_ = from.values_;
+        alive_ = added;
+        return values_.size();
+    }
     const std::size_t count = added.count();
-    if (!alive_.any() && added == from.alive_) {
-        std::vector<T> values = from.values_;
-        values_ = std::move(values);
-    } else if constexpr (!std::is_nothrow_copy_constructible_v<T>) {
-        // What is added is copied before anything is moved.
-        std::vector<T> news;
-        news.reserve(count);
-        std::size_t theirs = 0;
-        from.alive_.for_each([&](std::size_t slot) {
-            if (added.test(slot)) news.push_back(from.values_[theirs]);
-            ++theirs;
-        });
-        std::vector<T> values;
-        values.reserve(values_.size() + count);
+    if (count < 4) {
+        added.for_each([&](std::size_t slot) { insert(slot, T(from.at(slot))); });
+        return count;
+    }
+    // What is added is copied before anything is moved.
+    value_array news;
+    news.reserve(count);
+    from.for_each([&](std::size_t slot, const T& x) {
+        if (added.test(slot)) news.push_back(x);
+    });
+    if (!values_.empty()) {
+        value_array all;
+        all.reserve(values_.size() + count);
         std::size_t mine = 0, next = 0;
         (alive_ | added).for_each([&](std::size_t slot) {
-            values.push_back(std::move(added.test(slot) ? news[next++] : values_[mine++]));
+            all.push_back(std::move(added.test(slot) ? news[next++] : values_[mine++]));
         });
-        values_ = std::move(values);
-    } else {
-        std::vector<T> values;
-        values.reserve(values_.size() + count);
-        std::size_t mine = 0, theirs = 0;
-        (alive_ | from.alive_).for_each([&](std::size_t slot) {
-            if (added.test(slot)) values.push_back(from.values_[theirs]);
-            if (from.alive_.test(slot)) ++theirs;
-            if (alive_.test(slot)) values.push_back(std::move(values_[mine++]));
-        });
-        values_ = std::move(values);
+        news = std::move(all);
     }
+    values_ = std::move(news);
     alive_ = alive_ | added;
     return count;
 }

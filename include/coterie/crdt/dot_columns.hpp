@@ -8,24 +8,23 @@
 //   added   = theirs alive & ~mine seen
 //
 // and what is alive in both is never looked at by value. Where a value is, its row, stays true while others
-// come and go. There is no look-up by value: see dot_table.hpp. For the library's own headers.
+// come and go. One value needs no allocation. Look-up by value is a scan: see dot_table.hpp. For the library's own
+// headers.
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <optional>
+#include <span>
 #include <utility>
-#include <vector>
 
 #include <coterie/causality/causal_context.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/content_count.hpp>
-#include <coterie/core/wire.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/crdt/block_mask.hpp>
 #include <coterie/crdt/dot_block.hpp>
-#include <coterie/crdt/run_codec.hpp>
 #include <coterie/crdt/seen_of.hpp>
 
 namespace coterie::inline v0::crdt::detail {
@@ -42,37 +41,98 @@ public:
     /// Where a value is: the ordinal of its block, times 512, and its slot.
     using row = std::uint64_t;
 
+    /// The values of 512 dots of a replica.
+    struct block {
+        block(const Replica& r, std::uint64_t n) : number(n), replica(r) {}
+
+        [[nodiscard]] dot<Replica> dot_at(std::size_t slot) const {
+            return {replica, counter_of(number, slot)};
+        }
+
+        std::uint64_t number;  // of a free block: the next one in free_
+        dot_block<T> dots;
+        Replica replica;
+    };
+    /// The ordinals of the blocks of one replica, in the order of their numbers.
+    using column = std::span<const std::uint32_t>;
+
     /// Rows, one for each dot.
     [[nodiscard]] std::size_t rows() const noexcept { return rows_; }
 
     /// The row of a dot, or nothing.
     [[nodiscard]] std::optional<row> find(const dot<Replica>& d) const {
-        const column* const c = column_of(d.replica);
-        if (c == nullptr) return std::nullopt;
-        const std::uint64_t number = block_number(d.counter);
-        const auto at = place_of(*c, number);
-        if (at == c->parts.end() || at->number != number) return std::nullopt;
+        const std::uint32_t* const ordinal = find_block(d.replica, block_number(d.counter));
         const std::size_t slot = slot_of(d.counter);
-        if (!blocks_[at->ordinal].dots.alive().test(slot)) return std::nullopt;
-        return row_at(at->ordinal, slot);
+        if (ordinal == nullptr || !blocks_[*ordinal].dots.alive().test(slot)) return std::nullopt;
+        return row_at(*ordinal, slot);
     }
 
     /// The value of a row. Requires: there is one.
-    [[nodiscard]] const T& value_of(row r) const { return block_of(r).dots.at(slot_in(r)); }
+    [[nodiscard]] const T& value_of(row r) const {
+        return blocks_[ordinal_of(r)].dots.at(slot_in(r));
+    }
     /// The dot of a row. Requires: there is a value.
     [[nodiscard]] dot<Replica> dot_of(row r) const {
-        const block& b = block_of(r);
-        return {columns_[b.column].replica, counter_of(b.number, slot_in(r))};
+        return blocks_[ordinal_of(r)].dot_at(slot_in(r));
+    }
+
+    /// Whether a row has a value. Complexity: linear.
+    [[nodiscard]] bool contains(const T& x) const { return contains_before(x, nullptr); }
+    /// The rows that have a value. Complexity: linear.
+    [[nodiscard]] std::size_t count(const T& x) const {
+        std::size_t n = 0;
+        for (const block& b : blocks_) {
+            for (const T& y : b.dots.values()) n += x == y ? 1U : 0U;
+        }
+        return n;
+    }
+    /// A row that has a value, or nothing. Complexity: linear.
+    [[nodiscard]] std::optional<row> find_value(const T& x) const {
+        std::optional<row> found;
+        if (!contains(x)) return found;
+        for_each_row_in_memory([&](row r, const T& y) {
+            if (x == y) found = r;
+        });
+        return found;
+    }
+    /// Whether two rows have equal values. Complexity: quadratic.
+    [[nodiscard]] bool has_equal_values() const {
+        for (const block& b : blocks_) {
+            for (const T& x : b.dots.values()) {
+                if (contains_before(x, &b)) return true;
+            }
+        }
+        return false;
     }
 
     /// Adds a value. Requires: the dot is not alive. Returns: its row.
     row insert(const dot<Replica>& d, T&& x) {
+        const std::uint64_t number = block_number(d.counter);
         const std::size_t slot = slot_of(d.counter);
-        const std::uint32_t ordinal =
-            acquire_block(acquire_column(d.replica), block_number(d.counter));
-        blocks_[ordinal].dots.insert(slot, std::move(x));
+        if (const std::uint32_t* const ordinal = find_block(d.replica, number)) {
+            blocks_[*ordinal].dots.insert(slot, std::move(x));
+            rows_ += 1;
+            return row_at(*ordinal, slot);
+        }
+        block first(d.replica, number);
+        first.dots.insert(slot, std::move(x));
+        return row_at(link(std::move(first)), slot);
+    }
+    /// Adds a copy of a value. Requires: there has been no row.
+    void insert_first(const dot<Replica>& d, const T& x) {
+        T copy = x;
+        blocks_.emplace_back(d.replica, block_number(d.counter))
+            .dots.append(slot_of(d.counter), std::move(copy));
+        order_.push_back(0);
         rows_ += 1;
-        return row_at(ordinal, slot);
+    }
+    /// Adds a block with the values that `next()` returns, one for each slot. Requires: the block has a slot,
+    /// and comes after all others.
+    template <class F>
+    void append(const Replica& r, std::uint64_t number, const block_mask& alive, F&& next) {
+        order_.push_back(static_cast<std::uint32_t>(blocks_.size()));
+        reserve_block();
+        rows_ += blocks_.emplace_back(r, number).dots.fill(alive, next);
     }
 
     /// Takes a row out. Requires: there is one.
@@ -85,112 +145,170 @@ public:
     /// Calls `f(dot, value)` for all rows, with values to be moved from.
     template <class F>
     void drain(F&& f) {
-        for (const std::uint32_t c : order_) {
-            for (const part& p : columns_[c].parts) {
-                dot_block<T>& dots = blocks_[p.ordinal].dots;
-                dots.alive().for_each([&](std::size_t slot) {
-                    f(dot<Replica>{columns_[c].replica, counter_of(p.number, slot)},
-                      std::move(dots.at(slot)));
-                });
-            }
+        for (const std::uint32_t ordinal : order_) {
+            block& b = blocks_[ordinal];
+            b.dots.alive().for_each(
+                [&](std::size_t slot) { f(b.dot_at(slot), std::move(b.dots.at(slot))); });
         }
     }
 
     /// Removes a row. Requires: there is one.
     void erase(row r) {
-        block_mask removed;
-        removed.set(slot_in(r));
         block& b = blocks_[ordinal_of(r)];
-        rows_ -= b.dots.remove(removed);
-        if (b.dots.alive().any()) return;
-        std::vector<part>& parts = columns_[b.column].parts;
-        const auto at = std::lower_bound(parts.begin(), parts.end(), b.number, is_before);
-        release_block(at->ordinal);
-        parts.erase(at);
+        b.dots.erase(slot_in(r));
+        rows_ -= 1;
+        if (!b.dots.values().empty()) return;
+        order_.erase(place_of(b.replica, b.number));
+        release(ordinal_of(r));
     }
 
-    /// Joins: what either has and the other has not seen and removed. Calls `before_removal(row)` and
-    /// `after_addition(row)`; for the rows of a block first all of the one, then all of the other.
-    /// Returns: whether anything has changed.
-    template <class BeforeRemoval, class AfterAddition>
-    bool merge(const causal_context<Replica>& mine, const dot_columns& other,
-               const causal_context<Replica>& theirs, BeforeRemoval&& before_removal,
-               AfterAddition&& after_addition);
+    /// Removes the rows that `theirs` has seen and `other` has not. Calls `before_removal(row)` for each.
+    template <class F>
+    void remove_lost(const dot_columns& other, const causal_context<Replica>& theirs,
+                     F&& before_removal) {
+        bool is_any_empty = false;
+        for_each_lost_block(other, theirs, [&](std::uint32_t ordinal, const block_mask& lost) {
+            lost.for_each([&](std::size_t slot) { before_removal(row_at(ordinal, slot)); });
+            rows_ -= blocks_[ordinal].dots.remove(lost);
+            is_any_empty = is_any_empty || blocks_[ordinal].dots.values().empty();
+        });
+        if (!is_any_empty) return;
+        std::uint32_t* kept = order_.begin();
+        for (const std::uint32_t ordinal : order_) {
+            if (blocks_[ordinal].dots.values().empty()) {
+                release(ordinal);
+            } else {
+                *kept++ = ordinal;
+            }
+        }
+        order_.erase(kept, order_.end());
+    }
+
+    /// Adds the rows of `other` that `mine` has not seen; where a copy throws, some of them. Returns: how many.
+    std::size_t add_since(const causal_context<Replica>& mine, const dot_columns& other) {
+        const std::size_t before = rows_;
+        block_array fresh;
+        other.for_each_block_since(mine, [&](std::uint32_t theirs, const block_mask& unseen) {
+            const block& from = other.blocks_[theirs];
+            if (const std::uint32_t* const own = find_block(from.replica, from.number)) {
+                dot_block<T>& dots = blocks_[*own].dots;
+                const row_counter counted(dots, rows_);
+                dots.add(unseen & ~dots.alive(), from.dots);
+            } else {
+                fresh.emplace_back(from.replica, from.number).dots.add(unseen, from.dots);
+            }
+        });
+        if (!fresh.empty()) link_all(std::move(fresh));
+        return rows_ - before;
+    }
+
+    /// Gives back the memory of free blocks. This changes the rows of all values.
+    void compact() {
+        block_array used;
+        used.reserve(order_.size());
+        for (std::uint32_t& ordinal : order_) {
+            used.push_back(std::move(blocks_[ordinal]));
+            ordinal = static_cast<std::uint32_t>(used.size() - 1);
+        }
+        blocks_ = std::move(used);
+        order_.shrink_to_fit();
+        free_ = 0;
+    }
+
+    /// Calls `f(column)` for each replica that has rows, in order.
+    template <class F>
+    void for_each_column(F&& f) const {
+        for (column rest = all(); !rest.empty();) {
+            const column first = leading(rest, blocks_[rest.front()].replica);
+            rest = rest.subspan(first.size());
+            f(first);
+        }
+    }
+    [[nodiscard]] const block& block_at(std::uint32_t ordinal) const { return blocks_[ordinal]; }
 
     /// Calls `f(dot, value)` for all rows: by replica, then by counter.
     template <class F>
     void for_each(F&& f) const {
-        for_each_block([&](const column& c, const part& p, const block& b) {
-            b.dots.for_each([&](std::size_t slot, const T& x) {
-                f(dot<Replica>{c.replica, counter_of(p.number, slot)}, x);
-            });
-        });
-    }
-
-    /// Calls `f(row, value)` for all rows, in the order of for_each.
-    template <class F>
-    void for_each_row(F&& f) const {
-        for_each_block([&](const column&, const part& p, const block& b) {
-            b.dots.for_each([&](std::size_t slot, const T& x) { f(row_at(p.ordinal, slot), x); });
-        });
-    }
-
-    /// Calls `f(rows)` for the rows of each block, in the order in which they lie in memory.
-    template <class F>
-    void for_each_block_in_memory(F&& f) const {
-        std::vector<row> rows;
-        for (std::uint32_t o = 0; o < blocks_.size(); ++o) {
-            rows.clear();
-            blocks_[o].dots.alive().for_each(
-                [&](std::size_t slot) { rows.push_back(row_at(o, slot)); });
-            f(rows);
+        for (const std::uint32_t ordinal : order_) {
+            const block& b = blocks_[ordinal];
+            b.dots.for_each([&](std::size_t slot, const T& x) { f(b.dot_at(slot), x); });
         }
     }
 
-    /// Calls `f(dot, value)` for the rows that a context has not seen, in the order of for_each.
+    /// Calls `f(row, value)` for all rows, in the order in which their blocks lie in memory.
     template <class F>
-    void for_each_since(const causal_context<Replica>& context, F&& f) const;
+    void for_each_row_in_memory(F&& f) const {
+        for (std::uint32_t o = 0; o < blocks_.size(); ++o) {
+            blocks_[o].dots.for_each([&](std::size_t slot, const T& x) { f(row_at(o, slot), x); });
+        }
+    }
 
+    /// Calls `f(row, value)` for the rows that a context has not seen.
+    template <class F>
+    void for_each_row_since(const causal_context<Replica>& context, F&& f) const {
+        for_each_block_since(context, [&](std::uint32_t ordinal, const block_mask& unseen) {
+            const dot_block<T>& dots = blocks_[ordinal].dots;
+            if (unseen == dots.alive()) {
+                dots.for_each([&](std::size_t slot, const T& x) { f(row_at(ordinal, slot), x); });
+            } else {
+                unseen.for_each([&](std::size_t slot) { f(row_at(ordinal, slot), dots.at(slot)); });
+            }
+        });
+    }
+
+    /// Calls `f(dot, value)` for the rows that `theirs` has seen and `other` has not, in the order of for_each.
+    template <class F>
+    void for_each_lost(const dot_columns& other, const causal_context<Replica>& theirs,
+                       F&& f) const {
+        for_each_lost_block(other, theirs, [&](std::uint32_t ordinal, const block_mask& lost) {
+            const block& b = blocks_[ordinal];
+            lost.for_each([&](std::size_t slot) { f(b.dot_at(slot), b.dots.at(slot)); });
+        });
+    }
     /// Calls `f(dot, value)` for the rows that a context has seen, in the order of for_each.
     template <class F>
-    void for_each_seen(const causal_context<Replica>& context, F&& f) const;
+    void for_each_seen(const causal_context<Replica>& context, F&& f) const {
+        for_each_lost(dot_columns(), context, f);
+    }
 
     /// Whether all dots that are alive in `other` and seen by `mine` are alive here.
     [[nodiscard]] bool keeps_all_of(const dot_columns& other,
-                                    const causal_context<Replica>& mine) const;
+                                    const causal_context<Replica>& mine) const {
+        bool keeps_all = true;
+        other.for_each_lost_block(*this, mine,
+                                  [&](std::uint32_t, const block_mask&) { keeps_all = false; });
+        return keeps_all;
+    }
 
     /// A dot that is alive in both and has different values.
-    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const dot_columns& other) const;
+    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const dot_columns& other) const {
+        std::optional<dot<Replica>> found;
+        for (const std::uint32_t ordinal : other.order_) {
+            const block& theirs = other.blocks_[ordinal];
+            const std::uint32_t* const own = find_block(theirs.replica, theirs.number);
+            if (own == nullptr) continue;
+            const dot_block<T>& mine = blocks_[*own].dots;
+            (mine.alive() & theirs.dots.alive()).for_each([&](std::size_t slot) {
+                if (!(mine.at(slot) == theirs.dots.at(slot))) found = theirs.dot_at(slot);
+            });
+            if (found.has_value()) break;
+        }
+        return found;
+    }
 
     friend bool operator==(const dot_columns& a, const dot_columns& b) {
-        if (a.rows_ != b.rows_) return false;
-        // As many rows, so it suffices that each of one is in the other.
-        for (const column& c : a.columns_) {
-            const column* const other = c.parts.empty() ? nullptr : b.column_of(c.replica);
-            for (const part& p : c.parts) {
-                const block* const x = other == nullptr ? nullptr : b.block_of(*other, p.number);
-                if (x == nullptr || !(x->dots == a.blocks_[p.ordinal].dots)) return false;
-            }
+        if (a.rows_ != b.rows_ || a.order_.size() != b.order_.size()) return false;
+        for (std::size_t i = 0; i < a.order_.size(); ++i) {
+            const block &x = a.blocks_[a.order_[i]], &y = b.blocks_[b.order_[i]];
+            if (!is_block(x, y.replica, y.number) || !(x.dots == y.dots)) return false;
         }
         return true;
     }
 
-    /// For each replica the dots that are alive, as run_codec.hpp has them; then the values in the order of the
-    /// dots.
-    void encode(writer& w) const
-        requires encodable<Replica> && encodable<T>;
-
-    /// Reads rows, and calls `add(dot, value)` for each, in the order of for_each.
-    /// Errors: invalid_value for what is not in order, or not in the context; those of decode_runs.
-    template <class F>
-    static void decode(reader& r, const causal_context<Replica>& context, F&& add)
-        requires encodable<Replica> && encodable<T>;
-
     /// Bytes on the heap, but for what values hold themselves.
     [[nodiscard]] std::size_t bytes() const noexcept {
-        std::size_t sum = blocks_.capacity() * sizeof(block);
-        for (const block& b : blocks_) sum += b.dots.values().capacity() * sizeof(T);
-        for (const column& c : columns_) sum += sizeof(column) + c.parts.capacity() * sizeof(part);
+        std::size_t sum = blocks_.heap_bytes() + order_.heap_bytes();
+        for (const block& b : blocks_) sum += b.dots.values().heap_bytes();
         return sum;
     }
 
@@ -200,214 +318,227 @@ public:
     [[nodiscard]] cursor end() const { return cursor(*this, order_.size()); }
 
 private:
-    /// Joins the dots of one replica.
-    template <class BeforeRemoval, class AfterAddition>
-    bool merge_column(const Replica& r, const causal_context<Replica>& mine,
-                      const dot_columns& other, const causal_context<Replica>& theirs,
-                      BeforeRemoval& before_removal, AfterAddition& after_addition);
+    using block_array = coterie::detail::small_vector<block, 1>;
 
-    struct block {
-        dot_block<T> dots;
-        std::uint64_t number = 0;
-        std::uint32_t column = 0;
-    };
-    struct part {
-        std::uint64_t number;
-        std::uint32_t ordinal;  // among blocks_
-    };
-    struct column {
-        Replica replica;
-        std::vector<part> parts;  // in the order of their numbers
+    /// So many blocks are scanned, and not searched.
+    static constexpr std::size_t few_blocks = 4;
+
+    /// Counts the values that a block gains, also where a copy throws.
+    struct row_counter {
+        row_counter(const dot_block<T>& d, coterie::detail::content_count& r) noexcept
+            : dots(d), rows(r -= d.values().size()) {}
+        row_counter(const row_counter&) = delete;
+        row_counter& operator=(const row_counter&) = delete;
+        ~row_counter() { rows += dots.values().size(); }
+        const dot_block<T>& dots;
+        coterie::detail::content_count& rows;
     };
 
     static constexpr row row_at(std::uint32_t ordinal, std::size_t slot) noexcept {
         return ordinal * block_dots + slot;
     }
-    static constexpr std::size_t ordinal_of(row r) noexcept {
-        return static_cast<std::size_t>(r / block_dots);
+    static constexpr std::uint32_t ordinal_of(row r) noexcept {
+        return static_cast<std::uint32_t>(r / block_dots);
     }
     static constexpr std::size_t slot_in(row r) noexcept {
         return static_cast<std::size_t>(r % block_dots);
     }
-    [[nodiscard]] const block& block_of(row r) const { return blocks_[ordinal_of(r)]; }
 
+    static bool is_block(const block& b, const Replica& r, std::uint64_t number) {
+        return b.number == number && b.replica == r;
+    }
+    static bool is_before(const block& b, const Replica& r, std::uint64_t number) {
+        return b.replica == r ? b.number < number : b.replica < r;
+    }
+
+    /// Whether a value is in any row; or, where it is itself a value of the block `own`, in a row before its own.
+    [[nodiscard]] bool contains_before(const T& x, const block* own) const {
+        for (const block& b : blocks_) {
+            const T* const end = &b == own ? &x : b.dots.values().end();
+#pragma GCC unroll 2
+            for (const T* y = b.dots.values().begin(); y != end; ++y) {
+                if (*y == x) return true;
+            }
+            if (&b == own) break;
+        }
+        return false;
+    }
+
+    [[nodiscard]] column all() const noexcept { return {order_.data(), order_.size()}; }
+
+    /// The first place in the order whose block is not before this one.
+    [[nodiscard, gnu::noinline]] const std::uint32_t* place_of(const Replica& r,
+                                                               std::uint64_t number) const {
+        return std::partition_point(order_.begin(), order_.end(), [&](std::uint32_t ordinal) {
+            return is_before(blocks_[ordinal], r, number);
+        });
+    }
+    /// The ordinal of a block, or null.
+    [[nodiscard]] const std::uint32_t* find_block(const Replica& r, std::uint64_t number) const {
+        // Most calls are about the last block of one of a few replicas.
+        const std::uint32_t* at = order_.end();
+        for (std::size_t i = 0; i < few_blocks; ++i) {
+            if (at == order_.begin()) return nullptr;
+            if (is_block(blocks_[*--at], r, number)) return at;
+        }
+        at = place_of(r, number);
+        return at != order_.end() && is_block(blocks_[*at], r, number) ? at : nullptr;
+    }
+
+    /// The blocks at the beginning of a part of the order that belong to a replica.
+    [[nodiscard]] column leading(column blocks, const Replica& r) const {
+        return {blocks.begin(),
+                std::partition_point(blocks.begin(), blocks.end(), [&](std::uint32_t ordinal) {
+                    return blocks_[ordinal].replica == r;
+                })};
+    }
+    [[nodiscard]] column column_of(const Replica& r) const {
+        return leading({place_of(r, 0), order_.end()}, r);
+    }
+    /// The rest of a column, from the block `number` on.
+    [[nodiscard]] column from(column c, std::uint64_t number) const {
+        if (c.empty() || blocks_[c.front()].number >= number) return c;
+        return {std::partition_point(
+                    c.begin() + 1, c.end(),
+                    [&](std::uint32_t ordinal) { return blocks_[ordinal].number < number; }),
+                c.end()};
+    }
+
+    /// Calls `f(ordinal, slots)` for the blocks with rows that a context has not seen.
     template <class F>
-    void for_each_block(F&& f) const {
-        for (const std::uint32_t c : order_) {
-            for (const part& p : columns_[c].parts) f(columns_[c], p, blocks_[p.ordinal]);
+    void for_each_block_since(const causal_context<Replica>& context, F&& f) const {
+        for (column rest = all(); !rest.empty();) {
+            const block& b = blocks_[rest.front()];
+            const seen_of<Replica> seen(context, b.replica);
+            if (b.number < seen.first_gap()) {
+                rest = {place_of(b.replica, seen.first_gap()), order_.end()};
+                continue;
+            }
+            block_mask unseen = b.dots.alive();
+            seen.remove_from(b.number, unseen);
+            if (unseen.any()) f(rest.front(), unseen);
+            rest = rest.subspan(1);
         }
     }
 
-    [[nodiscard]] auto order_of(const Replica& r) const {
-        return std::lower_bound(
-            order_.begin(), order_.end(), r,
-            [this](std::uint32_t c, const Replica& x) { return columns_[c].replica < x; });
-    }
-    [[nodiscard]] const column* column_of(const Replica& r) const {
-        const auto at = order_of(r);
-        return at != order_.end() && columns_[*at].replica == r ? &columns_[*at] : nullptr;
-    }
-    std::uint32_t acquire_column(const Replica& r) {
-        const auto at = order_of(r);
-        if (at != order_.end() && columns_[*at].replica == r) return *at;
-        const auto c = static_cast<std::uint32_t>(columns_.size());
-        columns_.push_back({r, {}});
-        order_.insert(at, c);
-        return c;
-    }
-    /// Makes the columns that `other` has, where it has many: one at a time, each would move those after it.
-    void acquire_columns_of(const dot_columns& other) {
-        if (other.order_.size() < order_.size() / 16 || other.order_.size() < 16) return;
-        std::vector<std::uint32_t> order;
-        order.reserve(order_.size() + other.order_.size());
-        auto own = order_.begin();
-        for (const std::uint32_t theirs : other.order_) {
-            const Replica& r = other.columns_[theirs].replica;
-            while (own != order_.end() && columns_[*own].replica < r) order.push_back(*own++);
-            if (own != order_.end() && columns_[*own].replica == r) continue;
-            order.push_back(static_cast<std::uint32_t>(columns_.size()));
-            columns_.push_back({r, {}});
+    /// Calls `f(ordinal, slots)` for the blocks with rows that `theirs` has seen and `other` has not, in order.
+    template <class F>
+    void for_each_lost_block(const dot_columns& other, const causal_context<Replica>& theirs,
+                             F&& f) const {
+        if (order_.size() <= few_blocks) {
+            for (const std::uint32_t ordinal : order_) {
+                const block& b = blocks_[ordinal];
+                const std::uint32_t* const beside = other.find_block(b.replica, b.number);
+                const block* const kept = beside == nullptr ? nullptr : &other.blocks_[*beside];
+                if (kept != nullptr && kept->dots.alive() == b.dots.alive()) continue;
+                const seen_of<Replica> seen(theirs, b.replica);
+                if (!seen.is_nothing()) report_lost(ordinal, kept, seen, f);
+            }
+            return;
         }
-        order.insert(order.end(), own, order_.end());
+        const auto visit = [&](column own) { for_each_lost_in(own, other, theirs, f); };
+        // Either may be much more than the other: the ranges of the context, or the blocks.
+        if (theirs.contiguous().size() + theirs.cloud().size() >= order_.size() / 4)
+            return for_each_column(visit);
+        std::optional<Replica> before;
+        theirs.for_each_range([&](const dot_range<Replica>& range) {
+            if (before == range.replica) return;
+            before = range.replica;
+            if (const column own = column_of(range.replica); !own.empty()) visit(own);
+        });
+    }
+    template <class F>
+    void for_each_lost_in(column own, const dot_columns& other,
+                          const causal_context<Replica>& theirs, F& f) const {
+        const Replica& r = blocks_[own.front()].replica;
+        const seen_of<Replica> seen(theirs, r);
+        if (seen.is_nothing()) return;
+        for (column beside = other.column_of(r);;) {
+            // The way of almost all blocks of states that are almost equal.
+            std::size_t same = 0;
+            for (const std::size_t most = std::min(own.size(), beside.size()); same < most;
+                 ++same) {
+                const block &a = blocks_[own[same]], &b = other.blocks_[beside[same]];
+                if (a.number != b.number || !(a.dots.alive() == b.dots.alive())) break;
+            }
+            own = own.subspan(same);
+            if (own.empty()) return;
+            const block& b = blocks_[own.front()];
+            const std::uint64_t next = seen.next_block(b.number);
+            if (next == seen.no_block) return;
+            beside = other.from(beside.subspan(same), next);
+            if (next != b.number) {
+                own = from(own, next);
+                continue;
+            }
+            const bool is_beside =
+                !beside.empty() && other.blocks_[beside.front()].number == b.number;
+            report_lost(own.front(), is_beside ? &other.blocks_[beside.front()] : nullptr, seen, f);
+            own = own.subspan(1);
+            beside = beside.subspan(is_beside ? 1 : 0);
+        }
+    }
+    /// `kept` is the same block of the other side, or null.
+    template <class F>
+    void report_lost(std::uint32_t ordinal, const block* kept, const seen_of<Replica>& seen,
+                     F& f) const {
+        const block& b = blocks_[ordinal];
+        block_mask lost = kept == nullptr ? b.dots.alive() : b.dots.alive() & ~kept->dots.alive();
+        if (!lost.any()) return;
+        lost = lost & seen.block(b.number);
+        if (lost.any()) f(ordinal, lost);
+    }
+
+    /// Most small sets have two or three replicas, and room for four would be a third of their memory.
+    void reserve_block() {
+        if (blocks_.size() == 2) blocks_.reserve(3);
+    }
+    /// Stores a block that is not in the order yet. Returns: its ordinal.
+    std::uint32_t acquire(block&& b) {
+        rows_ += b.dots.values().size();
+        if (free_ == 0) {
+            reserve_block();
+            blocks_.push_back(std::move(b));
+            return static_cast<std::uint32_t>(blocks_.size() - 1);
+        }
+        const auto ordinal = static_cast<std::uint32_t>(free_ - 1);
+        free_ = static_cast<std::size_t>(blocks_[ordinal].number);
+        blocks_[ordinal] = std::move(b);
+        return ordinal;
+    }
+    /// Frees a block. Requires: it is empty.
+    void release(std::uint32_t ordinal) noexcept {
+        blocks_[ordinal].number = free_;
+        free_ = ordinal + 1;
+    }
+    /// Adds a block that is not there. Returns: its ordinal.
+    [[gnu::noinline]] std::uint32_t link(block&& b) {
+        const std::uint32_t* const at = place_of(b.replica, b.number);
+        const std::uint32_t ordinal = acquire(std::move(b));
+        order_.insert(at, ordinal);
+        return ordinal;
+    }
+    /// Adds blocks that are in order, and not there.
+    void link_all(block_array&& fresh) {
+        if (fresh.size() <= 4) {  // Each moves the order after it.
+            for (block& b : fresh) link(std::move(b));
+            return;
+        }
+        decltype(order_) order;
+        order.reserve(order_.size() + fresh.size());
+        const std::uint32_t* own = order_.begin();
+        for (block& b : fresh) {
+            while (own != order_.end() && is_before(blocks_[*own], b.replica, b.number))
+                order.push_back(*own++);
+            order.push_back(acquire(std::move(b)));
+        }
+        while (own != order_.end()) order.push_back(*own++);
         order_ = std::move(order);
     }
 
-    static bool is_before(const part& p, std::uint64_t number) noexcept {
-        return p.number < number;
-    }
-    [[nodiscard]] static auto place_of(const column& c, std::uint64_t number) {
-        // Most calls are about the end.
-        if (c.parts.empty() || c.parts.back().number < number) return c.parts.end();
-        return std::lower_bound(c.parts.begin(), c.parts.end(), number, is_before);
-    }
-    /// Calls `f(column)` for the columns that may have something of a set of events, in order.
-    template <class F>
-    void for_each_column_in(const causal_context<Replica>& events, F&& f) const {
-        if (events.contiguous().size() + events.cloud().size() > order_.size()) {
-            for (const std::uint32_t c : order_) f(columns_[c]);
-            return;
-        }
-        std::optional<Replica> before;
-        events.for_each_range([&](const dot_range<Replica>& range) {
-            if (before == range.replica) return;
-            before = range.replica;
-            if (const column* const c = column_of(range.replica)) f(*c);
-        });
-    }
-    /// Calls `f(part, seen slots)` for the blocks of a column of which something was seen.
-    template <class F>
-    static void for_each_part_in(const seen_of<Replica>& seen, const column& c, F&& f) {
-        for (std::size_t i = 0; i < c.parts.size(); ++i) {
-            const std::uint64_t next = seen.next_block(c.parts[i].number);
-            if (next == seen.no_block) return;
-            i = place_from(c.parts, i, next);
-            if (i == c.parts.size()) return;
-            f(c.parts[i], seen.block(c.parts[i].number));
-        }
-    }
-    /// The first place from `i` on whose block is not before `number`.
-    [[nodiscard]] static std::size_t place_from(const std::vector<part>& parts, std::size_t i,
-                                                std::uint64_t number) {
-        const auto from = parts.begin() + static_cast<std::ptrdiff_t>(i);
-        return static_cast<std::size_t>(std::lower_bound(from, parts.end(), number, is_before) -
-                                        parts.begin());
-    }
-    [[nodiscard]] const block* block_of(const column& c, std::uint64_t number) const {
-        const auto at = place_of(c, number);
-        return at != c.parts.end() && at->number == number ? &blocks_[at->ordinal] : nullptr;
-    }
-
-    std::uint32_t new_block(std::uint32_t c, std::uint64_t number) {
-        if (free_.empty()) {
-            blocks_.emplace_back();
-            free_.push_back(static_cast<std::uint32_t>(blocks_.size() - 1));
-        }
-        const std::uint32_t ordinal = free_.back();
-        free_.pop_back();
-        blocks_[ordinal].number = number;
-        blocks_[ordinal].column = c;
-        return ordinal;
-    }
-    std::uint32_t acquire_block(std::uint32_t c, std::uint64_t number) {
-        const auto at = place_of(columns_[c], number);
-        if (at != columns_[c].parts.end() && at->number == number) return at->ordinal;
-        const std::uint32_t ordinal = new_block(c, number);
-        columns_[c].parts.insert(at, part{number, ordinal});
-        return ordinal;
-    }
-    /// Adds parts that are in order and not there yet.
-    static void add_parts(column& c, const std::vector<part>& more) {
-        std::vector<part> all;
-        all.reserve(c.parts.size() + more.size());
-        std::merge(c.parts.begin(), c.parts.end(), more.begin(), more.end(),
-                   std::back_inserter(all),
-                   [](const part& a, const part& b) { return a.number < b.number; });
-        c.parts = std::move(all);
-    }
-    /// Parts that a merge adds to a column: at its end, or where a copy of a value throws.
-    struct new_parts_of {
-        new_parts_of(dot_columns& t, std::uint32_t c) noexcept : table(t), column_number(c) {}
-        new_parts_of(const new_parts_of&) = delete;
-        new_parts_of& operator=(const new_parts_of&) = delete;
-        ~new_parts_of() {
-            if (is_settled) return;
-            settle();
-            table.release_empty_blocks(table.columns_[column_number]);
-        }
-        void settle() {
-            if (!parts.empty()) add_parts(table.columns_[column_number], parts);
-            is_settled = true;
-        }
-
-        dot_columns& table;
-        std::uint32_t column_number;
-        std::vector<part> parts{};
-        bool is_settled = false;
-    };
-
-    void release_block(std::uint32_t ordinal) {
-        blocks_[ordinal] = block();
-        free_.push_back(ordinal);
-    }
-    /// Forgets blocks in which nothing is alive.
-    void release_empty_blocks(column& c) {
-        std::erase_if(c.parts, [this](const part& p) {
-            if (blocks_[p.ordinal].dots.alive().any()) return false;
-            release_block(p.ordinal);
-            return true;
-        });
-    }
-
-    /// Counts what a column of so many rows and blocks will take, and an index of the rows: 16 bytes for each, and
-    /// the old one while it grows.
-    static bool count_memory(reader& r, std::uint64_t rows, std::uint64_t blocks) {
-        constexpr std::size_t a_block = sizeof(block) + sizeof(part) + sizeof(column);
-        const auto growing = static_cast<std::size_t>(std::min<std::uint64_t>(rows, block_dots));
-        return r.count_memory(static_cast<std::size_t>(rows), 2 * sizeof(T) + 28) &&
-               r.count_memory(static_cast<std::size_t>(blocks), 3 * a_block) &&
-               r.count_memory(growing, sizeof(T) + sizeof(row));
-    }
-
-    /// The dots of a column that are alive, as runs of counters.
-    [[nodiscard]] std::vector<counter_run> runs_of(const column& c) const {
-        std::vector<counter_run> runs;
-        for (const part& p : c.parts) {
-            blocks_[p.ordinal].dots.alive().for_each([&](std::size_t slot) {
-                const std::uint64_t counter = counter_of(p.number, slot);
-                if (!runs.empty() && runs.back().last + 1 == counter) {
-                    ++runs.back().last;
-                } else {
-                    runs.push_back({counter, counter});
-                }
-            });
-        }
-        return runs;
-    }
-
-    std::vector<column> columns_;
-    std::vector<std::uint32_t> order_;  // of the columns, by replica
-    std::vector<block> blocks_;
-    std::vector<std::uint32_t> free_;  // blocks that nobody uses
+    block_array blocks_;
+    coterie::detail::small_vector<std::uint32_t, 4> order_;  // of the blocks: by replica and number
+    coterie::detail::content_count free_;  // a free block's ordinal plus one, or zero
     coterie::detail::content_count rows_;
 };
 
@@ -417,286 +548,30 @@ template <class T, replica_name Replica>
 class dot_columns<T, Replica>::cursor {
 public:
     cursor() = default;
-    cursor(const dot_columns& columns, std::size_t place) : columns_(&columns), place_(place) {
-        settle();
-    }
+    cursor(const dot_columns& columns, std::size_t place) : columns_(&columns), place_(place) {}
 
     [[nodiscard]] bool is_at_end() const { return place_ == columns_->order_.size(); }
     /// Requires: not at the end.
-    [[nodiscard]] const T& value() const { return block_here().dots.values()[value_]; }
+    [[nodiscard]] const T& value() const { return values()[value_]; }
     /// Requires: not at the end.
     void next() {
-        ++value_;
-        settle();
+        if (++value_ < values().size()) return;
+        ++place_;
+        value_ = 0;
     }
 
     friend bool operator==(const cursor& a, const cursor& b) {
-        return a.place_ == b.place_ && a.part_ == b.part_ && a.value_ == b.value_;
+        return a.place_ == b.place_ && a.value_ == b.value_;
     }
 
 private:
-    [[nodiscard]] const column& column_here() const {
-        return columns_->columns_[columns_->order_[place_]];
-    }
-    [[nodiscard]] const block& block_here() const {
-        return columns_->blocks_[column_here().parts[part_].ordinal];
-    }
-
-    /// Goes on to where there is a value, or to the end.
-    void settle() {
-        while (place_ < columns_->order_.size()) {
-            if (part_ == column_here().parts.size()) {
-                ++place_;
-                part_ = value_ = 0;
-            } else if (value_ == block_here().dots.values().size()) {
-                ++part_;
-                value_ = 0;
-            } else {
-                return;
-            }
-        }
+    [[nodiscard]] const auto& values() const {
+        return columns_->blocks_[columns_->order_[place_]].dots.values();
     }
 
     const dot_columns* columns_ = nullptr;
-    std::size_t place_ = 0;  // in the order of the columns
-    std::size_t part_ = 0;
+    std::size_t place_ = 0;  // in the order of the blocks
     std::size_t value_ = 0;
 };
-
-template <class T, replica_name Replica>
-template <class BeforeRemoval, class AfterAddition>
-bool dot_columns<T, Replica>::merge(const causal_context<Replica>& mine, const dot_columns& other,
-                                    const causal_context<Replica>& theirs,
-                                    BeforeRemoval&& before_removal,
-                                    AfterAddition&& after_addition) {
-    acquire_columns_of(other);
-    bool is_changed = false;
-    const auto merge_one = [&](const Replica& r) {
-        if (merge_column(r, mine, other, theirs, before_removal, after_addition)) is_changed = true;
-    };
-    // Either may be much more than the other: the replicas of the context, or those that have something alive.
-    if (theirs.contiguous().size() + theirs.cloud().size() <= order_.size() + other.order_.size()) {
-        std::optional<Replica> before;
-        theirs.for_each_range([&](const dot_range<Replica>& range) {
-            if (before == range.replica) return;
-            before = range.replica;
-            merge_one(range.replica);
-        });
-    } else {
-        for (const std::uint32_t c : order_) merge_one(columns_[c].replica);
-        for (const std::uint32_t c : other.order_) {
-            const Replica& r = other.columns_[c].replica;
-            if (column_of(r) == nullptr) merge_one(r);
-        }
-    }
-    return is_changed;
-}
-
-template <class T, replica_name Replica>
-template <class BeforeRemoval, class AfterAddition>
-bool dot_columns<T, Replica>::merge_column(const Replica& r, const causal_context<Replica>& mine,
-                                           const dot_columns& other,
-                                           const causal_context<Replica>& theirs,
-                                           BeforeRemoval& before_removal,
-                                           AfterAddition& after_addition) {
-    const column* const their_column = other.column_of(r);
-    if (their_column == nullptr && column_of(r) == nullptr) return false;
-    const seen_of<Replica> here(mine, r), there(theirs, r);
-    const std::uint32_t c = acquire_column(r);
-
-    new_parts_of fresh(*this, c);
-    bool is_changed = false, is_any_empty = false;
-    const std::vector<part> no_parts;
-    const std::vector<part>& their_parts = their_column == nullptr ? no_parts : their_column->parts;
-    const std::vector<part>& own_parts = columns_[c].parts;
-    std::size_t i = 0, j = 0;
-    for (;;) {
-        // The way of almost all blocks of states that are almost equal.
-        while (i < own_parts.size() && j < their_parts.size() &&
-               own_parts[i].number == their_parts[j].number &&
-               blocks_[own_parts[i].ordinal].dots.alive() ==
-                   other.blocks_[their_parts[j].ordinal].dots.alive()) {
-            ++i;
-            ++j;
-        }
-        const bool has_own = i < own_parts.size();
-        const bool has_theirs = j < their_parts.size();
-        if (!has_own && !has_theirs) break;
-        const bool own_here =
-            has_own && (!has_theirs || own_parts[i].number <= their_parts[j].number);
-        const bool theirs_here =
-            has_theirs && (!has_own || their_parts[j].number <= own_parts[i].number);
-        const std::uint64_t number = own_here ? own_parts[i].number : their_parts[j].number;
-        if (const std::uint64_t next = there.next_block(number); next != number) {
-            if (next == there.no_block) break;
-            i = place_from(own_parts, i, next);
-            j = place_from(their_parts, j, next);
-            continue;
-        }
-        const block* const from = theirs_here ? &other.blocks_[their_parts[j].ordinal] : nullptr;
-        std::uint32_t ordinal = own_here ? own_parts[i].ordinal : 0;
-        i += own_here ? 1 : 0;
-        j += theirs_here ? 1 : 0;
-        const block_mask alive = own_here ? blocks_[ordinal].dots.alive() : block_mask{};
-        const block_mask their_alive = from == nullptr ? block_mask{} : from->dots.alive();
-
-        const block_mask in_context = there.block(number);
-        const block_mask removed = alive & in_context & ~their_alive;
-        const block_mask added = their_alive & in_context & ~alive & ~here.block(number);
-        if (removed.any()) {
-            removed.for_each([&](std::size_t slot) { before_removal(row_at(ordinal, slot)); });
-            rows_ -= blocks_[ordinal].dots.remove(removed);
-            is_any_empty = is_any_empty || !blocks_[ordinal].dots.alive().any();
-            is_changed = true;
-        }
-        if (added.any()) {
-            if (!own_here) {
-                ordinal = new_block(c, number);
-                fresh.parts.push_back({number, ordinal});
-            }
-            rows_ += blocks_[ordinal].dots.add(added, from->dots);
-            added.for_each([&](std::size_t slot) { after_addition(row_at(ordinal, slot)); });
-            is_changed = true;
-        }
-    }
-    fresh.settle();
-    if (is_any_empty) release_empty_blocks(columns_[c]);
-    return is_changed;
-}
-
-template <class T, replica_name Replica>
-template <class F>
-void dot_columns<T, Replica>::for_each_since(const causal_context<Replica>& context, F&& f) const {
-    for (const std::uint32_t c : order_) {
-        const seen_of<Replica> seen(context, columns_[c].replica);
-        for (const part& p : columns_[c].parts) {
-            const dot_block<T>& dots = blocks_[p.ordinal].dots;
-            (dots.alive() & ~seen.block(p.number)).for_each([&](std::size_t slot) {
-                f(dot<Replica>{columns_[c].replica, counter_of(p.number, slot)}, dots.at(slot));
-            });
-        }
-    }
-}
-
-template <class T, replica_name Replica>
-template <class F>
-void dot_columns<T, Replica>::for_each_seen(const causal_context<Replica>& context, F&& f) const {
-    for_each_column_in(context, [&](const column& c) {
-        for_each_part_in(
-            seen_of<Replica>(context, c.replica), c, [&](const part& p, const block_mask& seen) {
-                const dot_block<T>& dots = blocks_[p.ordinal].dots;
-                (dots.alive() & seen).for_each([&](std::size_t slot) {
-                    f(dot<Replica>{c.replica, counter_of(p.number, slot)}, dots.at(slot));
-                });
-            });
-    });
-}
-
-template <class T, replica_name Replica>
-bool dot_columns<T, Replica>::keeps_all_of(const dot_columns& other,
-                                           const causal_context<Replica>& mine) const {
-    bool keeps_all = true;
-    other.for_each_column_in(mine, [&](const column& theirs) {
-        const column* const own = column_of(theirs.replica);
-        for_each_part_in(seen_of<Replica>(mine, theirs.replica), theirs,
-                         [&](const part& p, const block_mask& seen) {
-                             const block* const b =
-                                 own == nullptr ? nullptr : block_of(*own, p.number);
-                             const block_mask alive = b == nullptr ? block_mask{} : b->dots.alive();
-                             const block_mask kept = other.blocks_[p.ordinal].dots.alive() & seen;
-                             if ((kept & ~alive).any()) keeps_all = false;
-                         });
-    });
-    return keeps_all;
-}
-
-template <class T, replica_name Replica>
-std::optional<dot<Replica>> dot_columns<T, Replica>::find_conflict(const dot_columns& other) const {
-    for (const column& theirs : other.columns_) {
-        const column* const own = column_of(theirs.replica);
-        if (own == nullptr) continue;
-        for (const part& p : theirs.parts) {
-            const block* const b = block_of(*own, p.number);
-            if (b == nullptr) continue;
-            const dot_block<T>& mine = b->dots;
-            const dot_block<T>& their = other.blocks_[p.ordinal].dots;
-            std::optional<std::size_t> found;
-            (mine.alive() & their.alive()).for_each([&](std::size_t slot) {
-                if (!(mine.at(slot) == their.at(slot))) found = slot;
-            });
-            if (found.has_value()) {
-                return dot<Replica>{theirs.replica, counter_of(p.number, *found)};
-            }
-        }
-    }
-    return std::nullopt;
-}
-
-template <class T, replica_name Replica>
-void dot_columns<T, Replica>::encode(writer& w) const
-    requires encodable<Replica> && encodable<T>
-{
-    const auto is_used = [this](std::uint32_t c) { return !columns_[c].parts.empty(); };
-    w.varint(static_cast<std::uint64_t>(std::count_if(order_.begin(), order_.end(), is_used)));
-    for (const std::uint32_t c : order_) {
-        if (!is_used(c)) continue;
-        encode_to(w, columns_[c].replica);
-        encode_runs(w, runs_of(columns_[c]));
-        for (const part& p : columns_[c].parts) {
-            for (const T& x : blocks_[p.ordinal].dots.values()) {
-                if constexpr (coterie::detail::wire_word<T>) {
-                    w.fixed(x);
-                } else {
-                    coterie::detail::encode_element<T>(w, x);
-                }
-            }
-        }
-    }
-}
-
-template <class T, replica_name Replica>
-template <class F>
-void dot_columns<T, Replica>::decode(reader& r, const causal_context<Replica>& context, F&& add)
-    requires encodable<Replica> && encodable<T>
-{
-    std::optional<Replica> before;
-    const std::size_t columns = r.count(3);
-    for (std::size_t i = 0; i < columns && r.ok(); ++i) {
-        auto replica = r.value<Replica>();
-        if (r.ok() && before.has_value() && !(*before < replica)) {
-            r.fail(decode_errc::invalid_value);
-        }
-        std::uint64_t rows = 0, blocks = 0, next_block = 0;
-        const auto runs = decode_runs(r);
-        for (const counter_run& run : runs) {
-            causal_context<Replica> one;
-            one.insert_range({replica, run.first, run.last});
-            if (!context.includes(one)) r.fail(decode_errc::invalid_value);
-            rows += run.last - run.first + 1;
-            if (rows > r.remaining() && !coterie::detail::is_named_6e15778(r)) {
-                r.fail(decode_errc::truncated);
-            }
-            if (rows > r.limits().max_elements) r.fail(decode_errc::limit_exceeded);
-            if (!r.ok()) break;
-            const std::uint64_t last_block = block_number(run.last);
-            blocks += last_block + 1 - std::max(block_number(run.first), next_block);
-            next_block = last_block + 1;
-        }
-        if (!r.ok() || !count_memory(r, rows, blocks)) break;
-        for (const counter_run& run : runs) {
-            for (std::uint64_t c = run.first; c <= run.last && r.ok(); ++c) {
-                if constexpr (coterie::detail::wire_word<T>) {
-                    add(dot<Replica>{replica, c}, r.fixed<T>());
-                } else {
-                    const std::size_t begin = r.offset();
-                    auto x = r.value<T>();
-                    if (r.offset() == begin) (void)coterie::detail::decode_no_bytes(r);
-                    add(dot<Replica>{replica, c}, std::move(x));
-                }
-            }
-        }
-        before = std::move(replica);
-    }
-}
 
 }  // namespace coterie::inline v0::crdt::detail

@@ -11,11 +11,14 @@
 // everything alive that `other` has alive and `mine` has seen; `find_conflict(other)` finds a dot that both have
 // alive and that says different things. To undo: `lost_to(other, theirs)`, `put_back(rows, events)`, `absorb(rows)`.
 // For small deltas: `collect_alive(events, dots)` finds what is alive of some events, `remove_lost(dots, other, f)`
-// removes those that `other` has not; where `finds_events()`, neither goes through all.
+// removes those that `other` has not; where `finds_events()`, neither goes through all. For a delta of a few events:
+// `merge_delta(other, known)` joins it event by event; it declines, and changes nothing, unless all that both know is
+// alive where `other` points to.
 // Source: Almeida, Shoker and Baquero, "Delta State Replicated Data Types", arXiv:1603.01529, section 7.
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <iterator>
 #include <optional>
 #include <span>
@@ -25,7 +28,9 @@
 #include <coterie/causality/causal_context.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/copy_on_write.hpp>
 #include <coterie/crdt/sorted_rows.hpp>
 
 namespace coterie::inline v0::crdt::detail {
@@ -54,6 +59,54 @@ private:
     void (*call_)(const void*, const dot<Replica>&) = nullptr;
 };
 
+/// Those of the few events of a delta that a replica has seen already.
+template <replica_name Replica>
+class known_events {
+public:
+    /// Finds them. Returns: false if `theirs` has more than a few events.
+    [[nodiscard]] bool find(const causal_context<Replica>& mine,
+                            const causal_context<Replica>& theirs) {
+        std::uint64_t count = 0;
+        for (const std::uint64_t n : theirs.contiguous().counters()) {
+            if ((count += n) > most) return false;
+        }
+        for (const dot_range<Replica>& r : theirs.cloud()) {
+            if ((count += r.last - r.first + 1) > most) return false;
+        }
+        theirs.for_each_range([&](const dot_range<Replica>& r) {
+            for (dot<Replica> d{r.replica, r.first}; d.counter <= r.last; ++d.counter) {
+                if (mine.contains(d)) dots_.push_back(d);
+            }
+        });
+        return true;
+    }
+
+    [[nodiscard]] auto begin() const noexcept { return dots_.begin(); }
+    [[nodiscard]] auto end() const noexcept { return dots_.end(); }
+    [[nodiscard]] bool contains(const dot<Replica>& d) const {
+        for (const dot<Replica>& known : dots_) {
+            if (known == d) return true;
+        }
+        return false;
+    }
+    template <class Store>
+    [[nodiscard]] bool are_alive_in(const Store& store) const {
+        for (const dot<Replica>& d : dots_) {
+            if (!store.is_alive(d)) return false;
+        }
+        return true;
+    }
+
+private:
+    static constexpr std::size_t most = 4;
+
+    coterie::detail::small_vector<dot<Replica>, most> dots_;
+};
+
+/// A store that may be large. A map shares it with the values that `find` returns.
+template <class Store>
+concept shared_by_maps = requires { requires Store::is_shared_by_maps; };
+
 /// Appends the dots of the rows whose events are in a set. The rows lie in the order of their dots; `from(dot)` is the
 /// first one that is not before a dot. Complexity: a search for each range, or linear.
 template <class Rows, class From, replica_name Replica>
@@ -76,8 +129,12 @@ void collect_rows(const Rows& rows, From&& from, const causal_context<Replica>& 
 /// Rows sorted by a key, each key once, in one array: for where there are few. Its functions are those of sorted_rows,
 /// which is for many.
 template <class Row, class KeyOf>
-class few_rows : public std::vector<Row> {
+class few_rows : public coterie::detail::small_vector<Row, 1> {
+    using array = coterie::detail::small_vector<Row, 1>;
+
 public:
+    constexpr few_rows() noexcept {}  // NOLINT(modernize-use-equals-default): as small_vector
+
     template <class Key>
     [[nodiscard]] auto lower_bound(const Key& key) const {
         return std::lower_bound(this->begin(), this->end(), key,
@@ -85,15 +142,26 @@ public:
     }
     template <class Key>
     [[nodiscard]] const Row* find(const Key& key) const {
+        if (this->size() == 1) return KeyOf()(this->back()) == key ? this->begin() : nullptr;
         const auto at = lower_bound(key);
         return at != this->end() && KeyOf()(*at) == key ? &*at : nullptr;
     }
-    void insert(Row&& x) { std::vector<Row>::insert(lower_bound(KeyOf()(x)), std::move(x)); }
+    void insert(Row&& x) {
+        if (this->empty()) return append(std::move(x));
+        const Row* const at = lower_bound(KeyOf()(x));
+        array::insert(at, std::move(x));
+    }
+    template <class Key>
+    bool erase(const Key& key) {
+        const Row* const at = find(key);
+        if (at != nullptr) array::erase(at);
+        return at != nullptr;
+    }
     void append(Row&& x) { this->push_back(std::move(x)); }
 
     template <class Predicate>
     void erase_if(Predicate&& is_out) {
-        erase_rows(static_cast<std::vector<Row>&>(*this), is_out);
+        erase_rows(static_cast<array&>(*this), is_out);
     }
 
     /// Adds the rows of which the key is not there, by moving.
@@ -104,7 +172,7 @@ public:
         }
         more.erase_if([this](const Row& x) { return find(KeyOf()(x)) != nullptr; });
         if (more.size() == 1) {
-            insert(std::move(more.front()));
+            insert(std::move(more.back()));
         } else if (!more.empty()) {
             few_rows all;
             all.reserve(this->size() + more.size());
@@ -131,6 +199,8 @@ public:
         friend bool operator==(const entry&, const entry&) = default;
     };
 
+    constexpr dot_values() noexcept {}  // NOLINT(modernize-use-equals-default): as small_vector
+
     /// The values, in the order of their dots.
     [[nodiscard]] const auto& entries() const noexcept { return entries_; }
     [[nodiscard]] bool is_empty() const noexcept { return entries_.empty(); }
@@ -149,6 +219,8 @@ public:
         return e == nullptr ? nullptr : &e->value;
     }
     [[nodiscard]] bool is_alive(const dot<Replica>& d) const { return find(d) != nullptr; }
+    /// Requires: there is exactly one value.
+    [[nodiscard]] V& only_value() { return entries_.back().value; }
 
     /// Adds a value. Requires: the dot is not there.
     void insert(const dot<Replica>& d, V value) { entries_.insert(entry{d, std::move(value)}); }
@@ -167,6 +239,17 @@ public:
         entries_.erase_if(
             [&](const entry& e) { return theirs.contains(e.at) && !other.is_alive(e.at); });
         absorb(std::move(news));
+    }
+
+    bool merge_delta(const dot_values& other, const known_events<Replica>& known) {
+        if (!known.are_alive_in(*this)) return false;
+        for (const dot<Replica>& d : known) {
+            if (!other.is_alive(d)) entries_.erase(d);
+        }
+        for (const entry& e : other.entries_) {
+            if (!known.contains(e.at)) entries_.insert(entry(e));
+        }
+        return true;
     }
 
     /// Adds the entries of which the dot is not there, by moving.
@@ -188,13 +271,11 @@ public:
     /// order.
     void remove_lost(std::span<const dot<Replica>> seen, const dot_values& other,
                      const dot_function<Replica>& f) {
-        if constexpr (requires { entries_.erase(seen.front()); }) {  // in chunks
-            if (seen.size() < entries_.size() / 16) {
-                for (const dot<Replica>& d : seen) {
-                    if (!other.is_alive(d) && entries_.erase(d)) f(d);
-                }
-                return;
+        if (seen.size() < entries_.size() / 16) {
+            for (const dot<Replica>& d : seen) {
+                if (!other.is_alive(d) && entries_.erase(d)) f(d);
             }
+            return;
         }
         auto next = seen.begin();
         entries_.erase_if([&](const entry& e) {
@@ -294,7 +375,10 @@ public:
                              const Read& read_value) {
         dot_values values;
         const std::size_t size = r.count();
-        values.entries_.reserve(r.reservable(size, sizeof(entry)));
+        bool is_inline = false;
+        if constexpr (requires { values.entries_.capacity(); })
+            is_inline = size <= values.entries_.capacity();
+        if (!is_inline) values.entries_.reserve(r.reservable(size, sizeof(entry)));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto replica = r.value<Replica>();
             const dot<Replica> d{std::move(replica), r.varint()};
@@ -316,15 +400,37 @@ private:
 
 /// A store and its context: the state of a replicated value.
 template <class Store, replica_name Replica>
-struct causal_state {
+class causal_state {
+public:
     using context_type = causal_context<Replica>;
 
-    Store store;
+    constexpr causal_state() noexcept {}  // NOLINT(modernize-use-equals-default): as small_vector
+    causal_state(Store&& rows, context_type&& seen) noexcept
+        : context(std::move(seen)), own_(std::move(rows)) {}
+
+    [[nodiscard]] const Store& store() const noexcept {
+        if constexpr (shared_by_maps<Store>) {
+            if (shared_.has_value()) return shared_.read();
+        }
+        return own_;
+    }
+    /// The store to be changed. One that is shared is copied first.
+    [[nodiscard]] Store& store() {
+        if constexpr (shared_by_maps<Store>) {
+            if (shared_.has_value()) [[unlikely]]
+                unshare();
+        }
+        return own_;
+    }
+    /// Reads the store of a map's value, until either changes. Requires: the store is empty.
+    void share(const copy_on_write<Store>& rows) noexcept { shared_ = rows.share(); }
+
     context_type context;
 
-    void merge(const causal_state& other) { merge(other.store, other.context); }
+    void merge(const causal_state& other) { merge(other.store(), other.context); }
     /// Where a copy throws, nothing is added, and some of what `other` has removed may be gone.
     void merge(const Store& other, const context_type& theirs) {
+        (void)store();  // The copy of a shared store may throw, and there is nothing to undo then.
         half_merged work{*this, theirs};
         join(other, theirs);
         work.is_complete = true;
@@ -335,26 +441,28 @@ struct causal_state {
     [[nodiscard]] Store::taken_type lost_to(const Store& other, const context_type& theirs) {
         if constexpr (looks_for_events) {
             if (is_small(other, theirs)) {
-                store.prepare_to_find_events();
-                return store.lost_among(alive_in(theirs), other);
+                store().prepare_to_find_events();
+                return store().lost_among(alive_in(theirs), other);
             }
         }
-        return store.lost_to(other, theirs);
+        return store().lost_to(other, theirs);
     }
 
     /// What brings `other` up to date: what it has not seen, and what it has alive that was removed here.
     [[nodiscard]] causal_state since(const causal_state& other) const {
-        causal_state delta{store.since(other.context), context.without(other.context)};
+        causal_state delta{store().since(other.context), context.without(other.context)};
         delta.context.insert_all(gone_from(other));
         return delta;
     }
 
     friend bool operator<=(const causal_state& a, const causal_state& b) {
         if (!b.context.includes(a.context)) return false;
-        if (b.store.finds_events() && b.is_small(a)) return a.gone_from(b).empty();
-        return a.store.keeps_all_of(b.store, a.context);
+        if (b.store().finds_events() && b.is_small(a)) return a.gone_from(b).empty();
+        return a.store().keeps_all_of(b.store(), a.context);
     }
-    friend bool operator==(const causal_state&, const causal_state&) = default;
+    friend bool operator==(const causal_state& a, const causal_state& b) {
+        return a.store() == b.store() && a.context == b.context;
+    }
 
 private:
     /// Whether the store has another way for a small delta. A table of columns looks for no more than it needs by itself.
@@ -365,43 +473,54 @@ private:
         constexpr std::size_t times = 16, any = static_cast<std::size_t>(-1);
         const std::size_t size =
             theirs.contiguous().size() + theirs.cloud().size() + other.rows_up_to(any);
-        return size < store.rows_up_to(times * size + times) / times;
+        return size < store().rows_up_to(times * size + times) / times;
     }
     [[nodiscard]] bool is_small(const causal_state& other) const {
-        return is_small(other.store, other.context);
+        return is_small(other.store(), other.context);
+    }
+
+    [[gnu::noinline]] void unshare() {
+        own_ = std::move(shared_.edit());
+        shared_ = {};
     }
 
     void join(const Store& other, const context_type& theirs) {
         if constexpr (looks_for_events) {
-            if (is_small(other, theirs)) {
-                store.prepare_to_find_events();
+            // The index also answers the questions that anti-entropy asks of each delta.
+            if (!store().finds_events() && is_small(other, theirs))
+                store().prepare_to_find_events();
+        }
+        known_events<Replica> known;
+        if (known.find(context, theirs) && store().merge_delta(other, known)) return;
+        if constexpr (looks_for_events) {
+            if (store().finds_events() && is_small(other, theirs)) {
                 const auto seen = alive_in(theirs);
                 Store news = other.since(context);
-                store.remove_lost(seen, other, {});
-                store.absorb(std::move(news));
+                store().remove_lost(seen, other, {});
+                store().absorb(std::move(news));
                 return;
             }
         }
-        store.merge(context, other, theirs);
+        store().merge(context, other, theirs);
     }
 
     /// What is alive here of some events.
     [[nodiscard]] std::vector<dot<Replica>> alive_in(const context_type& events) const {
         std::vector<dot<Replica>> alive;
-        store.collect_alive(events, alive);
+        store().collect_alive(events, alive);
         return alive;
     }
 
     /// What `other` has alive that was removed here.
     [[nodiscard]] std::vector<dot<Replica>> gone_from(const causal_state& other) const {
         std::vector<dot<Replica>> known = other.alive_in(context);
-        if constexpr (requires(const dot<Replica>& d) { store.is_alive(d); }) {
-            std::erase_if(known, [&](const dot<Replica>& d) { return store.is_alive(d); });
+        if constexpr (requires(const dot<Replica>& d) { store().is_alive(d); }) {
+            std::erase_if(known, [&](const dot<Replica>& d) { return store().is_alive(d); });
             return known;
         } else {
             std::vector<dot<Replica>> alive, gone;
             if (!known.empty())
-                store.for_each_dot([&](const dot<Replica>& d) { alive.push_back(d); });
+                store().for_each_dot([&](const dot<Replica>& d) { alive.push_back(d); });
             std::sort(known.begin(), known.end());
             std::sort(alive.begin(), alive.end());
             std::set_difference(known.begin(), known.end(), alive.begin(), alive.end(),
@@ -416,12 +535,15 @@ private:
         half_merged(const half_merged&) = delete;
         half_merged& operator=(const half_merged&) = delete;
         ~half_merged() {
-            if (!is_complete) state.store.put_back({}, theirs.without(state.context));
+            if (!is_complete) state.store().put_back({}, theirs.without(state.context));
         }
         causal_state& state;
         const context_type& theirs;
         bool is_complete = false;
     };
+
+    Store own_;
+    copy_on_write<Store> shared_;  // stands for own_, where it has a value
 };
 
 }  // namespace coterie::inline v0::crdt::detail

@@ -2,8 +2,8 @@
 #pragma once
 
 // Values by dot, with look-up by value, for sets of millions: what or_set is made of. Columns of blocks hold the
-// rows; beside them an index from value to row, 8 bytes a slot, tells membership. Small tables have no index and
-// are scanned. For the library's own headers.
+// rows; beside them an index from value to row, 8 bytes a slot, tells membership. Small tables of different values
+// have no index, and are scanned. For the library's own headers.
 //
 // A value may stand under several dots: two replicas added it and did not know of each other. size() and the
 // iterators take it as one value. The index has its first row alone, that of the least dot; the others are kept
@@ -16,6 +16,7 @@
 #include <iterator>
 #include <optional>
 #include <span>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/row_index.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/dot_columns_wire.hpp>
 #include <coterie/crdt/dot_columns.hpp>
 #include <coterie/crdt/dot_store.hpp>
 #include <coterie/crdt/sorted_rows.hpp>
@@ -40,6 +42,10 @@ using causality::replica_name;
 template <class T, replica_name Replica>
 class dot_table {
 public:
+    static constexpr bool is_shared_by_maps = true;
+
+    constexpr dot_table() noexcept {}  // NOLINT(modernize-use-equals-default): as small_vector
+
     /// Rows, one for each dot.
     [[nodiscard]] std::size_t rows() const noexcept { return columns_.rows(); }
     /// Different values.
@@ -52,14 +58,20 @@ public:
     }
 
     [[nodiscard]] bool contains(const T& x) const {
-        return index_.is_built() ? index_.find(hash(x), has(x)).has_value()
-                                 : first_of(x) != nullptr;
+        return index_.is_built() ? index_.find(hash(x), has(x)).has_value() : columns_.contains(x);
     }
 
     /// Calls `f(dot)` for each dot of a value.
     template <class F>
     void for_each_dot_of(const T& x, F&& f) const {
-        for_each_row_of(x, [&](row r) { f(columns_.dot_of(r)); });
+        const std::uint64_t code = hash(x);
+        const std::optional<row> first = first_row(x, code);
+        if (!first.has_value()) return;
+        f(columns_.dot_of(*first));
+        for_each_double(code, *first, [&](row r) {
+            f(columns_.dot_of(r));
+            return true;
+        });
     }
 
     /// Whether a dot is alive.
@@ -84,17 +96,30 @@ public:
 
     /// Adds a row. Requires: the dot is not alive.
     void insert(const dot<Replica>& d, T x) {
-        const bool is_double = !index_.is_built() && rows() != 0 && contains(x);
-        const row r = columns_.insert(d, std::move(x));
-        unindexed_row added(columns_, r);
-        if (!index_.is_built() && rows() <= most_without_index) {
-            duplicates_ += is_double ? 1 : 0;
-        } else if (!index_.is_built() || !index_.has_room(1)) {
-            build_index();
+        if (index_.is_built() || columns_.contains(x)) {
+            const std::uint64_t code = hash(x);
+            insert_indexed(d, std::move(x), code);
         } else {
-            insert_rows(&r, &r + 1);
+            insert_scanned(d, std::move(x));
         }
-        added.is_indexed = true;
+    }
+    /// Adds a copy of a value to an empty table.
+    void insert_first(const dot<Replica>& d, const T& x) { columns_.insert_first(d, x); }
+
+    /// Adds a row in the place of all rows of its value: `take_out(dot)` has to remove each. Requires: the dot is not
+    /// alive.
+    template <class F>
+    void replace(const dot<Replica>& d, T&& x, F&& take_out) {
+        std::uint64_t code = hash(x);
+        while (const std::optional<row> r = first_row(x, code)) {
+            take_out(columns_.dot_of(*r));
+            code = hash(x);  // The index may be a new one.
+        }
+        if (index_.is_built()) {
+            insert_indexed(d, std::move(x), code);
+        } else {
+            insert_scanned(d, std::move(x));
+        }
     }
 
     /// Removes a row. Returns: whether it was there.
@@ -103,7 +128,7 @@ public:
         if (!r.has_value()) return false;
         remove_from_index(*r);
         columns_.erase(*r);
-        if (!index_.is_built() && duplicates_ != 0) recount_duplicates();
+        trim();
         return true;
     }
 
@@ -113,7 +138,7 @@ public:
         if (!r.has_value()) return std::nullopt;
         remove_from_index(*r);
         std::optional<T> x(columns_.take(*r));
-        if (!index_.is_built() && duplicates_ != 0) recount_duplicates();
+        trim();
         return x;
     }
 
@@ -133,16 +158,26 @@ public:
         }
     }
 
-    /// Joins: what either has and the other has not seen and removed. Where a copy of a value throws, rows may have
-    /// been removed, and none is added.
+    /// Joins: what either has and the other has not seen and removed. Where a copy of a value throws, the caller has
+    /// to remove the rows that `mine` has not seen.
     void merge(const causal_context<Replica>& mine, const dot_table& other,
                const causal_context<Replica>& theirs) {
-        added_rows added(*this);
-        const bool is_changed = columns_.merge(
-            mine, other.columns_, theirs, [this](row r) { remove_from_index(r); },
-            [&added](row r) { added.rows.push_back(r); });
-        if (is_changed) index_rows(added.rows);
-        added.is_complete = true;
+        columns_.remove_lost(other.columns_, theirs, [this](row r) { remove_from_index(r); });
+        const std::size_t added = columns_.add_since(mine, other.columns_);
+        if (added != 0) index_since(mine, added);
+        trim();
+    }
+
+    /// As in dot_store.hpp.
+    bool merge_delta(const dot_table& other, const known_events<Replica>& known) {
+        if (!known.are_alive_in(*this)) return false;
+        for (const dot<Replica>& d : known) {
+            if (!other.is_alive(d)) erase(d);
+        }
+        other.for_each([&](const dot<Replica>& d, const T& x) {
+            if (!known.contains(d)) insert(d, x);
+        });
+        return true;
     }
 
     /// What was taken out of a table, to be put back.
@@ -192,9 +227,8 @@ public:
     [[nodiscard]] taken_type lost_to(const dot_table& other,
                                      const causal_context<Replica>& theirs) const {
         taken_type lost;
-        columns_.for_each_seen(theirs, [&](const dot<Replica>& d, const T& x) {
-            if (!other.is_alive(d)) lost.add(d, T(x));
-        });
+        columns_.for_each_lost(other.columns_, theirs,
+                               [&lost](const dot<Replica>& d, const T& x) { lost.add(d, T(x)); });
         return lost;
     }
 
@@ -223,8 +257,8 @@ public:
     /// The rows that a context has not seen.
     [[nodiscard]] dot_table since(const causal_context<Replica>& context) const {
         dot_table rest;
-        columns_.for_each_since(context,
-                                [&rest](const dot<Replica>& d, const T& x) { rest.insert(d, x); });
+        rest.columns_.add_since(context, columns_);
+        rest.index_all();
         return rest;
     }
 
@@ -254,20 +288,24 @@ public:
         return a.columns_ == b.columns_;
     }
 
-    /// As dot_columns.
+    /// As encode_columns.
     void encode(writer& w) const
         requires encodable<Replica> && encodable<T>
     {
-        columns_.encode(w);
+        encode_columns(w, columns_);
     }
     /// \copydoc encode
     static dot_table decode(reader& r, const causal_context<Replica>& context)
         requires encodable<Replica> && encodable<T>
     {
         dot_table table;
-        dot_columns<T, Replica>::decode(
-            r, context, [&table](const dot<Replica>& d, T&& x) { table.insert(d, std::move(x)); });
+        table.decode_here(r, context);
         return table;
+    }
+    /// The same, into an empty table.
+    void decode_here(reader& r, const causal_context<Replica>& context) {
+        if (!decode_columns(r, context, columns_)) clear();
+        index_all();
     }
 
     /// Bytes on the heap, but for what values hold themselves.
@@ -305,66 +343,39 @@ private:
         bool is_indexed = false;
     };
 
-    /// Rows that a merge adds. Until that is complete, they are not in the index, and may have to go again.
-    struct added_rows {
-        explicit added_rows(dot_table& t) noexcept : table(t) {}
-        added_rows(const added_rows&) = delete;
-        added_rows& operator=(const added_rows&) = delete;
-        ~added_rows() {
-            if (is_complete) return;
-            for (const row r : rows) {
-                table.remove_from_index(r);
-                table.columns_.erase(r);
-            }
-            if (!table.index_.is_built()) table.recount_duplicates();
-        }
+    /// Up to this many rows need no index. Words are compared so quickly that more of them can be scanned.
+    static constexpr std::size_t most_without_index =
+        std::is_trivially_copyable_v<T> && sizeof(T) <= 8 ? 64 : 16;
 
-        dot_table& table;
-        std::vector<row> rows{};  // NOLINT(readability-redundant-member-init): or g++ warns
-        bool is_complete = false;
-    };
-
-    /// Above this many rows there is an index.
-    static constexpr std::size_t most_without_index = 64;
-
-    /// Requires: there is an index.
-    [[nodiscard]] std::uint64_t hash(const T& x) const { return hash_of(index_.key(), x); }
+    /// The hash in the index, or zero without one.
+    [[nodiscard]] std::uint64_t hash(const T& x) const {
+        return index_.is_built() ? hash_of(index_.key(), x) : 0;
+    }
 
     /// Whether a row has a value.
     [[nodiscard]] auto has(const T& x) const {
         return [&](row r) { return columns_.value_of(r) == x; };
     }
 
-    /// The first row of a value, or null.
-    [[nodiscard]] const T* first_of(const T& x) const {
-        const T* first = nullptr;
-        if (index_.is_built()) {
-            const std::optional<row> r = index_.find(hash(x), has(x));
-            if (r.has_value()) first = &columns_.value_of(*r);
-        } else {
-            columns_.for_each_row([&](row, const T& y) {
-                if (first == nullptr && y == x) first = &y;
-            });
-        }
-        return first;
+    /// The first row of a value with this hash.
+    [[nodiscard]] std::optional<row> first_row(const T& x, std::uint64_t code) const {
+        return index_.is_built() ? index_.find(code, has(x)) : columns_.find_value(x);
     }
 
-    /// Calls `f(row)` for the rows of a value.
-    template <class F>
-    void for_each_row_of(const T& x, F&& f) const {
-        if (!index_.is_built()) {
-            columns_.for_each_row([&](row r, const T& y) {
-                if (y == x) f(r);
-            });
-            return;
+    /// Requires: there is no index, and no row with this value.
+    void insert_scanned(const dot<Replica>& d, T&& x) {
+        if (rows() >= most_without_index) return insert_indexed(d, std::move(x), 0);
+        columns_.insert(d, std::move(x));
+    }
+    void insert_indexed(const dot<Replica>& d, T&& x, std::uint64_t code) {
+        const row r = columns_.insert(d, std::move(x));
+        unindexed_row added(columns_, r);
+        if (index_.has_room(1)) {
+            add_to_index(*this, r, code);
+        } else {
+            build_index();
         }
-        const std::optional<row> first = index_.find(hash(x), has(x));
-        if (!first.has_value()) return;
-        f(*first);
-        for_each_double(hash(x), *first, [&f](row r) {
-            f(r);
-            return true;
-        });
+        added.is_indexed = true;
     }
 
     /// Calls `f(row)` for the other rows of the value of its first row, in the order of their dots, while it returns true.
@@ -407,60 +418,75 @@ private:
         duplicates_ -= 1;
     }
 
-    /// Brings index and count of duplicates up to date with rows that were added.
-    void index_rows(const std::vector<row>& added) {
-        if (!index_.is_built() && rows() <= most_without_index) {
-            recount_duplicates();
-        } else if (!index_.is_built() || !index_.has_room(added.size())) {
-            build_index();
-        } else {
-            insert_rows(added.data(), added.data() + added.size());
+    /// Brings the index up to date with the `count` rows that a context has not seen.
+    void index_since(const causal_context<Replica>& context, std::size_t count) {
+        if (index_.has_room(count)) {
+            return add_to_index(*this, [&](auto&& f) { columns_.for_each_row_since(context, f); });
         }
+        bool needs_index = index_.is_built() || rows() > most_without_index;
+        if (!needs_index) {
+            columns_.for_each_row_since(
+                context, [&](row, const T& x) { needs_index |= columns_.count(x) > 1; });
+        }
+        if (needs_index) build_index();
     }
 
-    /// Without an index. Complexity: quadratic, of a few rows.
-    void recount_duplicates() {
+    /// Builds an index, where one is needed. Requires: there is none.
+    void index_all() {
+        if (rows() > most_without_index || columns_.has_equal_values()) build_index();
+    }
+
+    /// Gives memory back, after more than half of the rows have gone.
+    void trim() {
+        if (index_.bytes() / (4 * sizeof(row)) <= rows() + 8) return;
+        columns_.compact();
+        index_ = {};
+        doubles_ = {};
         duplicates_ = 0;
-        columns_.for_each_row(
-            [this](row, const T& x) { duplicates_ += first_of(x) == &x ? 0 : 1; });
+        index_all();
     }
 
     /// Where this throws, the index is what it was.
-    void build_index() {
+    [[gnu::noinline]] void build_index() {
         dot_table built;
-        built.index_.reset(rows());
-        columns_.for_each_block_in_memory([&](const std::vector<row>& rows) {
-            insert_rows(rows.data(), rows.data() + rows.size(), built);
-        });
+        built.index_.reset(std::max<std::size_t>(rows(), 4));
+        add_to_index(built, [this](auto&& f) { columns_.for_each_row_in_memory(f); });
         index_ = std::move(built.index_);
         doubles_ = std::move(built.doubles_);
         duplicates_ = std::move(built.duplicates_);
     }
 
-    void insert_rows(const row* from, const row* end) { insert_rows(from, end, *this); }
-    /// Adds rows that are here to the index of `to`.
-    void insert_rows(const row* from, const row* end, dot_table& to) const {
+    /// Adds a row that is here to the index of `to`.
+    void add_to_index(dot_table& to, row r, std::uint64_t code) const {
+        const auto first = to.index_.insert(code, r, [this, r](row other) {
+            return columns_.value_of(other) == columns_.value_of(r);
+        });
+        if (first.has_value()) insert_double(code, *first, r, to);
+    }
+    /// The same for all rows for which `for_each_row(f)` calls `f(row, value)`.
+    template <class Rows>
+    void add_to_index(dot_table& to, const Rows& for_each_row) const {
         // Some at a time, so that their places in the index are fetched from memory all at once.
         constexpr std::size_t batch = 32;
-        std::array<std::uint64_t, batch> hashes{};
-        std::array<const T*, batch> values{};
-        while (from != end) {
-            const auto size = std::min(static_cast<std::size_t>(end - from), batch);
-            for (std::size_t i = 0; i < size; ++i) {
-                values[i] = &columns_.value_of(from[i]);
-                hashes[i] = to.hash(*values[i]);
-                to.index_.prefetch(hashes[i]);
-            }
-            for (std::size_t i = 0; i < size; ++i) {
-                const auto first = to.index_.insert(hashes[i], from[i], has(*values[i]));
-                if (first.has_value()) insert_double(hashes[i], *first, from[i], to);
-            }
-            from += size;
-        }
+        std::array<std::uint64_t, batch> codes;
+        std::array<row, batch> rows;
+        std::size_t size = 0;
+        const auto flush = [&] {
+            for (std::size_t i = 0; i < size; ++i) add_to_index(to, rows[i], codes[i]);
+            size = 0;
+        };
+        for_each_row([&](row r, const T& x) {
+            codes[size] = hash_of(to.index_.key(), x);
+            rows[size] = r;
+            to.index_.prefetch(codes[size]);
+            if (++size == batch) flush();
+        });
+        flush();
     }
 
     /// Adds to the index of `to` a row of a value that has one there.
-    void insert_double(std::uint64_t code, row first, row r, dot_table& to) const {
+    [[gnu::noinline]] void insert_double(std::uint64_t code, row first, row r,
+                                         dot_table& to) const {
         const row later = columns_.dot_of(first) < columns_.dot_of(r) ? r : first;
         to.doubles_.insert({{code, columns_.dot_of(later)}, later});
         if (later == first) to.index_.replace(code, first, r);
@@ -507,7 +533,8 @@ private:
     /// Goes on to the next value that was not there before, or to the end.
     void settle() {
         while (table_->duplicates_ != 0 && !at_.is_at_end() &&
-               table_->first_of(**this) != &**this) {
+               &table_->columns_.value_of(*table_->first_row(**this, table_->hash(**this))) !=
+                   &**this) {
             at_.next();
         }
     }

@@ -77,22 +77,22 @@ namespace detail {
 template <class Derived, replica_name Replica>
 class marks : public causal_value<Derived, dot_values<nothing, Replica>, Replica> {
 protected:
-    [[nodiscard]] bool is_marked() const noexcept { return !this->state_.store.is_empty(); }
+    [[nodiscard]] bool is_marked() const noexcept { return !this->state_.store().is_empty(); }
 
     std::expected<Derived, crdt_errc> mark(const Replica& r) {
         const auto event = this->next_event(r);
         if (!event.has_value()) return std::unexpected(event.error());
         Derived delta = unmark();
-        delta.state_.store.insert(*event, {});
+        delta.state_.store().insert(*event, {});
         delta.state_.context.insert(*event);
-        this->state_.store.insert(*event, {});
+        this->state_.store().insert(*event, {});
         this->know(*event);
         return delta;
     }
 
     Derived unmark() {
         Derived delta;
-        delta.state_.context = this->dots_of(this->state_.store);
+        delta.state_.context = this->dots_of(this->state_.store());
         this->take_all();
         return delta;
     }

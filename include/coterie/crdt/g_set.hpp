@@ -93,6 +93,16 @@ public:
 
 private:
     friend struct codec<g_set>;
+    friend struct detail::container_access;
+
+    [[nodiscard]] g_set share() const {
+        g_set same;
+        same.elements_ = elements_.share();
+        return same;
+    }
+    void take_back(const g_set& delta) {
+        for (const T& x : delta) elements_.erase(x);
+    }
 
     /// The elements that another set has not.
     [[nodiscard]] auto without(const g_set& other) const {
@@ -171,6 +181,14 @@ public:
 
 private:
     friend struct codec<two_phase_set>;
+    friend struct detail::container_access;
+
+    [[nodiscard]] two_phase_set share() const {
+        two_phase_set same;
+        same.added_ = detail::container_access::share(added_);
+        same.removed_ = detail::container_access::share(removed_);
+        return same;
+    }
 
     g_set<T> added_;
     g_set<T> removed_;

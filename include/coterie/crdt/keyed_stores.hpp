@@ -14,6 +14,7 @@
 #include <vector>
 
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/copy_on_write.hpp>
 #include <coterie/crdt/dot_store.hpp>
 #include <coterie/crdt/sorted_rows.hpp>
 
@@ -130,20 +131,42 @@ private:
 template <class Key, class Store, replica_name Replica>
 class keyed_stores {
 public:
-    using entry = std::pair<Key, Store>;
+    static constexpr bool is_shared_by_maps = true;
+
+    using inner_type = Store;
+    using entry =
+        std::pair<Key, std::conditional_t<shared_by_maps<Store>, copy_on_write<Store>, Store>>;
     using row = boxed<entry>;
     /// Stays true while others come and go.
     using place = entry*;
+
+    [[nodiscard]] static const Store& read(const entry& e) noexcept {
+        if constexpr (shared_by_maps<Store>) {
+            return e.second.read();
+        } else {
+            return e.second;
+        }
+    }
+    /// The store of an entry, to be changed. One that is shared is copied first.
+    [[nodiscard]] static Store& edit(entry& e) {
+        if constexpr (shared_by_maps<Store>) {
+            return e.second.edit();
+        } else {
+            return e.second;
+        }
+    }
 
     /// The rows, in the order of their keys.
     [[nodiscard]] const auto& entries() const noexcept { return entries_; }
     [[nodiscard]] bool is_empty() const noexcept { return entries_.empty(); }
     /// Rows in all, but no more than `most`. Complexity: linear in that.
     [[nodiscard]] std::size_t rows_up_to(std::size_t most) const noexcept {
+        if (entries_.size() >= most) return most;  // No store is empty.
         std::size_t rows = 0;
-        for (auto e = entries_.begin(); e != entries_.end() && rows < most; ++e) {
-            rows += (*e)->second.rows_up_to(most - rows);
-        }
+        entries_.for_each_while([&](const row& e) {
+            rows += read(*e).rows_up_to(most - rows);
+            return rows < most;
+        });
         return rows;
     }
 
@@ -153,26 +176,34 @@ public:
 
     template <class F>
     void for_each_dot(F&& f) const {
-        for (const row& e : entries_) e->second.for_each_dot(f);
+        for (const row& e : entries_) read(*e).for_each_dot(f);
     }
 
-    [[nodiscard]] const Store* find(const Key& key) const {
+    [[nodiscard]] const entry* find_entry(const Key& key) const {
         const row* const e = entries_.find(key);
-        return e == nullptr ? nullptr : &(*e)->second;
+        return e == nullptr ? nullptr : &**e;
+    }
+    [[nodiscard]] place find_entry(const Key& key) {
+        row* const e = entries_.find(key);
+        return e == nullptr ? nullptr : &**e;
+    }
+    [[nodiscard]] const Store* find(const Key& key) const {
+        const entry* const e = find_entry(key);
+        return e == nullptr ? nullptr : &read(*e);
     }
 
     /// The place of a key. One that is not there gets an empty store: to be filled, or given to `settle`.
     template <class K>
     [[nodiscard]] place place_for(K&& key) {
         if (row* const e = entries_.find(key)) return &**e;
-        row added(entry(std::forward<K>(key), Store()));
+        row added = make_row(std::forward<K>(key), Store());
         entry* const at = &*added;
         entries_.insert(std::move(added));
         return at;
     }
     /// Removes the key at a place, if its store is empty.
     void settle(place at) {
-        if (at->second.is_empty()) entries_.erase(at->first);
+        if (read(*at).is_empty()) entries_.erase(at->first);
     }
     /// Tells that the store at a place is about to change: of `events`, just `alive` will be in it. Where this
     /// throws, nothing is lost.
@@ -189,6 +220,9 @@ public:
     public:
         new_place(keyed_stores& stores, const Key& key)
             : stores_(&stores), at_(stores.place_for(key)) {}
+        /// `found` is what find_entry has returned for the key.
+        new_place(keyed_stores& stores, const Key& key, place found)
+            : stores_(&stores), at_(found != nullptr ? found : stores.place_for(key)) {}
         new_place(const new_place&) = delete;
         new_place& operator=(const new_place&) = delete;
         ~new_place() { stores_->settle(at_); }
@@ -197,7 +231,8 @@ public:
         void prepare(const causal_context<Replica>& events, const Store& alive) {
             stores_->prepare(at_, events, alive);
         }
-        [[nodiscard]] Store& store() const noexcept { return at_->second; }
+        [[nodiscard]] Store& store() const { return edit(*at_); }
+        [[nodiscard]] place get() const noexcept { return at_; }
 
     private:
         keyed_stores* stores_;
@@ -206,9 +241,12 @@ public:
 
     /// Takes a key and its store out, if it is there.
     [[nodiscard]] std::optional<row> take(const Key& key) {
+        if constexpr (shared_by_maps<Store>) {
+            if (row* const e = entries_.find(key)) unshare(**e);
+        }
         std::optional<row> taken = entries_.take(key);
         if (index_.is_built() && taken.has_value()) {
-            (*taken)->second.for_each_dot([&](const dot<Replica>& d) { index_.erase(d); });
+            read(**taken).for_each_dot([&](const dot<Replica>& d) { index_.erase(d); });
         }
         return taken;
     }
@@ -221,21 +259,33 @@ public:
     }
 
     /// Adds a store under a key that is not there. Requires: the store is not empty.
-    void add(Key key, Store store) {
+    template <class S>
+    void add(Key key, S&& store) {
         index_.forget();
-        entries_.insert(row(entry(std::move(key), std::move(store))));
+        entries_.insert(make_row(std::move(key), Store(std::forward<S>(store))));
+    }
+    /// Gives empty stores their first key. Returns: its store, to be filled.
+    [[nodiscard]] Store& start(const Key& key) {
+        row first = make_row(key, Store());
+        Store& store = edit(*first);
+        entries_.append(std::move(first));
+        return store;
     }
     /// As add, of the largest key so far.
     void append(Key key, Store store) {
         index_.forget();
-        entries_.append(row(entry(std::move(key), std::move(store))));
+        entries_.append(make_row(std::move(key), std::move(store)));
     }
     /// Adds what `take` took from a store whose taken_type this is. Requires: the key is not there.
-    template <class Row>
-    void add_taken(std::optional<Row>&& taken) {
+    template <class From>
+    void add_taken(const From& /*from*/, std::optional<typename From::row>&& taken) {
         if (!taken.has_value()) return;
-        auto& [key, store] = **taken;
-        add(std::move(key), std::remove_reference_t<decltype(store)>::all_of(std::move(store)));
+        add(std::move((*taken)->first), From::inner_type::all_of(std::move(From::edit(**taken))));
+    }
+
+    /// Copies all stores that are shared, so that they can be moved without an exception.
+    void unshare() {
+        if constexpr (shared_by_maps<Store>) entries_.for_each_mutable([](row& e) { unshare(*e); });
     }
 
     void clear() noexcept {
@@ -248,23 +298,48 @@ public:
                const causal_context<Replica>& theirs) {
         index_.forget();
         sorted_rows<row, key_of> news;
-        other.entries_.for_each_beside(entries_, [&](const row& e, const row* own) {
-            if (own != nullptr) return;
-            Store added;
-            added.merge(mine, e->second, theirs);
-            if (!added.is_empty()) news.append(row(entry(e->first, std::move(added))));
-        });
+        auto at = other.entries_.begin();
+        const auto add_next = [&] {
+            Store added = read(**at).since(mine);
+            if (!added.is_empty()) news.append(make_row((*at)->first, std::move(added)));
+            ++at;
+        };
         {
             const Store none;
-            const no_empty_store clean(*this);
-            auto at = other.entries_.begin();
+            no_empty_store clean(*this);
+            bool is_any_empty = false;
             entries_.for_each_mutable([&](row& e) {
-                while (at != other.entries_.end() && (*at)->first < e->first) ++at;
-                const bool is_there = at != other.entries_.end() && (*at)->first == e->first;
-                e->second.merge(mine, is_there ? (*at)->second : none, theirs);
+                const Store* beside = &none;
+                while (at != other.entries_.end()) {
+                    if ((*at)->first == e->first) {
+                        beside = &read(**at++);
+                        break;
+                    }
+                    if (e->first < (*at)->first) break;
+                    add_next();
+                }
+                edit(*e).merge(mine, *beside, theirs);
+                is_any_empty = is_any_empty || read(*e).is_empty();
             });
+            clean.is_needed = is_any_empty;
         }
+        while (at != other.entries_.end()) add_next();
         entries_.join(std::move(news));
+    }
+
+    /// As in dot_store.hpp. It declines a delta that has not exactly one key.
+    bool merge_delta(const keyed_stores& other, const known_events<Replica>& known) {
+        if (other.entries_.size() != 1) return false;
+        const entry& theirs = *other.entries_.front();
+        const new_place own(*this, theirs.first);
+        typename dot_index<Replica>::change change(index_);
+        const bool is_merged = own.store().merge_delta(read(theirs), known);
+        if (is_merged && index_.is_built()) {
+            for (const dot<Replica>& d : known) index_.erase(d);
+            read(theirs).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, own.get()); });
+        }
+        change.is_complete = true;
+        return is_merged;
     }
 
     /// Adds the rows that are not there, by moving.
@@ -275,15 +350,15 @@ public:
         }
         more.index_.forget();
         typename dot_index<Replica>::change change(index_);
-        if (index_.is_built()) {
-            more.entries_.for_each_mutable([&](row& e) {
-                const row* const own = entries_.find(e->first);
+        more.entries_.for_each_mutable([&](row& e) {
+            row* const own = entries_.find(e->first);
+            if (index_.is_built()) {
                 const entry* const under = own == nullptr ? &*e : &**own;
-                e->second.for_each_dot([&](const dot<Replica>& d) { index_.insert(d, under); });
-            });
-        }
-        entries_.join(std::move(more.entries_),
-                      [](row& own, row&& x) { own->second.absorb(std::move(x->second)); });
+                read(*e).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, under); });
+            }
+            if (own != nullptr) edit(**own).absorb(std::move(edit(*e)));
+        });
+        entries_.join(std::move(more.entries_));
         change.is_complete = true;
     }
 
@@ -300,7 +375,7 @@ public:
         if (index_.is_built()) {
             index_.collect(events, alive);
         } else {
-            for (const row& e : entries_) e->second.collect_alive(events, alive);
+            for (const row& e : entries_) read(*e).collect_alive(events, alive);
         }
     }
 
@@ -314,9 +389,9 @@ public:
         for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
             const Store none;
             const Store* const beside = other.find(e.first);
-            e.second.remove_lost(dots, beside == nullptr ? none : *beside,
-                                 dot_function<Replica>(forget));
-            if (e.second.is_empty()) entries_.erase(e.first);
+            edit(e).remove_lost(dots, beside == nullptr ? none : *beside,
+                                dot_function<Replica>(forget));
+            if (read(e).is_empty()) entries_.erase(e.first);
         });
     }
 
@@ -324,13 +399,14 @@ public:
     using taken_type = keyed_stores<Key, typename Store::taken_type, Replica>;
     /// All of a store, as what was taken out.
     static taken_type all_of(keyed_stores&& store) {
+        store.unshare();
         store.index_.forget();
         if constexpr (std::same_as<taken_type, keyed_stores>) {
             return std::move(store);
         } else {
             taken_type all;
             store.entries_.for_each_mutable([&all](row& e) {
-                all.append(std::move(e->first), Store::all_of(std::move(e->second)));
+                all.append(std::move(e->first), Store::all_of(std::move(edit(*e))));
             });
             store.clear();
             return all;
@@ -342,11 +418,11 @@ public:
         taken.for_each_mutable([&](auto& e) {
             entry* const at = place_for(std::move(e.first));
             if (index_.is_built()) {
-                e.second.for_each_dot([&](const dot<Replica>& d) {
+                taken_type::read(e).for_each_dot([&](const dot<Replica>& d) {
                     if (!events.contains(d)) index_.insert(d, at);
                 });
             }
-            at->second.put_back(std::move(e.second), events);
+            edit(*at).put_back(std::move(taken_type::edit(e)), events);
             settle(at);
         });
         taken.clear();
@@ -358,7 +434,7 @@ public:
         taken_type lost;
         const Store none;
         entries_.for_each_beside(other.entries_, [&](const row& e, const row* beside) {
-            auto rows = e->second.lost_to(beside == nullptr ? none : (*beside)->second, theirs);
+            auto rows = read(*e).lost_to(beside == nullptr ? none : read(**beside), theirs);
             if (!rows.is_empty()) lost.append(Key(e->first), std::move(rows));
         });
         return lost;
@@ -370,7 +446,7 @@ public:
         for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
             const Store none;
             const Store* const beside = other.find(e.first);
-            auto rows = e.second.lost_among(dots, beside == nullptr ? none : *beside);
+            auto rows = edit(e).lost_among(dots, beside == nullptr ? none : *beside);
             if (!rows.is_empty()) lost.add(e.first, std::move(rows));
         });
         return lost;
@@ -386,7 +462,7 @@ public:
     [[nodiscard]] keyed_stores since(const causal_context<Replica>& context) const {
         keyed_stores rest;
         for (const row& e : entries_) {
-            Store s = e->second.since(context);
+            Store s = read(*e).since(context);
             if (!s.is_empty()) rest.append(Key(e->first), std::move(s));
         }
         return rest;
@@ -396,7 +472,7 @@ public:
     [[nodiscard]] keyed_stores select(const causal_context<Replica>& events) {
         keyed_stores rows;
         const auto add_rows = [&rows](entry& e, const causal_context<Replica>& some) {
-            Store s = e.second.select(some);
+            Store s = edit(e).select(some);
             if (!s.is_empty()) rows.append(Key(e.first), std::move(s));
         };
         if (entries_.size() <= 16) {
@@ -419,7 +495,7 @@ public:
         const Store none;
         return std::ranges::all_of(other.entries_, [&](const row& e) {
             const Store* const own = find(e->first);
-            return (own == nullptr ? none : *own).keeps_all_of(e->second, mine);
+            return (own == nullptr ? none : *own).keeps_all_of(read(*e), mine);
         });
     }
 
@@ -427,15 +503,24 @@ public:
     [[nodiscard]] std::optional<dot<Replica>> find_conflict(const keyed_stores& other) const {
         dot_index<Replica> built;
         if (!index_.is_built()) build(built);
-        const dot_index<Replica>& own = index_.is_built() ? index_ : built;
+        return find_conflict(other, index_.is_built() ? index_ : built);
+    }
+    /// The same, where `all` has the dots of the outermost store. So an inner one needs no index.
+    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const keyed_stores& other,
+                                                            const dot_index<Replica>& all) const {
         std::optional<dot<Replica>> found;
+        const Store none;
         for (const row& e : other.entries_) {
-            const Store* const same = find(e->first);
-            if (same != nullptr) found = same->find_conflict(e->second);
-            e->second.for_each_dot([&](const dot<Replica>& d) {
-                const auto* const under = static_cast<const entry*>(own.find(d));
-                if (under != nullptr && !(under->first == e->first)) found = d;
-            });
+            const Store* const own = find(e->first);
+            const Store& same = own == nullptr ? none : *own;
+            if constexpr (is_nested) {
+                found = same.find_conflict(read(*e), all);
+            } else {
+                found = same.find_conflict(read(*e));
+                read(*e).for_each_dot([&](const dot<Replica>& d) {
+                    if (!same.is_alive(d) && all.find(d) != nullptr) found = d;
+                });
+            }
             if (found.has_value()) break;
         }
         return found;
@@ -459,7 +544,7 @@ public:
         w.varint(entries_.size());
         for (const row& e : entries_) {
             encode_to(w, e->first);
-            e->second.encode(w);
+            read(*e).encode(w);
         }
     }
     /// Errors: invalid_value where keys are not in order, or a store is empty. `how` goes to the inner stores.
@@ -469,7 +554,8 @@ public:
     {
         keyed_stores stores;
         const std::size_t size = r.count();
-        (void)r.count_memory(size, sizeof(entry) + 4 * sizeof(void*));
+        constexpr std::size_t shared = shared_by_maps<Store> ? sizeof(Store) + sizeof(void*) : 0;
+        (void)r.count_memory(size, sizeof(entry) + shared + 4 * sizeof(void*));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto key = r.value<Key>();
             Store store = Store::decode(r, context, how...);
@@ -482,15 +568,27 @@ public:
     }
 
 private:
+    static constexpr bool is_nested = requires { typename Store::inner_type; };
+
     struct key_of {
         const Key& operator()(const row& x) const noexcept { return x->first; }
     };
+
+    template <class K, class S>
+    [[nodiscard]] static row make_row(K&& key, S&& store) {
+        return row(std::in_place, std::forward<K>(key), std::forward<S>(store));
+    }
+
+    static void unshare(entry& e) {
+        [[maybe_unused]] Store& store = edit(e);
+        if constexpr (is_nested) store.unshare();
+    }
 
     /// Makes an index of all dots.
     void build(dot_index<Replica>& index) const {
         std::vector<dot_under_key<Replica>> all;
         for (const row& e : entries_) {
-            e->second.for_each_dot([&](const dot<Replica>& d) { all.push_back({d, &*e}); });
+            read(*e).for_each_dot([&](const dot<Replica>& d) { all.push_back({d, &*e}); });
         }
         index.build(std::move(all));
     }
@@ -520,12 +618,15 @@ private:
         explicit no_empty_store(keyed_stores& s) noexcept : stores(s) {}
         no_empty_store(const no_empty_store&) = delete;
         no_empty_store& operator=(const no_empty_store&) = delete;
-        ~no_empty_store() { stores.erase_empty(); }
+        ~no_empty_store() {
+            if (is_needed) stores.erase_empty();
+        }
         keyed_stores& stores;
+        bool is_needed = true;
     };
 
     void erase_empty() {
-        entries_.erase_if([](const row& e) { return e->second.is_empty(); });
+        entries_.erase_if([](const row& e) { return read(*e).is_empty(); });
     }
 
     /// Removes all rows whose events are in a set.
@@ -535,7 +636,13 @@ private:
             index_.collect(events, alive);
             remove_lost(alive, keyed_stores(), {});
         } else {
-            entries_.for_each_mutable([&](row& e) { e->second.put_back({}, events); });
+            std::vector<dot<Replica>> alive;
+            entries_.for_each_mutable([&](row& e) {
+                // An undo calls this, and must not copy a shared store that the change has not touched.
+                alive.clear();
+                read(*e).collect_alive(events, alive);
+                if (!alive.empty()) edit(*e).put_back({}, events);
+            });
             erase_empty();
         }
     }

@@ -123,6 +123,14 @@ public:
 
 private:
     friend struct codec<lww_map>;
+    friend struct detail::container_access;
+
+    [[nodiscard]] lww_map share() const {
+        lww_map same;
+        same.rows_ = rows_.share();
+        same.alive_ = alive_;
+        return same;
+    }
 
     struct key_of {
         const Key& operator()(const row& x) const noexcept { return x.key; }

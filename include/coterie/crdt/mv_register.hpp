@@ -47,11 +47,11 @@ public:
         const auto event = this->next_event(r);
         if (!event.has_value()) return std::unexpected(event.error());
         mv_register delta;
-        delta.state_.store.insert(*event, v);  // the copy that may throw is before all changes
-        delta.state_.context = this->dots_of(this->state_.store);
+        delta.state_.store().insert(*event, v);  // the copy that may throw is before all changes
+        delta.state_.context = this->dots_of(this->state_.store());
         delta.state_.context.insert(*event);
         this->take_all();
-        this->state_.store.insert(*event, std::move(v));
+        this->state_.store().insert(*event, std::move(v));
         this->know(*event);
         return delta;
     }
@@ -59,7 +59,7 @@ public:
     /// Removes all values that were seen here. Returns: the delta.
     mv_register clear(const Replica& /*r*/) {
         mv_register delta;
-        delta.state_.context = this->dots_of(this->state_.store);
+        delta.state_.context = this->dots_of(this->state_.store());
         this->take_all();
         return delta;
     }
@@ -67,14 +67,16 @@ public:
     /// Returns the values, sorted. Equal ones are there once.
     [[nodiscard]] std::vector<T> values() const {
         std::vector<T> all;
-        for (const auto& e : this->state_.store.entries()) all.push_back(e.value);
+        for (const auto& e : this->state_.store().entries()) all.push_back(e.value);
         std::ranges::sort(all);
         all.erase(std::unique(all.begin(), all.end()), all.end());
         return all;
     }
 
     /// Returns the number of concurrent assignments. Their values may be equal.
-    [[nodiscard]] std::size_t size() const noexcept { return this->state_.store.entries().size(); }
+    [[nodiscard]] std::size_t size() const noexcept {
+        return this->state_.store().entries().size();
+    }
 };
 
 }  // namespace coterie::inline v0::crdt

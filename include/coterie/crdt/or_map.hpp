@@ -39,6 +39,7 @@
 #include <coterie/crdt/count_shares.hpp>
 #include <coterie/crdt/detail/change_function.hpp>
 #include <coterie/crdt/detail/counter_map_wire.hpp>
+#include <coterie/crdt/detail/journal.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/dot_store.hpp>
 #include <coterie/crdt/error.hpp>
@@ -93,25 +94,30 @@ public:
     /// a value over dots that is no current copy of this one; update_in_progress if f changes the map itself.
     template <class F>
     std::expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
-        if (this->loan().refuses_change()) return std::unexpected(crdt_errc::update_in_progress);
-        if constexpr (detail::causal<Value>) {
-            return update_lent(r, key, f);
+        std::expected<or_map, crdt_errc> delta;
+        std::optional<crdt_errc> error;
+        if (this->loan().refuses_change()) {
+            error = crdt_errc::update_in_progress;
+        } else if constexpr (detail::causal<Value>) {
+            error = update_lent(r, key, f, *delta);
         } else {
-            return update_copy(r, key, f);
+            error = update_copy(r, key, f, *delta);
         }
+        if (error.has_value()) delta = std::unexpected(*error);
+        return delta;
     }
 
     /// Removes a key, with all that was seen of its value here. Returns: the delta.
     or_map remove(const Replica& /*r*/, const Key& key) {
         or_map delta;
         if (!may_remove()) return delta;
-        if (const auto* const store = this->state_.store.find(key)) {
+        if (const auto* const store = this->state_.store().find(key)) {
             delta.state_.context = this->dots_of(*store);
         }
-        auto rows = this->state_.store.take(key);
+        auto rows = this->state_.store().take(key);
         if (auto* const log = this->log()) {
             typename rows_type::taken_type taken;
-            taken.add_taken(std::move(rows));
+            taken.add_taken(this->state_.store(), std::move(rows));
             log->keep(std::move(taken));
         }
         return delta;
@@ -121,34 +127,56 @@ public:
     or_map clear(const Replica& /*r*/) {
         or_map delta;
         if (!may_remove()) return delta;
-        delta.state_.context = this->dots_of(this->state_.store);
+        delta.state_.context = this->dots_of(this->state_.store());
         this->take_all();
         return delta;
     }
 
-    /// Returns a copy of the value of a key, or nothing. Complexity: that of a copy.
+    /// Returns the value of a key as it is now, or nothing. Later changes of either do not affect the other.
     ///
     /// A value over dots has the causal context of the map. So merge it only with values of the same key.
+    /// Complexity: a set or map shares its elements with this map. They are copied only if either of the two changes
+    /// them while both exist. A g_set, two_phase_set or lww_map with concurrent updates is merged on each call.
     [[nodiscard]] std::optional<Value> find(const Key& key) const {
-        const auto* const store = this->state_.store.find(key);
-        if (store == nullptr) return std::nullopt;
-        return value_of(*store);
+        std::optional<Value> found;
+        const auto* const entry = this->state_.store().find_entry(key);
+        if (entry == nullptr) return found;
+        const value_store& store = rows_type::read(*entry);
+        if constexpr (detail::causal<Value>) {
+            auto& state = detail::causal_access::state(found.emplace());
+            if constexpr (detail::shared_by_maps<value_store>) {
+                state.share(entry->second);
+            } else {
+                state.store() = store;
+            }
+            // During an update, the context of the map is with the lent value.
+            if (this->is_away()) {
+                state.context = this->dots_of(store);
+            } else {
+                state.context = this->state_.context;
+            }
+        } else {
+            found.emplace(value_of(store));
+        }
+        return found;
     }
 
     [[nodiscard]] bool contains(const Key& key) const {
-        return this->state_.store.find(key) != nullptr;
+        return this->state_.store().find(key) != nullptr;
     }
 
     /// Returns the keys, sorted.
     [[nodiscard]] std::vector<Key> keys() const {
         std::vector<Key> all;
-        for (const auto& e : this->state_.store.entries()) all.push_back(e->first);
+        for (const auto& e : this->state_.store().entries()) all.push_back(e->first);
         return all;
     }
 
     /// Returns the number of keys.
-    [[nodiscard]] std::size_t size() const noexcept { return this->state_.store.entries().size(); }
-    [[nodiscard]] bool empty() const noexcept { return this->state_.store.is_empty(); }
+    [[nodiscard]] std::size_t size() const noexcept {
+        return this->state_.store().entries().size();
+    }
+    [[nodiscard]] bool empty() const noexcept { return this->state_.store().is_empty(); }
 
 private:
     [[nodiscard]] bool may_remove() {
@@ -163,30 +191,56 @@ private:
     using rows_type = detail::keyed_stores<Key, value_store, Replica>;
 
     [[nodiscard]] Value value_of(const value_store& store) const {
-        if constexpr (detail::causal<Value>) {
-            Value value;
-            auto& state = detail::causal_access::state(value);
-            state.store = store;
-            // During an update, the context of the map is with the lent value.
-            state.context = this->is_away() ? this->dots_of(store) : this->state_.context;
-            return value;
-        } else if constexpr (detail::shareable<Value>) {
+        if constexpr (detail::shareable<Value>) {
             return detail::counter_of_shares<Value, Replica>(store);
         } else {
+            if constexpr (detail::has_journal<Value>) {
+                if (store.entries().size() == 1)
+                    return detail::container_access::share(store.entries().back().value);
+            }
             Value value;
             for (const auto& e : store.entries()) value.merge(e.value);
             return value;
         }
     }
 
+    /// These make an empty map the delta. Returns: an error.
     template <class F>
-    std::expected<or_map, crdt_errc> update_lent(const Replica& r, const Key& key, F& f);
+    std::optional<crdt_errc> update_lent(const Replica& r, const Key& key, F& f, or_map& delta);
     template <class F>
-    std::expected<or_map, crdt_errc> update_copy(const Replica& r, const Key& key, F& f);
+    std::optional<crdt_errc> update_copy(const Replica& r, const Key& key, F& f, or_map& delta);
 
-    /// Puts `mark` under a new event in the place of the rows of `old`. Returns: the delta.
-    or_map replace(const Key& key, const value_store& old, const causality::dot<Replica>& event,
-                   value_store mark);
+    template <class F>
+    std::optional<crdt_errc> update_in_place(rows_type::place at,
+                                             const causality::dot<Replica>& event, F& f,
+                                             or_map& delta);
+
+    /// Calls f while the map refuses changes, and merges what it returns. Returns: an error.
+    template <class F>
+    std::optional<crdt_errc> call(F& f, Value& value) {
+        const busy guard(*this);
+        const auto error = detail::call_change(f, value, [&value](const Value& returned) {
+            // The merge of a counter is quicker than the question whether it is needed.
+            if (detail::shareable<Value> || !(returned <= value)) value.merge(returned);
+        });
+        return this->loan().has_refused() ? crdt_errc::update_in_progress : error;
+    }
+
+    /// Makes the delta that puts a value under a new event, in the place of the rows of `old`.
+    template <class V>
+    [[gnu::flatten]] static void describe(const Key& key, const value_store& old,
+                                          const causality::dot<Replica>& event, const V& value,
+                                          or_map& delta) {
+        auto& events = delta.state_.context;
+        old.for_each_dot([&events](const causality::dot<Replica>& d) { events.insert(d); });
+        events.insert(event);
+        delta.state_.store().start(key).insert(event, detail::container_access::share(value));
+    }
+    /// Makes that change. `found` is the entry of the key, or null. Without a log and for a key that is there, it
+    /// copies nothing.
+    template <class V>
+    void replace(const Key& key, rows_type::place found, const value_store& old,
+                 const causality::dot<Replica>& event, V&& value, const or_map& delta);
 
     /// The part of the map that f works on. It goes back when this ends.
     class lent_value;
@@ -240,23 +294,23 @@ struct innermost<or_map<Key, Value, Replica>> : innermost<Value> {};
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
 class or_map<Key, Value, Replica>::lent_value {
 public:
-    lent_value(or_map& map, const Key& key) : map_(&map), at_(map.state_.store.place_for(key)) {
+    lent_value(or_map& map, const Key& key) : map_(&map), at_(map.state_.store().place_for(key)) {
         auto& lent = detail::causal_access::state(value);
-        lent.store = std::move(at_->second);
+        lent.store() = std::move(rows_type::edit(*at_));
         lent.context = std::move(map.state_.context);
     }
     lent_value(const lent_value&) = delete;
     lent_value& operator=(const lent_value&) = delete;
     ~lent_value() {
         auto& lent = detail::causal_access::state(value);
-        at_->second = std::move(lent.store);
-        map_->state_.store.settle(at_);
+        rows_type::edit(*at_) = std::move(lent.store());
+        map_->state_.store().settle(at_);
         map_->state_.context = std::move(lent.context);
     }
 
     /// Tells the map what was done to the value.
     void prepare(const or_map& delta, const value_store& changed) {
-        map_->state_.store.prepare(at_, delta.state_.context, changed);
+        map_->state_.store().prepare(at_, delta.state_.context, changed);
     }
 
     Value value;
@@ -268,89 +322,102 @@ private:
 
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
 template <class F>
-std::expected<or_map<Key, Value, Replica>, crdt_errc> or_map<Key, Value, Replica>::update_lent(
-    const Replica& r, const Key& key, F& f) {
-    or_map delta;
+std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica& r, const Key& key,
+                                                                  F& f, or_map& delta) {
     typename rows_type::taken_type taken;
-    const auto told = delta.state_.store.place_for(key);
+    const auto told = delta.state_.store().place_for(key);
     if (this->log() != nullptr) (void)taken.place_for(key);
     {
         const busy guard(*this);
         lent_value lent(*this, key);
         detail::lending<Value> work(lent.value, &r);
         auto change = work.call(f);
-        if (this->loan().has_refused()) return std::unexpected(crdt_errc::update_in_progress);
-        if (!change.has_value()) return std::unexpected(change.error());
+        if (this->loan().has_refused()) return crdt_errc::update_in_progress;
+        if (!change.has_value()) return change.error();
         auto& changed = detail::causal_access::state(*change);
-        told->second = std::move(changed.store);
+        rows_type::edit(*told) = std::move(changed.store());
         delta.state_.context = std::move(changed.context);
-        lent.prepare(delta, told->second);
-        delta.state_.store.settle(told);
+        lent.prepare(delta, rows_type::read(*told));
+        delta.state_.store().settle(told);
         if (auto* const log = this->log()) {
             const auto out = taken.place_for(key);
-            out->second = std::move(work.log().taken());
+            rows_type::taken_type::edit(*out) = std::move(work.log().taken());
             taken.settle(out);
             log->note_all_of(work.log());
             log->keep(std::move(taken));
         }
         work.keep();
     }
-    return delta;
+    return std::nullopt;
 }
 
 // A copy of the value is changed, and takes the place of what it was made of; of a counter, that is one replica's share.
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
 template <class F>
-std::expected<or_map<Key, Value, Replica>, crdt_errc> or_map<Key, Value, Replica>::update_copy(
-    const Replica& r, const Key& key, F& f) {
+std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica& r, const Key& key,
+                                                                  F& f, or_map& delta) {
     const auto event = this->next_event(r);
-    if (!event.has_value()) return std::unexpected(event.error());
-    const auto* const found = this->state_.store.find(key);
+    if (!event.has_value()) return event.error();
+    const auto found = this->state_.store().find_entry(key);
     const value_store none;
-    const value_store& rows = found == nullptr ? none : *found;
+    const value_store& rows = found == nullptr ? none : rows_type::read(*found);
+    if constexpr (detail::undoable<Value>) {
+        // A log would need the old value whole.
+        if (this->log() == nullptr && rows.entries().size() == 1)
+            return update_in_place(found, *event, f, delta);
+    }
     Value value = value_of(rows);
-    const busy guard(*this);
-    const auto returned = detail::call_change(f, value);
-    if (this->loan().has_refused()) return std::unexpected(crdt_errc::update_in_progress);
-    if (!returned.has_value()) return std::unexpected(returned.error());
-    if (returned->has_value() && !(**returned <= value)) value.merge(**returned);
-    value_store mark;
+    if (const auto error = call(f, value)) return error;
     if constexpr (detail::shareable<Value>) {
         const value_store own = detail::shares_replaced_by<Value, Replica>(rows, r);
-        auto share = detail::share_after<Value, Replica>(rows, own, r, value);
-        if (!share.has_value()) return std::unexpected(crdt_errc::counter_overflow);
-        mark.insert(*event, *std::move(share));
-        return replace(key, own, *event, std::move(mark));
+        detail::count_share<Value> share;
+        if (!detail::share_after<Value, Replica>(rows, own, r, value, share))
+            return crdt_errc::counter_overflow;
+        describe(key, own, *event, share, delta);
+        replace(key, found, own, *event, std::move(share), delta);
     } else {
         // A value only grows: what f took away comes back.
         for (const auto& e : rows.entries()) {
             if (!(e.value <= value)) value.merge(e.value);
         }
-        mark.insert(*event, std::move(value));
-        return replace(key, rows, *event, std::move(mark));
+        describe(key, rows, *event, value, delta);
+        replace(key, found, rows, *event, std::move(value), delta);
     }
+    return std::nullopt;
+}
+
+// The delta has the whole value, as in update_copy, but shares it with the map.
+template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
+template <class F>
+std::optional<crdt_errc> or_map<Key, Value, Replica>::update_in_place(
+    rows_type::place at, const causality::dot<Replica>& event, F& f, or_map& delta) {
+    value_store& rows = rows_type::edit(*at);
+    detail::undoing<Value> work(rows.only_value());
+    if (const auto error = call(f, rows.only_value())) return error;
+    Value value = work.result();
+    describe(at->first, rows, event, value, delta);
+    work.keep();
+    replace(at->first, at, rows, event, std::move(value), delta);
+    return std::nullopt;
 }
 
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
-or_map<Key, Value, Replica> or_map<Key, Value, Replica>::replace(
-    const Key& key, const value_store& old, const causality::dot<Replica>& event,
-    value_store mark) {
+template <class V>
+void or_map<Key, Value, Replica>::replace(const Key& key, rows_type::place found,
+                                          const value_store& old,
+                                          const causality::dot<Replica>& event, V&& value,
+                                          const or_map& delta) {
     // Copies come first: after them nothing is but moved.
-    or_map delta;
-    delta.state_.context = this->dots_of(old);
+    const auto& events = delta.state_.context;
     typename rows_type::taken_type taken;
     if (this->log() != nullptr && !old.is_empty()) taken.add(key, old);
-    delta.state_.store.add(key, mark);
-    typename rows_type::new_place own(this->state_.store, key);
-    delta.state_.context.insert(event);
-    own.prepare(delta.state_.context, mark);
+    typename rows_type::new_place own(this->state_.store(), key, found);
+    own.prepare(events, rows_type::read(*delta.state_.store().entries().front()));
 
     if (auto* const log = this->log()) log->keep(std::move(taken));
-    auto& store = own.store();
-    store.erase_all(delta.state_.context);
-    store.absorb(std::move(mark));
+    own.store().erase_all(events);
+    own.store().insert(event, std::forward<V>(value));
     this->know(event);
-    return delta;
 }
 
 }  // namespace coterie::inline v0::crdt

@@ -35,8 +35,8 @@ namespace coterie::inline v0::crdt {
 /// A set where an add wins over a concurrent remove.
 ///
 /// A regular type; a lattice. Complexity: contains, add and remove as in a hash table. A merge is linear in the
-/// elements that differ, and takes a step for each 512 equal ones. Memory: the elements, and about 13 bytes for each
-/// from 65 elements on. Thread safety: that of a value.
+/// elements that differ, and takes a step for each 512 equal ones. Memory: the elements, 9 to 32 bytes for each in an
+/// index unless they are few, and about 120 bytes for each 512 events of a replica of which any is alive. Thread safety: that of a value.
 template <std::regular T, causality::replica_name Replica = causality::replica_id>
     requires keyed_hashable<T>
 class or_set
@@ -50,19 +50,14 @@ public:
     using const_iterator = detail::dot_table<T, Replica>::iterator;
     using iterator = const_iterator;
 
+    constexpr or_set() noexcept {
+    }  // NOLINT(modernize-use-equals-default): a new set is not zeroed first
+
     /// Adds an element, as an event of `r`. Returns: the delta. Errors: dots_exhausted.
     std::expected<or_set, crdt_errc> add(const Replica& r, T x) {
         const auto event = this->next_event(r);
         if (!event.has_value()) return std::unexpected(event.error());
-        context_type additions = observed(x);
-        or_set delta;
-        delta.state_.store.insert(*event, x);  // the copy that may throw is before all changes
-        take_out(additions);
-        delta.state_.context = std::move(additions);
-        delta.state_.context.insert(*event);
-        this->state_.store.insert(*event, std::move(x));
-        this->know(*event);
-        return delta;
+        return add_as(*event, std::move(x));
     }
 
     /// Removes an element: its additions that were seen here. Returns: the delta.
@@ -86,47 +81,62 @@ public:
     /// Removes all elements that were seen here. Returns: the delta.
     or_set clear(const Replica& /*r*/) {
         or_set delta;
-        delta.state_.context = this->dots_of(this->state_.store);
+        delta.state_.context = this->dots_of(this->state_.store());
         this->take_all();
         return delta;
     }
 
-    [[nodiscard]] bool contains(const T& x) const { return this->state_.store.contains(x); }
+    [[nodiscard]] bool contains(const T& x) const { return this->state_.store().contains(x); }
 
     /// Returns the number of elements.
-    [[nodiscard]] std::size_t size() const noexcept { return this->state_.store.size(); }
+    [[nodiscard]] std::size_t size() const noexcept { return this->state_.store().size(); }
     [[nodiscard]] bool empty() const noexcept { return size() == 0; }
 
     /// Returns an iterator to the first element. Each element comes once, and equal sets have the same order.
-    [[nodiscard]] const_iterator begin() const { return this->state_.store.begin(); }
+    [[nodiscard]] const_iterator begin() const { return this->state_.store().begin(); }
     /// \copydoc begin
-    [[nodiscard]] const_iterator end() const { return this->state_.store.end(); }
+    [[nodiscard]] const_iterator end() const { return this->state_.store().end(); }
 
     /// Returns the additions of an element that were seen here.
     ///
     /// A client can give them to remove_observed() at any replica, to remove exactly what it has read.
     [[nodiscard]] context_type observed(const T& x) const {
         context_type additions;
-        this->state_.store.for_each_dot_of(
+        this->state_.store().for_each_dot_of(
             x, [&](const causality::dot<Replica>& d) { additions.insert(d); });
         return additions;
     }
 
     /// Returns the number of bytes on the heap, without those that elements hold themselves.
-    [[nodiscard]] std::size_t heap_bytes() const noexcept { return this->state_.store.bytes(); }
+    [[nodiscard]] std::size_t heap_bytes() const noexcept { return this->state_.store().bytes(); }
 
 private:
+    // In a large file g++ stops inlining, and the calls would be a third of the cost.
+    [[gnu::flatten]] std::expected<or_set, crdt_errc> add_as(const causality::dot<Replica>& event,
+                                                             T&& x) {
+        std::expected<or_set, crdt_errc> delta;
+        auto& change = delta->state_;
+        change.store().insert_first(event, x);  // the copy that may throw is before all changes
+        change.context.insert(event);
+        this->state_.store().replace(event, std::move(x), [&](const causality::dot<Replica>& d) {
+            change.context.insert(d);
+            take_out(d);
+        });
+        this->know(event);
+        return delta;
+    }
+
     /// Removes additions that are seen here.
     void take_out(const context_type& additions) {
         additions.for_each_range([this](const causality::dot_range<Replica>& r) {
             for (std::uint64_t c = r.first; c <= r.last; ++c) take_out({r.replica, c});
         });
     }
-    void take_out(const causality::dot<Replica>& addition) {
+    [[gnu::noinline]] void take_out(const causality::dot<Replica>& addition) {
         auto* const log = this->log();
         if (log == nullptr) {
-            this->state_.store.erase(addition);
-        } else if (auto x = this->state_.store.take(addition)) {
+            this->state_.store().erase(addition);
+        } else if (auto x = this->state_.store().take(addition)) {
             typename detail::dot_table<T, Replica>::taken_type taken;
             taken.add(addition, std::move(*x));
             log->keep(std::move(taken));

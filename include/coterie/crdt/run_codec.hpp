@@ -15,9 +15,11 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include <coterie/causality/error.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline v0::crdt::detail {
@@ -28,17 +30,20 @@ struct counter_run {
     std::uint64_t last;
 };
 
+/// Most columns are one run.
+using counter_runs = coterie::detail::small_vector<counter_run, 2>;
+
 /// Writes runs. Requires: there is one; they are in order, with a gap between each two; the first > 0.
-void encode_runs(writer& w, const std::vector<counter_run>& runs);
+void encode_runs(writer& w, std::span<const counter_run> runs);
 
 /// Reads runs; empty where the reader has failed. Errors: limit_exceeded for counters beyond max_counter;
 /// invalid_value for no runs, runs without a gap between them, and the longer form.
-std::vector<counter_run> decode_runs(reader& r);
+counter_runs decode_runs(reader& r);
 
 // --- details ---------------------------------------------------------------------------------------
 
 /// Whether a list of the runs is longer than a bitmap.
-inline bool is_shorter_as_bitmap(const std::vector<counter_run>& runs) {
+inline bool is_shorter_as_bitmap(std::span<const counter_run> runs) {
     const auto bytes_of = [](std::uint64_t number) {
         std::uint64_t bytes = 1;
         for (; number >= 0x80; number >>= 7) ++bytes;
@@ -55,7 +60,7 @@ inline bool is_shorter_as_bitmap(const std::vector<counter_run>& runs) {
     return as_bitmap < as_list;
 }
 
-inline void encode_runs(writer& w, const std::vector<counter_run>& runs) {
+inline void encode_runs(writer& w, std::span<const counter_run> runs) {
     const bool is_bitmap = is_shorter_as_bitmap(runs);
     w.boolean(is_bitmap);
     if (!is_bitmap) {
@@ -82,8 +87,7 @@ inline void encode_runs(writer& w, const std::vector<counter_run>& runs) {
 }
 
 /// Appends the run of `first` and `more` counters after it.
-inline void append_run(reader& r, std::vector<counter_run>& runs, std::uint64_t first,
-                       std::uint64_t more) {
+inline void append_run(reader& r, counter_runs& runs, std::uint64_t first, std::uint64_t more) {
     // Each distance and length is below max_counter, so no sum of two wraps.
     const std::uint64_t before = runs.empty() ? 0 : runs.back().last;
     if (first <= before || more > causality::max_counter || first > causality::max_counter - more) {
@@ -93,7 +97,7 @@ inline void append_run(reader& r, std::vector<counter_run>& runs, std::uint64_t 
     runs.push_back({first, first + more});
 }
 
-inline std::vector<counter_run> decode_bitmap(reader& r) {
+inline counter_runs decode_bitmap(reader& r) {
     const std::uint64_t first = r.varint(), span = r.varint();
     if (r.ok() && (first > causality::max_counter || span > causality::max_counter)) {
         r.fail(decode_errc::limit_exceeded);
@@ -115,7 +119,7 @@ inline std::vector<counter_run> decode_bitmap(reader& r) {
         count += static_cast<std::size_t>(std::popcount(here & ~(here << 1 | before)));
         before = here >> 7;
     }
-    std::vector<counter_run> runs;
+    counter_runs runs;
     runs.reserve(r.reservable(count, sizeof(counter_run)));
     for (std::uint64_t i = 0; i <= span && r.ok(); ++i) {
         if (!bit(i)) continue;
@@ -128,11 +132,11 @@ inline std::vector<counter_run> decode_bitmap(reader& r) {
     return runs;
 }
 
-inline std::vector<counter_run> decode_list(reader& r) {
-    std::vector<counter_run> runs;
+inline counter_runs decode_list(reader& r) {
+    counter_runs runs;
     const std::size_t count = r.count(2);
     if (r.ok() && count == 0) r.fail(decode_errc::invalid_value);
-    runs.reserve(r.reservable(count, sizeof(counter_run)));
+    if (count > runs.capacity()) runs.reserve(r.reservable(count, sizeof(counter_run)));
     for (std::size_t i = 0; i < count && r.ok(); ++i) {
         const std::uint64_t distance = r.varint(), more = r.varint();
         if (!r.ok()) break;
@@ -143,9 +147,9 @@ inline std::vector<counter_run> decode_list(reader& r) {
     return runs;
 }
 
-inline std::vector<counter_run> decode_runs(reader& r) {
+inline counter_runs decode_runs(reader& r) {
     const bool is_bitmap = r.boolean();
-    std::vector<counter_run> runs = is_bitmap ? decode_bitmap(r) : decode_list(r);
+    counter_runs runs = is_bitmap ? decode_bitmap(r) : decode_list(r);
     if (r.ok() && is_shorter_as_bitmap(runs) != is_bitmap) r.fail(decode_errc::invalid_value);
     if (!r.ok()) runs.clear();
     return runs;

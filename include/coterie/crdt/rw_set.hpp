@@ -65,7 +65,7 @@ public:
     /// Errors: dots_exhausted if there are not enough events for all elements; then all stay.
     std::expected<rw_set, crdt_errc> clear(const Replica& r) {
         rw_set delta;
-        const auto& entries = this->state_.store.entries();
+        const auto& entries = this->state_.store().entries();
         const auto in = static_cast<std::uint64_t>(
             std::ranges::count_if(entries, [](const auto& e) { return is_in(e->second); }));
         if (in == 0) return delta;
@@ -86,7 +86,7 @@ public:
             event.counter += 1;
         }
         delta.state_.context.insert_all(std::move(dots));
-        delta.state_.store = marked;
+        delta.state_.store() = marked;
         commit(std::move(marked), std::move(taken), {r, first->counter, event.counter - 1});
         return delta;
     }
@@ -99,7 +99,7 @@ public:
         rw_set delta;
         std::vector<T> forgotten;
         std::vector<causality::dot<Replica>> dots;
-        for (const auto& e : this->state_.store.entries()) {
+        for (const auto& e : this->state_.store().entries()) {
             const auto& [x, marks] = *e;
             if (is_in(marks) || !are_removes_in(stable, marks)) continue;
             marks.for_each_dot([&](const auto& d) { dots.push_back(d); });
@@ -107,20 +107,21 @@ public:
         }
         delta.state_.context.insert_all(std::move(dots));
         typename rows_type::taken_type taken;
-        for (const T& x : forgotten) taken.add_taken(this->state_.store.take(x));
+        for (const T& x : forgotten)
+            taken.add_taken(this->state_.store(), this->state_.store().take(x));
         if (auto* const log = this->log()) log->keep(std::move(taken));
         return delta;
     }
 
     [[nodiscard]] bool contains(const T& x) const {
-        const auto* const marks = this->state_.store.find(x);
+        const auto* const marks = this->state_.store().find(x);
         return marks != nullptr && is_in(*marks);
     }
 
     /// Returns the elements, sorted.
     [[nodiscard]] std::vector<T> elements() const {
         std::vector<T> all;
-        for (const auto& e : this->state_.store.entries()) {
+        for (const auto& e : this->state_.store().entries()) {
             if (is_in(e->second)) all.push_back(e->first);
         }
         return all;
@@ -153,12 +154,12 @@ private:
         prepare(marked, taken, dots, x, *event, is_added);
         delta.state_.context.insert_all(std::move(dots));
         auto mark = marked.entries().front()->second;
-        typename rows_type::new_place own(this->state_.store, x);
+        typename rows_type::new_place own(this->state_.store(), x);
         own.prepare(delta.state_.context, mark);
         if (auto* const log = this->log()) log->keep(std::move(taken));
         own.store() = std::move(mark);
         this->know(*event);
-        delta.state_.store = std::move(marked);
+        delta.state_.store() = std::move(marked);
         return delta;
     }
 
@@ -167,7 +168,7 @@ private:
     void prepare(rows_type& marked, typename rows_type::taken_type& taken,
                  std::vector<causality::dot<Replica>>& dots, const T& x,
                  const causality::dot<Replica>& event, bool is_added) const {
-        if (const auto* const marks = this->state_.store.find(x)) {
+        if (const auto* const marks = this->state_.store().find(x)) {
             marks->for_each_dot([&](const auto& d) { dots.push_back(d); });
             if (this->log() != nullptr) taken.add(x, *marks);
         }
@@ -180,7 +181,7 @@ private:
     void commit(rows_type&& marked, typename rows_type::taken_type&& taken,
                 const causality::dot_range<Replica>& events) {
         if (auto* const log = this->log()) log->keep(std::move(taken));
-        this->state_.store.replace(std::move(marked));
+        this->state_.store().replace(std::move(marked));
         this->know(events);
     }
 };

@@ -38,6 +38,27 @@ public:
         return mask;
     }
 
+    /// Removes what was seen from some slots of block `number`.
+    void remove_from(std::uint64_t number, block_mask& slots) const noexcept {
+        if (number < first_gap() || !cloud_.empty()) {
+            slots = slots & ~block(number);
+        } else if (number == first_gap()) {
+            slots.reset_before(static_cast<std::size_t>(contiguous_ % block_dots));
+        }
+    }
+
+    [[nodiscard]] bool is_nothing() const noexcept { return contiguous_ == 0 && cloud_.empty(); }
+
+    /// Whether all counters from `first` to `last` were seen.
+    [[nodiscard]] bool includes(std::uint64_t first, std::uint64_t last) const noexcept {
+        if (last <= contiguous_) return true;
+        const auto range = first_from(last);
+        return range != cloud_.end() && range->first <= first;
+    }
+
+    /// The first block of which a slot was not seen.
+    [[nodiscard]] std::uint64_t first_gap() const noexcept { return contiguous_ / block_dots; }
+
     /// The first block from `number` on of which any slot was seen, or no_block. Complexity: logarithmic in the
     /// ranges beyond the contiguous ones.
     [[nodiscard]] std::uint64_t next_block(std::uint64_t number) const noexcept {

@@ -8,10 +8,13 @@
 #include <cstddef>
 #include <iterator>
 #include <optional>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/crdt/count_leading.hpp>
+#include <coterie/crdt/detail/copy_on_write.hpp>
 
 namespace coterie::inline v0::crdt::detail {
 
@@ -20,7 +23,9 @@ template <class T>
 class boxed {
 public:
     boxed() = default;
-    explicit boxed(T&& x) : at_(new T(std::move(x))) {}
+    template <class... Args>
+    explicit boxed(std::in_place_t /*tag*/, Args&&... args)
+        : at_(new T(std::forward<Args>(args)...)) {}
     boxed(const boxed& other) : at_(other.has_value() ? new T(*other) : nullptr) {}
     boxed(boxed&& other) noexcept : at_(std::exchange(other.at_, nullptr)) {}
     boxed& operator=(const boxed& other) { return *this = boxed(other); }
@@ -44,11 +49,16 @@ private:
     T* at_ = nullptr;
 };
 
+template <class T>
+inline constexpr bool is_boxed = false;
+template <class T>
+inline constexpr bool is_boxed<boxed<T>> = true;
+
 /// std::erase_if of a vector, as one function and not as ten: the stores are compiled for many types.
-template <class Row, class Predicate>
-void erase_rows(std::vector<Row>& rows, Predicate&& is_out) {
-    Row* kept = rows.data();
-    for (Row& x : rows) {
+template <class Rows, class Predicate>
+void erase_rows(Rows& rows, Predicate&& is_out) {
+    auto* kept = rows.data();
+    for (auto& x : rows) {
         if (is_out(x)) continue;
         if (kept != &x) *kept = std::move(x);
         ++kept;
@@ -75,7 +85,7 @@ public:
     using value_type = Row;
 
     [[nodiscard]] std::size_t size() const noexcept {
-        return more_.has_value() ? more_->size : first_.size();
+        return more_.has_value() ? more_.read().size : first_.size();
     }
     [[nodiscard]] bool empty() const noexcept { return first_.empty(); }
     /// The first row. Requires: there is one.
@@ -126,7 +136,7 @@ public:
             more().chunks.push_back(std::move(next));
         }
         chunk_at(chunks() - 1).push_back(std::move(x));
-        if (more_.has_value()) more_->size += 1;
+        if (more_.has_value()) more_.edit().size += 1;
     }
     /// Makes room for so many rows to be appended, or for the first chunk of them.
     void reserve(std::size_t size) {
@@ -141,7 +151,7 @@ public:
         chunk& c = chunk_at(at.chunk);
         std::optional<Row> taken(std::move(c[at.row]));
         c.erase(c.begin() + static_cast<std::ptrdiff_t>(at.row));
-        if (more_.has_value()) more_->size -= 1;
+        if (more_.has_value()) more_.edit().size -= 1;
         if (c.empty()) release(at.chunk);
         return taken;
     }
@@ -160,8 +170,8 @@ public:
             left += chunk_at(i).size();
         }
         if (more_.has_value()) {
-            more_->size = left;
-            erase_rows(more_->chunks, [](const chunk& c) { return c.empty(); });
+            more_.edit().size = left;
+            erase_rows(more_.edit().chunks, [](const chunk& c) { return c.empty(); });
         }
         if (first_.empty()) release(0);
     }
@@ -199,6 +209,16 @@ public:
         }
     }
 
+    /// Calls `f(row)` for the rows in order, while it returns true.
+    template <class F>
+    void for_each_while(F&& f) const {
+        for (std::size_t i = 0; i < chunks(); ++i) {
+            for (const Row& x : chunk_at(i)) {
+                if (!f(x)) return;
+            }
+        }
+    }
+
     /// Calls `f(row, other row)` for all rows, in order, with what `other` has for the key, or null.
     /// Complexity: a search for each row, or linear in both.
     template <class F>
@@ -212,6 +232,14 @@ public:
             while (at != other.end() && KeyOf()(*at) < KeyOf()(x)) ++at;
             f(x, at != other.end() && KeyOf()(*at) == KeyOf()(x) ? &*at : nullptr);
         }
+    }
+
+    /// Returns equal rows that share all chunks but the first with these, until either changes.
+    [[nodiscard]] sorted_rows share() const {
+        sorted_rows same;
+        same.first_ = first_;
+        if (more_.has_value()) same.more_ = more_.share();
+        return same;
     }
 
     void clear() noexcept {
@@ -229,7 +257,9 @@ public:
     }
 
 private:
-    using chunk = std::vector<Row>;
+    /// A boxed row does not move with its chunk, so the one row of a delta can be inline.
+    using chunk =
+        std::conditional_t<is_boxed<Row>, coterie::detail::small_vector<Row, 1>, std::vector<Row>>;
     static constexpr std::size_t most_in_chunk = 128;
 
     struct place {
@@ -244,15 +274,20 @@ private:
     };
 
     [[nodiscard]] std::size_t chunks() const noexcept {
-        return more_.has_value() ? more_->chunks.size() + 1 : 1;
+        return more_.has_value() ? more_.read().chunks.size() + 1 : 1;
     }
     [[nodiscard]] const chunk& chunk_at(std::size_t i) const {
-        return i == 0 ? first_ : more_->chunks[i - 1];
+        return i == 0 ? first_ : more_.read().chunks[i - 1];
     }
-    [[nodiscard]] chunk& chunk_at(std::size_t i) { return i == 0 ? first_ : more_->chunks[i - 1]; }
+    /// Shared chunks are copied before any row changes, also one of the first chunk.
+    [[nodiscard]] chunk& chunk_at(std::size_t i) {
+        if (!more_.has_value()) return first_;
+        tail& rest = more_.edit();
+        return i == 0 ? first_ : rest.chunks[i - 1];
+    }
     [[nodiscard]] tail& more() {
-        if (!more_.has_value()) more_ = boxed<tail>({{}, first_.size()});
-        return *more_;
+        if (!more_.has_value()) more_ = copy_on_write<tail>({{}, first_.size()});
+        return more_.edit();
     }
 
     /// Where a key is or belongs.
@@ -260,7 +295,7 @@ private:
     [[nodiscard]] place place_of(const Key& key) const {
         const std::size_t i =
             more_.has_value()
-                ? count_leading(more_->chunks,
+                ? count_leading(more_.read().chunks,
                                 [&key](const chunk& c) { return !(key < KeyOf()(c.front())); })
                 : 0;
         return {i, count_leading(chunk_at(i), [&key](const Row& x) { return KeyOf()(x) < key; })};
@@ -274,11 +309,13 @@ private:
     void insert_at(const place& at, Row&& x) {
         chunk& c = chunk_at(at.chunk);
         c.insert(c.begin() + static_cast<std::ptrdiff_t>(at.row), std::move(x));
-        if (more_.has_value()) more_->size += 1;
+        if (more_.has_value()) more_.edit().size += 1;
         if (c.size() <= most_in_chunk) return;
         std::vector<chunk>& after = more().chunks;
         const auto middle = c.begin() + static_cast<std::ptrdiff_t>(c.size() / 2);
-        chunk upper(std::make_move_iterator(middle), std::make_move_iterator(c.end()));
+        chunk upper;
+        upper.reserve(c.size() - c.size() / 2);
+        for (auto row = middle; row != c.end(); ++row) upper.push_back(std::move(*row));
         c.erase(middle, c.end());
         after.insert(after.begin() + static_cast<std::ptrdiff_t>(at.chunk), std::move(upper));
     }
@@ -290,10 +327,10 @@ private:
                 more_ = {};
                 return;
             }
-            first_ = std::move(more_->chunks.front());
+            first_ = std::move(more().chunks.front());
             i = 1;
         }
-        more_->chunks.erase(more_->chunks.begin() + static_cast<std::ptrdiff_t>(i) - 1);
+        more().chunks.erase(more().chunks.begin() + static_cast<std::ptrdiff_t>(i) - 1);
     }
 
     template <class Same>
@@ -320,8 +357,8 @@ private:
         *this = std::move(both);
     }
 
-    chunk first_;       // empty only where there is no row
-    boxed<tail> more_;  // none where there is no row
+    chunk first_;               // empty only where there is no row
+    copy_on_write<tail> more_;  // none where there is no row
 };
 
 // --- details ---------------------------------------------------------------------------------------

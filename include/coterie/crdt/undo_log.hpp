@@ -82,13 +82,13 @@ public:
         if (whole_.has_value()) state = std::move(*whole_);
         whole_.reset();
         join_run();
-        state.store.put_back(std::exchange(taken_, {}), events_);
+        state.store().put_back(std::exchange(taken_, {}), events_);
         state.context = state.context.without(std::exchange(events_, {}));
     }
 
     /// The delta of all that was done. Requires: no whole state is kept. Complexity: that of what was done.
     [[nodiscard]] state_type delta_of(state_type& state) {
-        return {state.store.select(events()), effects()};
+        return {state.store().select(events()), effects()};
     }
 
     /// The rows that were taken out.

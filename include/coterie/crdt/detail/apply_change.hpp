@@ -5,7 +5,6 @@
 // an undo log and other containers have a journal, so both take time proportional to the change. Counters, registers
 // and a user's own types are compared with a copy.
 
-#include <concepts>
 #include <expected>
 #include <utility>
 
@@ -15,10 +14,6 @@
 #include <coterie/crdt/lattice.hpp>
 
 namespace coterie::inline v0::crdt::detail {
-
-/// A value that keeps the changes of a function that failed. Any other value is restored.
-template <class Value>
-concept has_journal = std::derived_from<Value, journaled<Value>>;
 
 /// Restores a value from a copy, unless the change succeeded.
 template <class Value>
@@ -33,14 +28,11 @@ struct rollback {
     Value before;
 };
 
-/// Calls `f(value)`. Returns: the delta, or the error of f.
+/// Calls `f(value)`. Returns: the delta, or the error of f. A value with a journal then keeps what f has changed.
 template <delta_lattice Value, class F>
 std::expected<Value, crdt_errc> apply_change(Value& value, F& f) {
-    const auto call = [&]() -> std::expected<void, crdt_errc> {
-        const auto returned = call_change(f, value);
-        if (!returned.has_value()) return std::unexpected(returned.error());
-        if (returned->has_value()) value.merge(**returned);
-        return {};
+    const auto call = [&] {
+        return call_change(f, value, [&value](const Value& returned) { value.merge(returned); });
     };
     if constexpr (lendable<Value>) {
         lending<Value> work(value);
@@ -49,11 +41,11 @@ std::expected<Value, crdt_errc> apply_change(Value& value, F& f) {
         return delta;
     } else if constexpr (has_journal<Value>) {
         journaling<Value> work(value);
-        if (const auto done = call(); !done.has_value()) return std::unexpected(done.error());
+        if (const auto error = call()) return std::unexpected(*error);
         return work.finish();
     } else {
         rollback<Value> work(value);
-        if (const auto done = call(); !done.has_value()) return std::unexpected(done.error());
+        if (const auto error = call()) return std::unexpected(*error);
         // A replica only grows, so what f took away comes back.
         if (!(work.before <= value)) value.merge(work.before);
         Value delta = value.delta_since(work.before);

@@ -19,10 +19,6 @@ template <class Result>
 concept is_optional_error =
     !std::is_void_v<Result> && std::convertible_to<Result, std::optional<crdt_errc>>;
 
-/// The error that the function returned, or else the value that it returned, if any.
-template <class Value>
-using change_result = std::expected<std::optional<Value>, crdt_errc>;
-
 template <class Result>
 inline constexpr bool is_expected = false;
 template <class T, class Error>
@@ -33,9 +29,9 @@ template <class F, class Result, class Value>
 concept takes_a_copy = requires { static_cast<Result (F::*)(Value) const>(&F::operator()); } ||
                        requires { static_cast<Result (F::*)(Value)>(&F::operator()); };
 
-/// Calls `f(value)`.
-template <class Value, class F>
-change_result<Value> call_change(F& f, Value& value) {
+/// Calls `f(value)`, and `take(returned)` if f returns a value. Returns: the error that f returned.
+template <class Value, class F, class Take>
+std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
     using result = std::invoke_result_t<F&, Value&>;
     using plain = std::remove_cvref_t<result>;
     constexpr bool returns_value = std::convertible_to<result, std::expected<Value, crdt_errc>>;
@@ -43,18 +39,17 @@ change_result<Value> call_change(F& f, Value& value) {
                   "the function of an update changes a copy of the value: take it by reference");
     if constexpr (returns_value) {
         std::expected<Value, crdt_errc> returned = f(value);
-        if (!returned.has_value()) return std::unexpected(returned.error());
-        return std::optional<Value>(std::move(*returned));
+        if (!returned.has_value()) return returned.error();
+        take(std::move(*returned));
+        return {};
     } else if constexpr (is_expected<plain>) {
         static_assert(std::same_as<typename plain::error_type, crdt_errc>,
                       "the function of an update reports a failure as a crdt_errc");
         const plain returned = f(value);
-        if (!returned.has_value()) return std::unexpected(returned.error());
+        if (!returned.has_value()) return returned.error();
         return {};
     } else if constexpr (is_optional_error<result>) {
-        const std::optional<crdt_errc> error = f(value);
-        if (error.has_value()) return std::unexpected(*error);
-        return {};
+        return f(value);
     } else {
         (void)f(value);
         return {};

@@ -11,6 +11,7 @@
 // Both old layouts begin with a varint, and 80 00 is no varint. So no old bytes begin like new ones, and the old
 // releases refuse new bytes. For the library's own headers.
 
+#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <utility>
@@ -33,7 +34,8 @@ count_share<Counter> decode_counts(reader& r) {
 template <shareable Counter>
 void decode_carried(reader& r, count_share<Counter>& share) {
     auto counter = codec<Counter>::decode(r);
-    if (counter.has_value() && r.count_memory(1, sizeof(Counter))) share.carry(*std::move(counter));
+    if (counter.has_value() && r.count_memory(1, sizeof(Counter) + sizeof(std::size_t)))
+        share.carry(*std::move(counter));
 }
 
 /// Reads what 6e15778 or ec43dc4 wrote under a dot of `updater`.
@@ -43,9 +45,9 @@ count_share<Counter> decode_old_share(reader& r, const typename Counter::replica
     if (search::layout(r) == wire_release::commit_ec43dc4) return decode_counts<Counter>(r);
     count_share<Counter> share;
     decode_carried(r, share);
-    if (share.carried.empty()) return share;
+    if (!share.carried.has_value()) return share;
     // An update nearly always counts something under the name of its replica.
-    const auto sides = counter_access::tables(share.carried.front());
+    const auto sides = counter_access::tables(share.carried.read());
     if (sides.front()->at(updater) == 0 && sides.back()->at(updater) == 0) search::mark_unlikely(r);
     return share;
 }
@@ -89,14 +91,14 @@ struct coterie::codec<coterie::crdt::detail::count_share<Counter>> {
 
     static void encode(writer& w, const share& s) {
         for (const std::uint64_t n : s.counts) w.varint(n);
-        w.boolean(!s.carried.empty());
-        for (const Counter& counter : s.carried) encode_to(w, counter);
+        w.boolean(s.carried.has_value());
+        if (s.carried.has_value()) encode_to(w, s.carried.read());
     }
     static std::expected<share, decode_error> decode(reader& r) {
         share s = crdt::detail::decode_counts<Counter>(r);
         if (r.boolean()) {
             crdt::detail::decode_carried(r, s);
-            if (s.carried.empty()) r.fail(decode_errc::invalid_value);
+            if (!s.carried.has_value()) r.fail(decode_errc::invalid_value);
         }
         return r.result(std::move(s));
     }

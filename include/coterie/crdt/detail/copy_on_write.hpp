@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// A value on the heap that several owners read, until one of them changes it. It lets or_map::find return a large
+// value without a copy. For the library's own headers.
+
+#include <cstddef>
+#include <utility>
+
+#include <coterie/core/detail/platform.hpp>
+
+#if !defined(__GNUC__) && !defined(__clang__)
+#include <atomic>
+#endif
+
+namespace coterie::inline v0::crdt::detail {
+
+/// A reference count. It takes the compiler's builtins, since <atomic> costs more to compile than a CRDT may.
+class owner_count {
+public:
+#if defined(__GNUC__) || defined(__clang__)
+    void add() noexcept { __atomic_fetch_add(&n_, 1, __ATOMIC_RELAXED); }
+    [[nodiscard]] bool remove_last() noexcept {
+        return __atomic_sub_fetch(&n_, 1, __ATOMIC_ACQ_REL) == 0;
+    }
+    [[nodiscard]] bool is_one() const noexcept {
+        return __atomic_load_n(&n_, __ATOMIC_ACQUIRE) == 1;
+    }
+
+private:
+    std::size_t n_ = 1;
+#else
+    void add() noexcept { ++n_; }
+    [[nodiscard]] bool remove_last() noexcept { return --n_ == 0; }
+    [[nodiscard]] bool is_one() const noexcept { return n_ == 1; }
+
+private:
+    std::atomic<std::size_t> n_ = 1;
+#endif
+};
+
+/// A value, or none. A regular type.
+///
+/// Only `share` makes a second owner; a copy has a value of its own, so that no later change pays for it. Thread
+/// safety: that of a value. Owners that share one may be used by different threads.
+template <class T>
+class copy_on_write {
+public:
+    copy_on_write() = default;
+    explicit copy_on_write(T&& x) : node_(new node{std::move(x), {}}) {}
+    copy_on_write(const copy_on_write& other)
+        : node_(other.has_value() ? new node{other.node_->value, {}} : nullptr) {}
+    copy_on_write(copy_on_write&& other) noexcept : node_(std::exchange(other.node_, nullptr)) {}
+    copy_on_write& operator=(const copy_on_write& other) {
+        if (this != &other) *this = copy_on_write(other);
+        return *this;
+    }
+    /// One that is moved to itself has none, as a vector.
+    copy_on_write& operator=(copy_on_write&& other) noexcept {
+        release(std::exchange(node_, nullptr));
+        node_ = std::exchange(other.node_, nullptr);
+        return *this;
+    }
+    ~copy_on_write() { release(node_); }
+
+    [[nodiscard]] bool has_value() const noexcept { return node_ != nullptr; }
+
+    /// Returns another owner of the value. Requires: has_value().
+    [[nodiscard]] copy_on_write share() const noexcept {
+        node_->owners.add();
+        copy_on_write other;
+        other.node_ = node_;
+        return other;
+    }
+
+    /// Requires: has_value().
+    [[nodiscard]] const T& read() const noexcept { return node_->value; }
+
+    /// Returns the value to be changed, after a copy if it has another owner. Requires: has_value().
+    [[nodiscard]] T& edit() {
+        if (!node_->owners.is_one()) *this = copy_on_write(*this);
+        return node_->value;
+    }
+
+    friend bool operator==(const copy_on_write& a, const copy_on_write& b) {
+        return a.node_ == b.node_ || (a.has_value() && b.has_value() && a.read() == b.read());
+    }
+
+private:
+    struct node {
+        T value;
+        owner_count owners;
+    };
+
+    static void release(node* n) noexcept {
+        if (n != nullptr && n->owners.remove_last()) destroy(n);
+    }
+    // Where it is inlined, g++ 12 warns of a use after free by the next owner.
+    [[gnu::noinline]] static void destroy(node* n) noexcept { delete n; }
+
+    node* node_ = nullptr;
+};
+
+}  // namespace coterie::inline v0::crdt::detail
