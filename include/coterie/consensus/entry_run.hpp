@@ -7,6 +7,7 @@
 // begins, where an entry has no command, and where the members change.
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/number_cursor.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -42,6 +44,14 @@ struct entry_mark {
     friend bool operator==(const entry_mark&, const entry_mark&) = default;
 };
 
+namespace detail {
+
+/// A command of a few words. The code that copies or encodes it is short enough to be inlined whole.
+template <class Command>
+concept plain_command = std::is_trivially_copyable_v<Command> && sizeof(Command) <= 64;
+
+}  // namespace detail
+
 /// Entries of a log with consecutive indexes. A regular type.
 ///
 /// Thread safety: none.
@@ -57,9 +67,10 @@ public:
 
     /// Returns the term of an entry. Requires: first() <= index < next(). Complexity: constant for the last term,
     /// logarithmic in the marks for others.
-    [[nodiscard]] std::uint64_t term_at(std::uint64_t index) const noexcept {
-        if (marks_.empty() || marks_.back().index <= index) return last_term();
-        const std::size_t after = marks_until(index);
+    [[nodiscard, gnu::always_inline]] std::uint64_t term_at(std::uint64_t index) const noexcept {
+        if (marks_.empty()) return term_;
+        if (marks_.back().index <= index) return marks_.back().term;
+        const std::size_t after = search_marks(index);
         return after == 0 ? term_ : marks_[after - 1].term;
     }
     /// Returns what an entry holds. Requires and complexity: as for term_at.
@@ -86,12 +97,9 @@ public:
     [[nodiscard]] const std::vector<entry_mark>& marks() const noexcept { return marks_; }
 
     /// Returns the number of marks at or before an index.
-    [[nodiscard]] std::size_t marks_until(std::uint64_t index) const noexcept {
+    [[nodiscard, gnu::always_inline]] std::size_t marks_until(std::uint64_t index) const noexcept {
         if (marks_.empty() || marks_.back().index <= index) return marks_.size();
-        const auto after =
-            std::upper_bound(marks_.begin(), marks_.end(), index,
-                             [](std::uint64_t i, const entry_mark& m) { return i < m.index; });
-        return static_cast<std::size_t>(after - marks_.begin());
+        return search_marks(index);
     }
     /// Returns the bytes of memory that the run holds.
     [[nodiscard]] std::size_t memory() const noexcept {
@@ -99,22 +107,22 @@ public:
     }
 
     /// Empties the run. The next entry gets this index.
-    void begin_at(std::uint64_t first) noexcept {
+    [[gnu::always_inline]] void begin_at(std::uint64_t first) noexcept {
         first_ = first;
         commands_.clear();
-        marks_.clear();
+        if (!marks_.empty()) clear_marks();
     }
     /// Adds a command. Requires: `term` is not below that of the last entry.
     void push(std::uint64_t term, Command command) {
         if (empty()) term_ = term;
-        if (term != last_term()) marks_.push_back({.index = next(), .term = term});
+        if (term != last_term()) begin_term(term);
         commands_.push_back(std::move(command));
     }
     /// Adds commands of one term. Requires: there is at least one; `term` as for push.
     void push_all(std::uint64_t term, std::span<const Command> commands) {
         if (empty()) term_ = term;
-        if (term != last_term()) marks_.push_back({.index = next(), .term = term});
-        commands_.insert(commands_.end(), commands.begin(), commands.end());
+        if (term != last_term()) begin_term(term);
+        add_commands(commands);
     }
     /// Adds an entry without a command. Requires: as for push.
     void push_nothing(std::uint64_t term) {
@@ -128,7 +136,8 @@ public:
     }
     /// Adds the entries from `begin` to before `end` of another run.
     /// Requires: it has them; `begin` is next(), or this run is empty.
-    void append(const entry_run& from, std::uint64_t begin, std::uint64_t end);
+    [[gnu::always_inline]] inline void append(const entry_run& from, std::uint64_t begin,
+                                              std::uint64_t end);
     /// Removes all entries from this index on.
     void truncate(std::uint64_t next) noexcept;
     /// Removes all entries before this index. Requires: index <= next(). Complexity: linear in what stays.
@@ -139,7 +148,30 @@ public:
 private:
     friend codec<entry_run>;
 
-    void append_marks(const entry_run& from, std::uint64_t begin, std::uint64_t end);
+    // Marks are rare. Their code stays out of line, so that the functions for plain commands are small.
+    [[gnu::noinline]] void append_marks(const entry_run& from, std::uint64_t begin,
+                                        std::uint64_t end);
+    [[gnu::noinline]] void begin_term(std::uint64_t term) {
+        marks_.push_back({.index = next(), .term = term});
+    }
+    [[gnu::noinline]] void clear_marks() noexcept { marks_.clear(); }
+    [[nodiscard, gnu::noinline]] std::size_t search_marks(std::uint64_t index) const noexcept {
+        const auto after =
+            std::upper_bound(marks_.begin(), marks_.end(), index,
+                             [](std::uint64_t i, const entry_mark& m) { return i < m.index; });
+        return static_cast<std::size_t>(after - marks_.begin());
+    }
+
+    // One command that fits takes a store, where `insert` takes fifty instructions and a call of memmove.
+    [[gnu::flatten]] void add_commands(std::span<const Command> commands) {
+        if constexpr (detail::plain_command<Command>)
+            if (commands.size() == 1 && commands_.size() != commands_.capacity())
+                return commands_.push_back(commands.front());
+        insert_commands(commands);
+    }
+    [[gnu::noinline]] void insert_commands(std::span<const Command> commands) {
+        commands_.insert(commands_.end(), commands.begin(), commands.end());
+    }
 
     [[nodiscard]] std::uint64_t last_term() const noexcept {
         return marks_.empty() ? term_ : marks_.back().term;
@@ -161,24 +193,22 @@ private:
 template <class Command>
 void entry_run<Command>::append(const entry_run& from, std::uint64_t begin, std::uint64_t end) {
     if (begin == end) return;
-    const std::uint64_t term = from.term_at(begin);
-    if (empty()) {
-        first_ = begin;
-        term_ = term;
-    }
+    if (empty()) first_ = begin;
     COTERIE_ASSERT(begin == next() && begin >= from.first_ && end <= from.next());
-    const bool has_marks = !from.marks_.empty() && from.marks_.back().index >= begin;
-    if (has_marks)
+    if (!from.marks_.empty() && from.marks_.back().index >= begin)
         append_marks(from, begin, end);
-    else if (term != last_term())
-        marks_.push_back({.index = begin, .term = term});
-    const Command* const first = from.commands_.data() + (begin - from.first_);
-    commands_.insert(commands_.end(), first, first + (end - begin));
+    else if (empty())
+        term_ = from.last_term();
+    else if (from.last_term() != last_term())
+        begin_term(from.last_term());
+    add_commands(
+        {from.commands_.data() + (begin - from.first_), static_cast<std::size_t>(end - begin)});
 }
 
 template <class Command>
 void entry_run<Command>::append_marks(const entry_run& from, std::uint64_t begin,
                                       std::uint64_t end) {
+    if (empty()) term_ = from.term_at(begin);
     std::size_t next = from.marks_until(begin - 1);
     if (from.marks_[next].index != begin && from.term_at(begin) != last_term())
         marks_.push_back({.index = begin, .term = from.term_at(begin)});
@@ -223,28 +253,11 @@ struct coterie::codec<coterie::consensus::entry_run<Command>> {
     using kind = coterie::consensus::entry_kind;
 
     static void encode(writer& w, const run& x) {
-        if (x.empty()) return w.varint(0);
-        detail::number_run<40> head;
-        for (const std::uint64_t number :
-             {std::uint64_t{x.size()}, x.first_, x.term_, std::uint64_t{x.marks_.size()}})
-            head.varint(number);
+        std::array<std::byte, max_head> buffer;
+        consensus::detail::write_cursor head(buffer.data());
+        encode_head(head, x);
         w.raw(head.bytes());
-        std::uint64_t at = x.first_;
-        std::uint64_t term = x.term_;
-        for (const auto& m : x.marks_) {
-            w.varint(m.index - at);
-            w.varint(m.term - term);
-            w.fixed(static_cast<std::uint8_t>(m.kind));
-            if (m.kind == kind::members)
-                codec<coterie::consensus::configuration>::encode(w, m.members);
-            at = m.index;
-            term = m.term;
-        }
-        if (x.marks_.empty()) {
-            for (const Command& c : x.commands_) detail::encode_element<Command>(w, c);
-        } else {
-            encode_marked(w, x);
-        }
+        encode_body(w, x);
     }
 
     static std::expected<run, decode_error> decode(reader& r) {
@@ -256,21 +269,17 @@ struct coterie::codec<coterie::consensus::entry_run<Command>> {
     /// Reads into a run that is used again: it keeps its memory.
     static void decode_into(reader& r, run& x) {
         x.begin_at(1);
-        const std::size_t size = r.count();
-        if (!r.ok() || size == 0) return;
-        x.first_ = r.varint();
-        x.term_ = r.varint();
-        constexpr std::uint64_t most = coterie::consensus::max_index;
-        if (x.first_ == 0 || x.first_ > most - size || x.term_ == 0 || x.term_ > most)
-            (void)r.fail(decode_errc::out_of_range);
-        decode_marks(r, x, size);
-        if (!r.ok()) return;
+        consensus::detail::read_cursor in(r);
+        decode_commands(r, x, decode_head(in, x));
+    }
+
+private:
+    [[gnu::noinline]] static void decode_commands(reader& r, run& x, std::size_t size) {
         if (x.commands_.capacity() < size) x.commands_.reserve(r.reservable(size, sizeof(Command)));
-        std::size_t mark = 0;
+        auto mark = x.marks_.cbegin();
         for (std::size_t i = 0; i < size; ++i) {
-            if (mark < x.marks_.size() && x.marks_[mark].index == x.first_ + i) {
-                ++mark;
-                if (x.marks_[mark - 1].kind != kind::command) {
+            if (mark != x.marks_.cend() && mark->index == x.first_ + i) {
+                if ((mark++)->kind != kind::command) {
                     x.commands_.emplace_back();
                     continue;
                 }
@@ -285,8 +294,42 @@ struct coterie::codec<coterie::consensus::entry_run<Command>> {
         }
     }
 
-private:
-    static void encode_marked(writer& w, const run& x) {
+    // A message appends its own numbers and those of its run to the writer in one step.
+    template <class>
+    friend struct coterie::codec;
+    static constexpr std::size_t max_head = 40;
+
+    [[gnu::always_inline]] static void encode_head(consensus::detail::write_cursor& head,
+                                                   const run& x) noexcept {
+        head.varint(x.size());
+        if (x.empty()) return;
+        head.varint(x.first_);
+        head.varint(x.term_);
+        head.varint(x.marks_.size());
+    }
+    static void encode_body(writer& w, const run& x) {
+        if (!x.marks_.empty()) return encode_marked(w, x);
+        if constexpr (consensus::detail::plain_command<Command>)
+            encode_plain(w, x);
+        else
+            for (const Command& c : x.commands_) detail::encode_element<Command>(w, c);
+    }
+    // Once the writer is inlined, a field of a fixed size takes a store and no call of memmove.
+    [[gnu::flatten, gnu::noinline]] static void encode_plain(writer& w, const run& x) {
+        for (const Command& c : x.commands_) detail::encode_element<Command>(w, c);
+    }
+    [[gnu::noinline]] static void encode_marked(writer& w, const run& x) {
+        std::uint64_t at = x.first_;
+        std::uint64_t term = x.term_;
+        for (const auto& m : x.marks_) {
+            w.varint(m.index - at);
+            w.varint(m.term - term);
+            w.fixed(static_cast<std::uint8_t>(m.kind));
+            if (m.kind == kind::members)
+                codec<coterie::consensus::configuration>::encode(w, m.members);
+            at = m.index;
+            term = m.term;
+        }
         std::size_t mark = 0;
         for (std::size_t i = 0; i < x.commands_.size(); ++i) {
             const bool is_marked = mark < x.marks_.size() && x.marks_[mark].index == x.first_ + i;
@@ -294,10 +337,29 @@ private:
                 detail::encode_element<Command>(w, x.commands_[i]);
         }
     }
+    // Reads all but the commands, and finishes the cursor. Requires: the run is empty.
+    // Returns: the number of entries; 0 after an error.
+    [[gnu::always_inline]] static std::size_t decode_head(consensus::detail::read_cursor& in,
+                                                          run& x) {
+        const std::size_t size = in.count(1);
+        if (size == 0) {
+            in.finish();
+            return 0;
+        }
+        x.first_ = in.varint();
+        x.term_ = in.varint();
+        constexpr std::uint64_t most = coterie::consensus::max_index;
+        if (x.first_ == 0 || x.first_ > most - size || x.term_ == 0 || x.term_ > most)
+            in.fail(decode_errc::out_of_range);
+        const std::size_t marks = in.count(3);
+        reader& r = in.finish();
+        if (marks > 0) decode_marks(r, x, size, marks);
+        return r.ok() ? size : 0;
+    }
     // Each in order, within the run, and needed.
-    static void decode_marks(reader& r, run& x, std::size_t size) {
-        const std::size_t count = r.count(3);
-        if (count > 0) x.marks_.reserve(r.reservable(count, sizeof(x.marks_[0])));
+    [[gnu::noinline]] static void decode_marks(reader& r, run& x, std::size_t size,
+                                               std::size_t count) {
+        x.marks_.reserve(r.reservable(count, sizeof(x.marks_[0])));
         std::uint64_t at = x.first_;
         std::uint64_t term = x.term_;
         for (std::size_t i = 0; i < count && r.ok(); ++i) {
