@@ -84,11 +84,14 @@ public:
 
 private:
     [[nodiscard]] bool is_election_quorum(quorum::node_set nodes) const;
+    [[nodiscard]] std::uint64_t committed_by_any(std::span<const std::uint64_t> acknowledged) const;
     [[nodiscard]] quorum::expression majorities() const;
 
     quorum::node_set incoming_;
     quorum::node_set outgoing_;
     quorum::node_set absent_;  // Their disks are being replaced.
+    // The number of names if all are voters of one majority, whose median needs no copy; or else 0.
+    std::size_t plain_voters_ = 0;
     std::vector<std::string> names_;
     std::optional<detail::flexible_quorums> rules_;
 };
@@ -194,7 +197,11 @@ inline std::expected<quorum_config, configuration_errc> quorum_config::of(
     made.outgoing_ = detail::places(detail::heard_among(c, c.outgoing), names);
     for (const member_disk& disk : c.disks)
         if (disk.number == 0) made.absent_ = made.absent_ | detail::places({disk.node}, names);
-    if (!detail::has_rule(c)) return made;
+    if (!detail::has_rule(c)) {
+        if ((made.outgoing_ | made.absent_).empty() && made.incoming_.size() == names.size())
+            made.plain_voters_ = names.size();
+        return made;
+    }
     const auto rules = detail::read_rules(c);
     if (!rules.has_value()) return std::unexpected(rules.error());
     made.rules_ = {rules->elections.over(made.names_), rules->commits.over(made.names_)};
@@ -221,6 +228,15 @@ inline vote_result quorum_config::votes(quorum::node_set granted, quorum::node_s
 
 inline std::uint64_t quorum_config::committed(std::span<const std::uint64_t> acknowledged) const {
     COTERIE_ASSERT(acknowledged.size() >= names_.size());
+    const std::uint64_t* const x = acknowledged.data();
+    if (plain_voters_ == 3) return detail::median(x[0], x[1], x[2]);
+    if (plain_voters_ == 5) return detail::median(x[0], x[1], x[2], x[3], x[4]);
+    if (plain_voters_ == 7) return detail::median(x[0], x[1], x[2], x[3], x[4], x[5], x[6]);
+    return committed_by_any(acknowledged);
+}
+
+inline std::uint64_t quorum_config::committed_by_any(
+    std::span<const std::uint64_t> acknowledged) const {
     std::array<std::uint64_t, max_members> present;
     if (!absent_.empty()) {
         for (const unsigned node : voters())
