@@ -29,21 +29,27 @@ struct raft_output {
         return messages.empty() && records.empty() && events.empty() && !snapshot.has_value();
     }
     /// Empties the output.
-    void clear() noexcept {
-        for (auto& r : records) limit(r.record.entries);
-        for (auto& m : messages) limit(m.message.entries);
-        records.clear();
-        snapshot.reset();
-        messages.clear();
+    [[gnu::always_inline]] void clear() noexcept {
+        if (!records.empty()) {
+            for (auto& r : records) limit(r.record.entries);
+            records.clear();
+        }
+        if (!messages.empty()) {
+            for (auto& m : messages) limit(m.message.entries);
+            messages.clear();
+        }
+        if (snapshot.has_value()) drop_snapshot();
         events.clear();
     }
 
 private:
     // What a peer has made large once does not stay.
-    static void limit(entry_run<Command>& run) noexcept {
+    [[gnu::always_inline]] static void limit(entry_run<Command>& run) noexcept {
         constexpr std::size_t most = std::size_t{256} << 10;
-        if (run.memory() > most) run = {};
+        if (run.memory() > most) release(run);
     }
+    [[gnu::noinline, gnu::cold]] static void release(entry_run<Command>& run) noexcept { run = {}; }
+    [[gnu::noinline, gnu::cold]] void drop_snapshot() noexcept { snapshot.reset(); }
 };
 
 }  // namespace coterie::inline v0::consensus

@@ -17,47 +17,55 @@ template <class T>
 class reused_list {
 public:
     reused_list() = default;
-    reused_list(const reused_list&) = default;
+    reused_list(const reused_list& other) : all_(other.all_), end_(all_.data() + other.size()) {}
     reused_list(reused_list&& other) noexcept
-        : all_(std::move(other.all_)), size_(std::exchange(other.size_, 0)) {}
-    reused_list& operator=(const reused_list&) = default;
+        : all_(std::move(other.all_)), end_(std::exchange(other.end_, nullptr)) {}
+    reused_list& operator=(const reused_list& other) {
+        if (this != &other) *this = reused_list(other);
+        return *this;
+    }
     reused_list& operator=(reused_list&& other) noexcept {
-        all_ = std::move(other.all_);
-        size_ = std::exchange(other.size_, 0);
+        all_ = std::exchange(other.all_, {});
+        end_ = std::exchange(other.end_, nullptr);
         return *this;
     }
     ~reused_list() = default;
 
     /// The functions of a vector.
     [[nodiscard]] T* begin() noexcept { return all_.data(); }
-    [[nodiscard]] T* end() noexcept { return all_.data() + size_; }
+    [[nodiscard]] T* end() noexcept { return end_; }
     [[nodiscard]] const T* begin() const noexcept { return all_.data(); }
-    [[nodiscard]] const T* end() const noexcept { return all_.data() + size_; }
-    [[nodiscard]] std::size_t size() const noexcept { return size_; }
-    [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
+    [[nodiscard]] const T* end() const noexcept { return end_; }
+    [[nodiscard]] std::size_t size() const noexcept {
+        return static_cast<std::size_t>(end_ - all_.data());
+    }
+    [[nodiscard]] bool empty() const noexcept { return end_ == all_.data(); }
     [[nodiscard]] T& operator[](std::size_t i) noexcept { return all_[i]; }
     [[nodiscard]] const T& operator[](std::size_t i) const noexcept { return all_[i]; }
     [[nodiscard]] T& front() noexcept { return all_[0]; }
     [[nodiscard]] const T& front() const noexcept { return all_[0]; }
-    [[nodiscard]] T& back() noexcept { return all_[size_ - 1]; }
-    [[nodiscard]] const T& back() const noexcept { return all_[size_ - 1]; }
+    [[nodiscard]] T& back() noexcept { return end_[-1]; }
+    [[nodiscard]] const T& back() const noexcept { return end_[-1]; }
 
     /// Adds an element and returns it. It may hold the value of an earlier element, which the caller must replace.
-    [[nodiscard]] T& add() {
-        if (size_ == all_.size()) all_.emplace_back();
-        return all_[size_++];
+    [[nodiscard, gnu::always_inline]] T& add() {
+        if (end_ == all_.data() + all_.size()) grow();
+        return *end_++;
     }
     /// Empties the list. After a burst it frees all but a few dozen elements.
     void clear() noexcept {
-        if (size_ > most_kept) all_.erase(all_.begin() + std::ptrdiff_t{most_kept}, all_.end());
-        size_ = 0;
+        if (end_ - all_.data() > most_kept) shrink();
+        end_ = all_.data();
     }
 
 private:
-    static constexpr std::size_t most_kept = 64;
+    static constexpr std::ptrdiff_t most_kept = 64;
+
+    [[gnu::noinline]] void grow() { end_ = &all_.emplace_back(); }
+    [[gnu::noinline]] void shrink() noexcept { all_.erase(all_.begin() + most_kept, all_.end()); }
 
     std::vector<T> all_;
-    std::size_t size_ = 0;
+    T* end_ = nullptr;  // The elements of `all_` from here on are spare.
 };
 
 }  // namespace coterie::inline v0::consensus
