@@ -5,6 +5,7 @@
 // raft_details.hpp (calls, roles, disk), raft_elections.hpp, raft_replication.hpp, raft_reads.hpp, raft_members.hpp,
 // raft_snapshots.hpp, raft_hibernation.hpp and detail/raft_cluster.hpp.
 
+#include <algorithm>
 #include <chrono>
 #include <concepts>
 #include <cstddef>
@@ -85,9 +86,9 @@ public:
     /// Returns the entries that this node keeps.
     [[nodiscard]] const entry_run<Command>& log() const noexcept { return log_; }
     /// Returns the term of an entry, or of the entry before the first one; 0 if it is not known.
-    [[nodiscard]] std::uint64_t term_of(std::uint64_t index) const noexcept {
-        if (index + 1 == log_.first()) return base_term_;
-        return index < log_.first() || index >= log_.next() ? 0 : log_.term_at(index);
+    [[nodiscard, gnu::always_inline]] std::uint64_t term_of(std::uint64_t index) const noexcept {
+        if (index - log_.first() < log_.size()) return log_.term_at(index);
+        return index + 1 == log_.first() ? base_term_ : 0;
     }
     /// Returns whether this node is silent until it is asked for something. See `hibernate_after`.
     [[nodiscard]] bool is_hibernating() const noexcept { return is_hibernating_; }
@@ -191,7 +192,7 @@ public:
     /// Tells Raft that the application has loaded `arrived_state()`, which is then deleted.
     void install_snapshot(steady_time now, output& out);
     /// Tells Raft that the application cannot load the received state. The leader will send one again.
-    void refuse_snapshot() noexcept { arriving_ = {}; }
+    [[gnu::noinline]] void refuse_snapshot() noexcept { arriving_ = {}; }
 
     /// The functions of `persistent_protocol`, `stream_protocol` and `peer_protocol`, and `run_on` of `host_traits`.
     void run_on(const host_traits& host);
@@ -262,9 +263,15 @@ private:
         bool is_installed = false;  // read from this node's disk
     };
 
+    // Inlining is set by hand on the path of a commit. Its functions are so short that calls would take a large part of
+    // their time, and at -O2 g++ inlines few of them.
+
     // Calls.
     [[nodiscard]] std::uint64_t last_index() const noexcept { return log_.next() - 1; }
-    [[nodiscard]] std::size_t find(std::string_view name) const noexcept;
+    [[nodiscard, gnu::always_inline]] std::uint64_t last_term() const noexcept {
+        return log_.empty() ? base_term_ : log_.term_at(last_index());
+    }
+    [[nodiscard, gnu::always_inline]] inline std::size_t find(std::string_view name) const noexcept;
     [[nodiscard]] static bool is_vote_request(const message& m) noexcept {
         return m.kind == raft_kind::pre_vote || m.kind == raft_kind::vote;
     }
@@ -275,20 +282,35 @@ private:
     [[nodiscard]] static bool is_introduction(const message& m) noexcept {
         return m.kind == raft_kind::heartbeat_answer && m.term == 0;
     }
-    void check_invariants() const noexcept;
+    [[gnu::always_inline]] inline void check_invariants() const noexcept;
+    [[nodiscard, gnu::always_inline]] inline std::size_t established_peer(
+        const std::string& from, const message& m) const noexcept;
+    [[nodiscard, gnu::always_inline]] inline bool follows(const std::string& node) const noexcept;
+    [[gnu::noinline]] result<void> receive_any(const std::string& from, const message& m,
+                                               steady_time now, output& out);
     result<std::size_t> check_sender(const std::string& from, const message& m, steady_time now,
                                      output& out);
     [[nodiscard]] result<void> check_message(const std::string& from, std::size_t peer,
                                              const message& m) const;
     result<void> take(const std::string& from, std::size_t peer, const message& m, steady_time now,
                       output& out);
+    void hear_follower(std::size_t peer, steady_time now) noexcept {
+        peers_[peer].heard_at = now;
+        peers_[peer].was_heard = true;
+    }
     result<void> take_outdated(const std::string& from, std::size_t peer, const message& m,
                                steady_time now, output& out);
     result<void> refuse(raft_errc why) noexcept {
         ++refused_messages_;
         return std::unexpected(why);
     }
-    message& send(const std::string& to, raft_kind kind, output& out, persist_token after = 0);
+    [[gnu::noinline]] message& send(const std::string& to, raft_kind kind, output& out,
+                                    persist_token after = 0) {
+        return send_inline(to, kind, out, after);
+    }
+    // `send` for the three messages that each commit takes.
+    [[gnu::always_inline]] inline message& send_inline(const std::string& to, raft_kind kind,
+                                                       output& out, persist_token after = 0);
     void tell(raft_event e, output& out, persist_token after = 0) {
         // A protocol that is built on this one looks by itself.
         if constexpr (requires { Event::looks_by_itself; })
@@ -302,21 +324,34 @@ private:
             out.events.emplace_back(Event(std::move(e)), after);
     }
 
+    // Builds the most frequent event in its place.
+    void tell_committed(std::uint64_t index, output& out) {
+        if constexpr (std::same_as<Event, raft_event>) {
+            raft_event& e = out.events.emplace_back().event;
+            e.what = raft_event::kind::committed;
+            e.index = index;
+        } else {
+            tell({.what = raft_event::kind::committed, .index = index}, out);
+        }
+    }
+
     void tick_leader(steady_time now, output& out);
 
     // The cluster.
     void save_identity(steady_time now, output& out);
     void draw_cluster_id(steady_time now, output& out);
-    [[nodiscard]] bool may_draw_cluster_id(std::uint64_t shared_index) const noexcept;
+    [[nodiscard, gnu::always_inline]] inline bool may_draw_cluster_id(
+        std::uint64_t shared_index) const noexcept;
     [[nodiscard]] bool is_own_cluster(const std::string& from, const message& m) const noexcept;
     void learn_identity(std::size_t peer, const message& m, steady_time now, output& out);
     void refuse_cluster(const std::string& from, const message& m, steady_time now, output& out);
-    bool has_reverted(const std::string& leader, const message& m, output& out);
+    [[gnu::always_inline]] inline bool has_reverted(const std::string& leader, const message& m,
+                                                    output& out);
     void introduce(const std::string& to, steady_time now, output& out);
 
     // The disk.
-    void add_write();
-    record& begin_record(output& out);
+    [[gnu::always_inline]] inline void add_write();
+    [[gnu::always_inline]] inline record& begin_record(output& out);
     void save_ballot(output& out);
     void save_entries(std::uint64_t begin, output& out);
     void cut(std::uint64_t next) noexcept;
@@ -327,7 +362,9 @@ private:
 
     // Roles.
     void follow(std::uint64_t term, const std::string& leader, steady_time now, output& out);
-    void hear_leader(const std::string& from, steady_time now, output& out);
+    [[gnu::always_inline]] inline void hear_leader(const std::string& from, steady_time now,
+                                                   output& out);
+    [[gnu::flatten]] void restart_timers(steady_time now) noexcept;
     void set_leader(const std::string& leader, output& out);
     void wait_for_leader(steady_time now);
     [[nodiscard]] bool has_promised(const std::string& candidate, steady_time now) const noexcept;
@@ -350,36 +387,47 @@ private:
     bool hand_over_to(std::size_t peer, output& out);
 
     // Replication.
-    result<std::size_t> check_commands(std::span<const Command> commands);
-    result<std::uint64_t> append_commands(std::span<const Command> commands, std::size_t bytes,
-                                          steady_time now, output& out);
+    [[gnu::always_inline]] inline result<std::size_t> check_commands(
+        std::span<const Command> commands);
+    [[gnu::always_inline]] inline result<std::uint64_t> append_commands(
+        std::span<const Command> commands, std::size_t bytes, steady_time now, output& out);
     [[nodiscard]] bool is_stalled(steady_time now) const;
     template <class Push>
-    std::uint64_t append_own(Push&& push, steady_time now, output& out);
-    [[nodiscard]] result<void> check_entries(const message& m) const;
-    result<void> take_append(const std::string& from, const message& m, steady_time now,
-                             output& out);
-    result<void> take_append_answer(std::size_t peer, const message& m, steady_time now,
-                                    output& out);
-    void take_refusal(std::size_t peer, const message& m, steady_time now, output& out);
+    [[gnu::always_inline]] inline std::uint64_t append_own(Push&& push, steady_time now,
+                                                           output& out);
+    [[nodiscard, gnu::always_inline]] inline result<void> check_entries(const message& m) const;
+    [[gnu::always_inline]] inline result<void> take_append(const std::string& from,
+                                                           const message& m, steady_time now,
+                                                           output& out);
+    [[gnu::always_inline]] inline result<void> take_append_answer(std::size_t peer,
+                                                                  const message& m, steady_time now,
+                                                                  output& out);
+    [[gnu::noinline]] void take_refusal(std::size_t peer, const message& m, steady_time now,
+                                        output& out);
     bool send_append(std::size_t peer, bool even_if_empty, steady_time now, output& out);
-    bool extend_append(peer_progress& p, std::uint64_t end, output& out);
-    [[nodiscard]] message* unsent_append(const peer_progress& p, output& out) const noexcept;
-    void answer_append(const std::string& to, std::uint64_t index, output& out);
+    bool extend_append(peer_progress& p, message& m, std::uint64_t end);
+    [[nodiscard, gnu::always_inline]] inline message* unsent_append(const peer_progress& p,
+                                                                    output& out) const noexcept;
+    [[gnu::always_inline]] inline void answer_append(const std::string& to, std::uint64_t index,
+                                                     output& out);
     void send_appends(steady_time now, output& out);
-    void send_all(std::size_t peer, steady_time now, output& out) {
+    [[gnu::always_inline]] void send_all(std::size_t peer, steady_time now, output& out) {
+        if (peer == self_) return;
         while (peers_[peer].next < log_.next() && send_append(peer, false, now, out)) {
         }
     }
-    void acknowledge(std::size_t peer, std::uint64_t index) noexcept;
+    [[gnu::always_inline]] inline void acknowledge(std::size_t peer, std::uint64_t index) noexcept;
     bool try_commit(steady_time now, output& out);
-    void set_commit(std::uint64_t index, output& out);
-    void tell_commit(std::size_t peer, output& out);
+    [[gnu::always_inline]] inline void set_commit(std::uint64_t index, output& out);
+    [[gnu::always_inline]] inline void tell_commit(std::size_t peer, output& out);
     [[nodiscard]] bool has_committed_in_term() const noexcept { return commit_ >= first_of_term_; }
 
     // Heartbeats and reads.
     void send_heartbeats(steady_time now, output& out);
-    void take_heartbeat(const std::string& from, const message& m, steady_time now, output& out);
+    [[gnu::always_inline]] inline void take_heartbeat(const std::string& from, const message& m,
+                                                      steady_time now, output& out);
+    [[gnu::noinline]] void answer_heartbeat(const std::string& from, const message& m,
+                                            std::uint64_t shared, steady_time now, output& out);
     void take_heartbeat_answer(std::size_t peer, const message& m, steady_time now, output& out);
     void judge_round(steady_time now, output& out);
     void begin_reads(steady_time now, output& out);
@@ -403,14 +451,20 @@ private:
     [[nodiscard]] bool has_applied_all() const noexcept { return applied_ == last_index(); }
     [[nodiscard]] bool may_hibernate(steady_time now) const noexcept;
     void take_agreement(std::size_t peer, const message& m, steady_time now, output& out);
+    void end_hibernation(steady_time now, output& out);
     void wake_voters(output& out);
-    void wake(steady_time now, output& out);
+    [[gnu::always_inline]] void wake(steady_time now, output& out) {
+        active_at_ = std::max(active_at_, now);
+        offered_in_ = 0;  // Agreements in flight are from before this request.
+        if (is_hibernating_) end_hibernation(now, out);
+    }
 
     // Members.
     [[nodiscard]] const configuration& counted_members() const noexcept;
     void use_members(steady_time now);
     void lead_members(steady_time now, output& out);
-    [[nodiscard]] const configuration* members_from(std::uint64_t index) const noexcept;
+    [[nodiscard, gnu::always_inline]] inline const configuration* members_from(
+        std::uint64_t index) const noexcept;
     [[nodiscard]] const configuration& latest_members() const noexcept;
     [[nodiscard]] bool has_lost_disk() const noexcept;
     [[nodiscard]] configuration members_with_disks() const;
@@ -418,11 +472,12 @@ private:
     [[nodiscard]] bool is_down(const std::string& name, steady_time now) const noexcept;
     [[nodiscard]] result<void> check_responding(const configuration& next, steady_time now) const;
     std::uint64_t append_members(configuration members, steady_time now, output& out);
+    [[gnu::noinline]] void apply_members(std::uint64_t after, steady_time now, output& out);
     void change_by_itself(steady_time now, output& out);
-    bool relearn(const peer_progress& p, steady_time now, output& out);
+    [[gnu::noinline]] bool relearn(const peer_progress& p, steady_time now, output& out);
 
     // Snapshots.
-    void begin_snapshot(std::size_t peer, output& out);
+    [[gnu::noinline]] void begin_snapshot(std::size_t peer, output& out);
     void send_part(std::size_t peer, std::uint64_t at, output& out);
     [[nodiscard]] result<void> check_part(const message& m) const;
     result<void> take_snapshot(const std::string& from, const message& m, steady_time now,

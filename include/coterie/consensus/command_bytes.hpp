@@ -72,36 +72,43 @@ template <class Command>
 
 /// Whether there are marks from an entry on.
 template <class Command>
-[[nodiscard]] bool has_marks_from(const entry_run<Command>& entries, std::uint64_t begin) noexcept {
+[[nodiscard, gnu::always_inline]] inline bool has_marks_from(const entry_run<Command>& entries,
+                                                             std::uint64_t begin) noexcept {
     return !entries.marks().empty() && entries.marks().back().index >= begin;
 }
 
-/// The bytes of the entries from `begin` to before `end`. Complexity: constant where all commands have the same size
-/// and there are no marks.
+/// The bytes of the marks from `begin` to before `end`.
 template <class Command>
-[[nodiscard]] std::size_t bytes_between(const entry_run<Command>& entries, std::uint64_t begin,
-                                        std::uint64_t end) noexcept {
-    std::size_t bytes = 0;
-    if constexpr (!sized_command<Command>)
-        bytes = static_cast<std::size_t>(end - begin) * sizeof(Command);
-    else
-        for (std::uint64_t i = begin; i < end; ++i) bytes += command_bytes(entries.command_at(i));
-    if (!has_marks_from(entries, begin)) return bytes;
+[[nodiscard, gnu::noinline]] std::size_t mark_bytes_between(const entry_run<Command>& entries,
+                                                            std::uint64_t begin,
+                                                            std::uint64_t end) noexcept {
     const auto& marks = entries.marks();
+    std::size_t bytes = 0;
     for (std::size_t i = entries.marks_until(begin - 1); i < marks.size() && marks[i].index < end;
          ++i)
         bytes += mark_bytes(marks[i]);
     return bytes;
 }
 
-/// Where a message ends that begins with this entry: it has one at least, and no more than these bytes if it has two.
+/// The bytes of the entries from `begin` to before `end`. Complexity: constant where all commands have the same size
+/// and there are no marks.
 template <class Command>
-[[nodiscard]] std::uint64_t end_within(const entry_run<Command>& entries, std::uint64_t begin,
-                                       std::size_t bytes) noexcept {
-    if constexpr (!sized_command<Command>) {
-        const std::uint64_t most = std::max<std::size_t>(bytes / sizeof(Command), 1);
-        if (!has_marks_from(entries, begin)) return std::min(begin + most, entries.next());
-    }
+[[nodiscard, gnu::always_inline]] inline std::size_t bytes_between(
+    const entry_run<Command>& entries, std::uint64_t begin, std::uint64_t end) noexcept {
+    std::size_t bytes = 0;
+    if constexpr (!sized_command<Command>)
+        bytes = static_cast<std::size_t>(end - begin) * sizeof(Command);
+    else
+        for (std::uint64_t i = begin; i < end; ++i) bytes += command_bytes(entries.command_at(i));
+    if (!has_marks_from(entries, begin)) return bytes;
+    return bytes + mark_bytes_between(entries, begin, end);
+}
+
+/// `end_within` for entries of different sizes.
+template <class Command>
+[[nodiscard, gnu::noinline]] std::uint64_t end_by_sum(const entry_run<Command>& entries,
+                                                      std::uint64_t begin,
+                                                      std::size_t bytes) noexcept {
     const auto& marks = entries.marks();
     std::size_t mark = entries.marks_until(begin - 1);
     std::size_t sum = 0;
@@ -112,6 +119,18 @@ template <class Command>
         if (sum > bytes && end > begin) break;
     }
     return end;
+}
+
+/// Where a message ends that begins with this entry: it has one at least, and no more than these bytes if it has two.
+template <class Command>
+[[nodiscard, gnu::always_inline]] inline std::uint64_t end_within(const entry_run<Command>& entries,
+                                                                  std::uint64_t begin,
+                                                                  std::size_t bytes) noexcept {
+    if constexpr (!sized_command<Command>) {
+        const std::uint64_t most = std::max<std::size_t>(bytes / sizeof(Command), 1);
+        if (!has_marks_from(entries, begin)) return std::min(begin + most, entries.next());
+    }
+    return end_by_sum(entries, begin, bytes);
 }
 
 }  // namespace coterie::inline v0::consensus::detail

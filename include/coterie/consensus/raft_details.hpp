@@ -18,6 +18,7 @@
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/command_bytes.hpp>
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/names.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
@@ -72,13 +73,9 @@ void basic_raft<C, E, M>::check_invariants() const noexcept {
 
 template <replicable C, class E, class M>
 std::size_t basic_raft<C, E, M>::find(std::string_view name) const noexcept {
-    // Names of one cluster mostly differ in their last letters.
     std::size_t at = 0;
     for (const peer_progress& p : peers_) {
-        const std::size_t size = p.name.size();
-        if (size == name.size() && p.name[size - 1] == name[size - 1] &&
-            std::equal(name.begin(), name.end(), p.name.begin()))
-            return at;
+        if (detail::same_name(p.name, name)) return at;
         ++at;
     }
     return nobody;
@@ -118,15 +115,15 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
     wait_for_leader(now);
     if (is_alone()) election_at_ = now;
     if (arriving_.is_installed) tell({.what = raft_event::kind::snapshot_ready}, out);
-    if (commit_ > applied_) tell({.what = raft_event::kind::committed, .index = commit_}, out);
+    if (commit_ > applied_) tell_committed(commit_, out);
     check_invariants();
 }
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::send(const std::string& to, raft_kind kind, output& out,
-                               persist_token after) -> message& {
+auto basic_raft<C, E, M>::send_inline(const std::string& to, raft_kind kind, output& out,
+                                      persist_token after) -> message& {
     auto& sent = out.messages.add();
-    sent.to = to;
+    detail::copy_name(sent.to, to);
     sent.after = identity_token_ > durable_token_ ? std::max(after, identity_token_) : after;
     sent.via = kind == raft_kind::append || kind == raft_kind::snapshot ? channel::stream
                                                                         : channel::datagram;
@@ -185,8 +182,8 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
         case raft_kind::snapshot:
         case raft_kind::campaign_now:
             // Two leaders of one term: somebody lies.
-            if (m.term == term_ &&
-                (role_ == raft_role::leader || (!leader_.empty() && leader_ != from)))
+            if (m.term == term_ && (role_ == raft_role::leader ||
+                                    (!leader_.empty() && !detail::same_name(leader_, from))))
                 return std::unexpected(raft_errc::contradiction);
             if (m.kind == raft_kind::append) return check_entries(m);
             return m.kind == raft_kind::snapshot ? check_part(m) : result<void>();
@@ -202,9 +199,54 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
     return {};
 }
 
+// Returns the sender if it is another member whose cluster, disk and term are those that this node knows, or else
+// `nobody`. Such a message passes `check_sender`, and changes neither an identity nor the term.
+template <replicable C, class E, class M>
+std::size_t basic_raft<C, E, M>::established_peer(const std::string& from,
+                                                  const message& m) const noexcept {
+    if (m.cluster != identity_.cluster || m.cluster_id != cluster_id_ || m.term != term_ ||
+        m.log_term > m.term || m.term > max_index || m.index > max_index)
+        return nobody;
+    const std::size_t peer = find(from);
+    return peer != nobody && peer != self_ && peers_[peer].disk == m.disk ? peer : nobody;
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::follows(const std::string& node) const noexcept {
+    return role_ == raft_role::follower && detail::same_name(leader_, node);
+}
+
+// Nearly all messages of a busy cluster are appends, their responses and heartbeats between an established leader and
+// its followers. They skip the checks that cannot fail for them. `receive_any` would handle them in the same way.
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, steady_time now,
                                   output& out) -> result<void> {
+    const std::size_t peer = established_peer(from, m);
+    if (peer == nobody) return receive_any(from, m, now, out);
+    result<void> taken;
+    if (m.kind == raft_kind::append_answer && role_ == raft_role::leader &&
+        m.index <= last_index()) {
+        hear_follower(peer, now);
+        taken = take_append_answer(peer, m, now, out);
+    } else if (m.kind == raft_kind::append && follows(from)) {
+        if (const auto good = check_entries(m); !good.has_value()) return refuse(good.error());
+        if (has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
+        hear_leader(from, now, out);
+        taken = take_append(from, m, now, out);
+    } else if (m.kind == raft_kind::heartbeat && follows(from)) {
+        if (has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
+        hear_leader(from, now, out);
+        take_heartbeat(from, m, now, out);
+    } else {
+        return receive_any(from, m, now, out);
+    }
+    check_invariants();
+    return taken;
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::receive_any(const std::string& from, const message& m, steady_time now,
+                                      output& out) -> result<void> {
     const result<std::size_t> peer = check_sender(from, m, now, out);
     if (!peer.has_value()) return refuse(peer.error());
     const bool is_current = m.term >= term_;
@@ -253,8 +295,7 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
                                m.kind == raft_kind::snapshot_answer;
     if (is_for_leader) {
         if (role_ != raft_role::leader) return {};  // it was, a moment ago
-        peers_[peer].heard_at = now;
-        peers_[peer].was_heard = true;
+        hear_follower(peer, now);
     }
     switch (m.kind) {
         case raft_kind::pre_vote:
@@ -381,9 +422,11 @@ template <replicable C, class E, class M>
 std::optional<steady_time> basic_raft<C, E, M>::next_deadline() const noexcept {
     steady_time next = role_ == raft_role::leader ? heartbeat_at_ : election_at_;
     // Reads expire in the order in which they came.
-    const auto open = std::find_if(reads_.begin(), reads_.end(),
-                                   [this](const waiting_read& r) { return !is_certain(r); });
-    if (open != reads_.end()) next = std::min(next, open->ends_at);
+    for (const waiting_read& r : reads_) {
+        if (is_certain(r)) continue;
+        next = std::min(next, r.ends_at);
+        break;
+    }
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
@@ -452,7 +495,7 @@ auto basic_raft<C, E, M>::begin_record(output& out) -> record& {
     }
     record& r = out.records.back().record;
     r.term = term_;
-    r.vote = vote_;
+    detail::copy_name(r.vote, vote_);
     r.commit = commit_;
     return r;
 }
@@ -466,14 +509,15 @@ void basic_raft<C, E, M>::save_ballot(output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::save_entries(std::uint64_t begin, output& out) {
+    const std::uint64_t last = last_index();
     entry_run<C>& saved = begin_record(out).entries;
     if (begin < saved.first())
         saved.begin_at(begin);
-    else
+    else if (!saved.empty())
         saved.truncate(begin);
-    saved.append(log_, begin, log_.next());
-    writes_.back().last = last_index();
-    positions_.add(last_token_, last_index());
+    saved.append(log_, begin, last + 1);
+    writes_.back().last = last;
+    positions_.add(last_token_, last);
 }
 
 // Writes that are under way make durable what was there before, and not what takes its place.
@@ -491,12 +535,12 @@ void basic_raft<C, E, M>::cut(std::uint64_t next) noexcept {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::persisted(persist_token token, steady_time now, output& out) {
     durable_token_ = std::max(durable_token_, token);
-    std::size_t done = 0;
-    while (done < writes_.size() && writes_[done].token <= token) durable_ = writes_[done++].last;
-    if (done == writes_.size())
+    auto done = writes_.begin();
+    for (; done != writes_.end() && done->token <= token; ++done) durable_ = done->last;
+    if (done == writes_.end())
         writes_.clear();
     else
-        writes_.erase(writes_.begin(), writes_.begin() + static_cast<std::ptrdiff_t>(done));
+        writes_.erase(writes_.begin(), done);
     if (self_ == nobody) return;
     if (role_ == raft_role::candidate && ballot_token_ <= durable_token_ &&
         !granted_.contains(static_cast<unsigned>(self_)))
@@ -581,13 +625,18 @@ void basic_raft<C, E, M>::hear_leader(const std::string& from, steady_time now, 
     if (leader_.empty()) set_leader(from, out);
     skipped_terms_ = 0;
     if (is_hibernating_) wait_for_leader(now);
+    restart_timers(now);
+    if (stored_promise_ > own_promise() && now >= saturating_add(started_at_, stored_promise_))
+        save_identity(now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::restart_timers(steady_time now) noexcept {
     const nanoseconds patience = election_at_ - silent_since_;
     silent_since_ = now;
     election_at_ = saturating_add(now, patience);
     led_until_ = saturating_add(now, options_.election_timeout);
     if (options_.leases) promised_until_ = std::max(promised_until_, led_until_);
-    if (stored_promise_ > own_promise() && now >= saturating_add(started_at_, stored_promise_))
-        save_identity(now, out);
 }
 
 template <replicable C, class E, class M>

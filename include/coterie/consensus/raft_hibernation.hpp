@@ -46,10 +46,7 @@ void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, ste
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::wake(steady_time now, output& out) {
-    active_at_ = std::max(active_at_, now);
-    offered_in_ = 0;  // Agreements in flight are from before this request.
-    if (!is_hibernating_) return;
+void basic_raft<C, E, M>::end_hibernation(steady_time now, output& out) {
     is_hibernating_ = false;
     if (role_ != raft_role::leader) return wait_for_leader(now);
     quorum_at_ = now;  // nobody was asked

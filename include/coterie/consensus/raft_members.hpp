@@ -105,8 +105,8 @@ bool basic_raft<C, E, M>::has_lost_disk() const noexcept {
 template <replicable C, class E, class M>
 const configuration* basic_raft<C, E, M>::members_from(std::uint64_t index) const noexcept {
     const auto& marks = log_.marks();
-    for (std::size_t i = marks.size(); i > 0 && marks[i - 1].index >= index; --i)
-        if (marks[i - 1].kind == entry_kind::members) return &marks[i - 1].members;
+    for (auto mark = marks.rbegin(); mark != marks.rend() && mark->index >= index; ++mark)
+        if (mark->kind == entry_kind::members) return &mark->members;
     return nullptr;
 }
 
@@ -231,9 +231,8 @@ void basic_raft<C, E, M>::change_by_itself(steady_time now, output& out) {
             (void)append_members(*std::move(next), now, out);
             return;
         }
-    if (std::any_of(peers_.begin(), peers_.end(),
-                    [&](const peer_progress& p) { return relearn(p, now, out); }))
-        return;
+    for (const peer_progress& p : peers_)
+        if (p.new_disk != 0 && relearn(p, now, out)) return;
     if (!has_unheard_ && may_draw_cluster_id(pending_change_)) {
         draw_cluster_id(now, out);
         wake(now, out);
@@ -254,10 +253,11 @@ configuration basic_raft<C, E, M>::members_with_disks() const {
     return add_disks(members_, heard);
 }
 
-// Makes a member that has come back with an empty disk a learner. Returns: whether it does.
+// Makes a member that has come back with an empty disk a learner. Requires: it has a `new_disk`. Returns: whether
+// it does.
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::relearn(const peer_progress& p, steady_time now, output& out) {
-    if (options_.on_lost_disk != lost_disk::relearns || p.new_disk == 0 || members_.is_joint() ||
+    if (options_.on_lost_disk != lost_disk::relearns || members_.is_joint() ||
         members_.disk_of(p.name) == nullptr || !check_change().has_value())
         return false;
     const member_change learner{change_kind::add_learner, p.name};

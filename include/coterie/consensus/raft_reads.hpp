@@ -139,8 +139,7 @@ void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message&
                                          output& out) {
     // The leader names what this node has acknowledged, but that may have been with another disk or a later copy of it.
     // An entry of the leader's own term proves all entries before it.
-    const bool is_proven =
-        term_of(last_index()) == term_ || M::has(raft_mistake::heartbeat_commits_all);
+    const bool is_proven = last_term() == term_ || M::has(raft_mistake::heartbeat_commits_all);
     const std::uint64_t shared =
         is_proven ? last_index() : std::min(std::max(commit_, verified_), last_index());
     set_commit(std::min(m.commit, shared), out);
@@ -152,7 +151,14 @@ void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message&
             save_ballot(out);
         }
     }
-    if (m.number == 0) return;  // it only tells what is committed
+    // A heartbeat without a number only tells what is committed.
+    if (m.number != 0) answer_heartbeat(from, m, shared, now, out);
+}
+
+// `shared` is the last entry that this node knows to be the leader's.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::answer_heartbeat(const std::string& from, const message& m,
+                                           std::uint64_t shared, steady_time now, output& out) {
     // Clocks of an earlier life of this node, or of a liar, are no moments of this one.
     const std::uint64_t age = clock_value(now) - m.clock;
     if (m.clock != 0 && age <= static_cast<std::uint64_t>((now - started_at_).count()) &&

@@ -11,6 +11,7 @@
 #include <expected>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <coterie/consensus/basic_raft.hpp>
@@ -108,7 +109,7 @@ std::uint64_t basic_raft<C, E, M>::append_own(Push&& push, steady_time now, outp
     push(log_);
     waiting_bytes_ += detail::bytes_between(log_, begin, log_.next());
     save_entries(begin, out);
-    for (std::size_t i = 0; i < peers_.size(); ++i) send_all(i, now, out);
+    for (std::size_t i = 0, size = peers_.size(); i < size; ++i) send_all(i, now, out);
     if (M::has(raft_mistake::own_append_not_durable) && self_ != nobody) {
         acknowledge(self_, last_index());
         (void)try_commit(now, out);
@@ -146,8 +147,9 @@ bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, stea
     if (!even_if_empty && (is_full || p.next == log_.next())) return false;
     const std::uint64_t end =
         is_full ? p.next : detail::end_within(log_, p.next, options_.max_message_bytes);
-    if (!is_probe && end > p.next && extend_append(p, end, out)) return true;
-    message& m = send(p.name, raft_kind::append, out);
+    message* const unsent = !is_probe && end > p.next ? unsent_append(p, out) : nullptr;
+    if (unsent != nullptr && extend_append(p, *unsent, end)) return true;
+    message& m = send_inline(p.name, raft_kind::append, out);
     p.message_at = out.messages.size() - 1;
     m.index = p.next - 1;
     m.log_term = term_of(m.index);
@@ -176,15 +178,14 @@ auto basic_raft<C, E, M>::unsent_append(const peer_progress& p, output& out) con
 }
 
 template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::extend_append(peer_progress& p, std::uint64_t end, output& out) {
-    message* const m = unsent_append(p, out);
-    if (m == nullptr || p.window.size() == 0) return false;
+bool basic_raft<C, E, M>::extend_append(peer_progress& p, message& m, std::uint64_t end) {
+    if (p.window.size() == 0) return false;
     const std::size_t more = detail::bytes_between(log_, p.next, end);
-    if (detail::bytes_between(m->entries, m->entries.first(), m->entries.next()) + more >
+    if (detail::bytes_between(m.entries, m.entries.first(), m.entries.next()) + more >
         options_.max_message_bytes)
         return false;
-    m->entries.append(log_, p.next, end);
-    m->commit = commit_;
+    m.entries.append(log_, p.next, end);
+    m.commit = commit_;
     p.told = std::max(p.told, std::min(commit_, end - 1));
     p.window.extend(end - 1, more);
     p.next = end;
@@ -286,12 +287,12 @@ void basic_raft<C, E, M>::set_commit(std::uint64_t index, output& out) {
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, commit_ + 1, index + 1));
     const bool is_told = applied_ < commit_;
     commit_ = index;
-    if (!is_told) tell({.what = raft_event::kind::committed, .index = index}, out);
+    if (!is_told) tell_committed(index, out);
 }
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::send_appends(steady_time now, output& out) {
-    for (std::size_t i = 0; i < peers_.size(); ++i) {
+    for (std::size_t i = 0, size = peers_.size(); i < size; ++i) {
         send_all(i, now, out);
         tell_commit(i, out);
     }
@@ -306,7 +307,7 @@ void basic_raft<C, E, M>::tell_commit(std::size_t peer, output& out) {
     if (message* const m = unsent_append(p, out)) {
         m->commit = commit_;
     } else {
-        send(p.name, raft_kind::heartbeat, out).commit =
+        send_inline(p.name, raft_kind::heartbeat, out).commit =
             M::has(raft_mistake::heartbeat_commits_all) ? commit_ : common;
     }
 }
@@ -335,19 +336,21 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::check_entries(const message& m) const -> result<void> {
     const entry_run<C>& e = m.entries;
     if (e.empty()) return {};
-    const bool fits = e.first() == m.index + 1 && e.term_at(e.first()) > 0 &&
-                      e.term_at(e.first()) >= m.log_term && e.term_at(e.next() - 1) <= m.term;
-    // Codecs yield valid members alone; but not every message has come by a wire.
-    if (!fits || !std::all_of(e.marks().begin(), e.marks().end(), [](const entry_mark& mark) {
-            return mark.kind != entry_kind::members || mark.members.validate().has_value();
-        }))
+    const std::uint64_t first_term = e.term_at(e.first());
+    if (e.first() != m.index + 1 || first_term == 0 || first_term < m.log_term ||
+        e.term_at(e.next() - 1) > m.term)
         return std::unexpected(raft_errc::contradiction);
+    // Codecs yield valid members alone; but not every message has come by a wire.
+    for (const entry_mark& mark : e.marks())
+        if (mark.kind == entry_kind::members && !mark.members.validate().has_value())
+            return std::unexpected(raft_errc::contradiction);
     // No leader has so much that is not committed, with the entries by which each of many has begun its term.
     constexpr std::size_t beginnings = std::size_t{32} << 10;
+    if (waiting_bytes_ <= beginnings) return {};
     const std::size_t bytes = detail::bytes_between(e, e.first(), e.next());
     std::size_t most = 2 * options_.max_uncommitted_bytes;
     // A new leader commits nothing before its first entry arrives. What it has inherited may be as large as a state.
-    if (term_of(last_index()) < m.term) most = std::max(most, options_.max_snapshot_bytes);
+    if (last_term() < m.term) most = std::max(most, options_.max_snapshot_bytes);
     most += beginnings;
     if (m.commit < e.next() - 1 && waiting_bytes_ > most && waiting_bytes_ + bytes > most)
         return std::unexpected(raft_errc::busy);
@@ -383,7 +386,7 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
     if (has_new) {
         if (is_cut) commit_ = std::min(commit_, end - 1);
         const bool loses_members = members_from(begin) != nullptr;
-        cut(begin);
+        if (begin < log_.next()) cut(begin);
         log_.append(m.entries, begin, end);
         waiting_bytes_ += detail::bytes_between(log_, begin, end);
         if (loses_members || members_from(begin) != nullptr) use_members(now);
@@ -402,7 +405,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::answer_append(const std::string& to, std::uint64_t index, output& out) {
     persist_token after = index <= durable_ ? ballot_written() : last_token_;
     if (M::has(raft_mistake::append_not_durable)) after = 0;
-    message& answer = send(to, raft_kind::append_answer, out, after);
+    message& answer = send_inline(to, raft_kind::append_answer, out, after);
     answer.yes = true;
     answer.index = index;
 }
@@ -415,11 +418,13 @@ void basic_raft<C, E, M>::apply(steady_time now, output& out, F&& f) {
     // A configuration may commit more.
     while (applied_ < commit_) {
         const std::uint64_t end = commit_ + 1;
-        std::size_t mark = log_.marks_until(applied_);
+        const auto& marks = log_.marks();
+        auto mark = detail::has_marks_from(log_, applied_ + 1)
+                        ? marks.begin() + static_cast<std::ptrdiff_t>(log_.marks_until(applied_))
+                        : marks.end();
         for (std::uint64_t i = applied_ + 1; i < end; ++i) {
-            const auto& marks = log_.marks();
-            const bool is_marked = mark < marks.size() && marks[mark].index == i;
-            if (!is_marked || marks[mark++].kind == entry_kind::command) f(i, log_.command_at(i));
+            const bool is_marked = mark != marks.end() && mark->index == i;
+            if (!is_marked || (mark++)->kind == entry_kind::command) f(i, log_.command_at(i));
         }
         set_applied(end - 1, now, out);
     }
@@ -428,22 +433,27 @@ void basic_raft<C, E, M>::apply(steady_time now, output& out, F&& f) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::set_applied(std::uint64_t index, steady_time now, output& out) {
     COTERIE_ASSERT(applied_ <= index && index <= commit_);
-    std::size_t mark = log_.marks_until(applied_);
+    const std::uint64_t before = std::exchange(applied_, index);
     // No event has come for what was committed while the application was at work.
-    if (applied_ < index && index < commit_)
-        tell({.what = raft_event::kind::committed, .index = commit_}, out);
-    applied_ = index;
-    if (arriving_.is_ready && arriving_.index <= index) arriving_ = {};  // it is older by now
+    if (before < index && index < commit_) tell_committed(commit_, out);
+    if (arriving_.is_ready && arriving_.index <= index) refuse_snapshot();  // it is older by now
+    if (detail::has_marks_from(log_, before + 1)) apply_members(before, now, out);
+    if (role_ == raft_role::leader) change_by_itself(now, out);
+    if (!reads_.empty()) release_reads(out);
+}
+
+// Takes on the configurations among the entries that were applied after this one.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::apply_members(std::uint64_t after, steady_time now, output& out) {
     bool has_changed = false;
-    for (; mark < log_.marks().size() && log_.marks()[mark].index <= index; ++mark) {
+    for (std::size_t mark = log_.marks_until(after);
+         mark < log_.marks().size() && log_.marks()[mark].index <= applied_; ++mark) {
         if (log_.marks()[mark].kind != entry_kind::members) continue;
         members_ = log_.marks()[mark].members;
         has_changed = true;
         tell({.what = raft_event::kind::members_changed, .index = log_.marks()[mark].index}, out);
     }
     if (has_changed && role_ == raft_role::leader) lead_members(now, out);
-    if (role_ == raft_role::leader) change_by_itself(now, out);
-    if (!reads_.empty()) release_reads(out);
 }
 
 }  // namespace coterie::inline v0::consensus

@@ -17,7 +17,7 @@ namespace coterie::inline v0::consensus::detail {
 class record_positions {
 public:
     /// A record has this entry, and perhaps earlier ones. Requires: no later record was added.
-    void add(persist_token token, std::uint64_t last) {
+    [[gnu::always_inline]] void add(persist_token token, std::uint64_t last) {
         if (!all_.empty() && all_.back().token == token) {
             all_.back().last = std::max(all_.back().last, last);
             return;
@@ -45,7 +45,7 @@ private:
         std::uint64_t last;
     };
 
-    void halve() noexcept {
+    [[gnu::noinline]] void halve() noexcept {
         for (std::size_t i = 0; i < most / 2; ++i)
             all_[i] = {all_[2 * i + 1].token, std::max(all_[2 * i].last, all_[2 * i + 1].last)};
         all_.resize(most / 2);
