@@ -26,7 +26,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <span>
 #include <string>
 #include <string_view>
@@ -473,8 +472,10 @@ inline std::expected<configuration, configuration_errc> change_one(
     if (now.is_joint()) return std::unexpected(configuration_errc::already_joint);
     auto to = detail::apply_all(now, changes);
     if (!to.has_value()) return to;
-    std::vector<std::string> changed;
-    std::ranges::set_symmetric_difference(now.voters, to->voters, std::back_inserter(changed));
+    std::vector<std::string> changed(now.voters.size() + to->voters.size());
+    const auto end =
+        std::ranges::set_symmetric_difference(now.voters, to->voters, changed.begin()).out;
+    changed.erase(end, changed.end());
     if (!changed.empty() && detail::has_rule(now))
         return std::unexpected(configuration_errc::bound_by_rule);
     if (changed.size() > 1) return std::unexpected(configuration_errc::several_voters);
