@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: BSL-1.0
 """Measures the example kv beside redis-server and etcd, all on this machine and in one run.
 
-    compare.py build/examples/bin/kv
+    compare.py build/examples/bin/kv --load build/examples/benchmarks/load
 
 Prints two tables in Markdown. Each number is the median of several rounds, and the systems take turns in each round, so that
 a busy machine slows all of them. System calls and syncs are counted in a run of their own, since counting makes a program slow.
+etcd and kv get the same load from load.go, each in its native protocol. etcd's HTTP gateway, which `kv load --etcd` uses, would
+add JSON and a second hop to one side only.
 Every server listens on loopback, on a free port, and has ended when this program ends.
 """
 
@@ -27,6 +29,9 @@ import urllib.request
 
 NAMES = "abc"
 MEMORY = pathlib.Path("/dev/shm")  # a folder whose syncs cost nothing
+# The loads beside etcd, by the number of nodes: connections, and requests in flight on each. Programs that use etcd's client
+# usually share one connection to a node, which costs etcd much less than a connection for each request in flight.
+SHAPES = {1: ((48, 1), (1, 48)), 3: ((48, 1), (3, 16), (480, 1))}
 
 
 def free_ports(count):
@@ -50,6 +55,17 @@ class Servers:
         self.log = open(folder / "log", "w")
         self.processes = [subprocess.Popen(c, stdout=self.log, stderr=self.log, cwd=folder) for c in commands]
 
+    def __enter__(self):
+        try:
+            self.wait()
+        except BaseException:
+            self.stop()
+            raise
+        return self
+
+    def __exit__(self, *_):
+        self.stop()
+
     def wait(self):
         """Until it takes writes."""
         end = time.monotonic() + 60
@@ -59,7 +75,7 @@ class Servers:
             if any(p.poll() is not None for p in self.processes):
                 break
             time.sleep(0.2)
-        sys.exit(f"{self.name} does not answer: see {self.folder}/log")
+        sys.exit(f"{self.name} does not answer. Its log ends with:\n{(self.folder / 'log').read_text()[-2000:]}")
 
     def answers(self, port):
         try:
@@ -115,7 +131,7 @@ def start_etcd(folder, count):
     commands = []
     for name, port in zip(names, ports):
         client = f"http://127.0.0.1:{port}"
-        commands.append(["etcd", "--name", name, "--data-dir", folder / name, "--log-level", "error",
+        commands.append(["etcd", "--name", name, "--data-dir", folder / name, "--logger", "zap", "--log-level", "error",
                          "--listen-client-urls", client, "--advertise-client-urls", client,
                          "--listen-peer-urls", peers[name], "--initial-advertise-peer-urls", peers[name],
                          "--initial-cluster", ",".join(f"{n}={url}" for n, url in peers.items())])
@@ -131,21 +147,19 @@ def benchmark(port, test, pipeline, requests):
     return values[0], values[3]  # rps, avg, min, p50
 
 
-def load(program, servers, seconds, clients, reads):
-    """The same with `kv load`, which speaks to both kinds of systems."""
-    to = [f"--etcd=http://127.0.0.1:{port}" if servers.speaks == "etcd" else f"--at=127.0.0.1:{port}"
-          for port in servers.ports]
-    out = subprocess.run([program, "load", *to, "--clients", str(clients), "--seconds", str(seconds), "--reads", str(reads),
-                          "--value-size", "100", "--keys", "100000"], capture_output=True, text=True, check=True).stdout
-    rate, median = re.search(r"^all +\d+ +(\S+) +(\S+)", out, re.MULTILINE).groups()
-    return float(rate), float(median)
+def load(program, servers, seconds, connections, depth, reads=False):
+    """What load.go measures: `rate` a second, `median_ms`, and all `requests` with those of the warm-up."""
+    command = [program, "-protocol", "grpc" if servers.speaks == "etcd" else "resp", f"-connections={connections}",
+               f"-depth={depth}", f"-seconds={seconds}", f"-reads={reads}", *(f"127.0.0.1:{port}" for port in servers.ports)]
+    ran = subprocess.run(command, capture_output=True, text=True)
+    if ran.returncode != 0:
+        sys.exit(f"{servers.name}: {ran.stderr.strip()}")
+    return json.loads(ran.stdout)
 
 
-def load_by_grpc(servers):
-    """Writes a second by etcd's own check, which has 500 clients and values of 1,024 bytes: what the gateway does not cost."""
-    out = subprocess.run(["etcdctl", "--endpoints", ",".join(f"127.0.0.1:{port}" for port in servers.ports), "check", "perf",
-                          "--load=l"], capture_output=True, text=True, env={**os.environ, "ETCDCTL_API": "3"}).stdout
-    return float(re.search(r"(\d+) writes/s", out)[1])
+def version_of(program):
+    """Of etcd or redis-server."""
+    return re.search(r"\d+\.\d+\.\d+", subprocess.run([program, "--version"], capture_output=True, text=True).stdout)[0]
 
 
 COUNTED = {"raw_syscalls:sys_enter": "calls", "syscalls:sys_enter_fsync": "syncs", "syscalls:sys_enter_fdatasync": "syncs"}
@@ -234,56 +248,54 @@ def compare_with_redis(options, folders):
 
 
 def compare_with_etcd(options, folders):
-    print("\n| system | processes | clients | writes a second | median, ms | reads a second | syncs a write |")
-    print("|---|---|---|---|---|---|---|")
-    rows = [(name, count, clients, start)
-            for count, clients in ((1, 50), (3, 50), (3, 500))
-            for name, start in (("etcd 3.4, HTTP gateway", lambda c=count: start_etcd(folders.make(), c)),
+    print("\n| system | processes | connections | requests in flight | writes a second | median, ms | reads a second | syncs a write |")
+    print("|---|---|---|---|---|---|---|---|")
+    rows = [(name, count, connections, depth, start)
+            for count, shapes in SHAPES.items() for connections, depth in shapes
+            for name, start in ((f"etcd {version_of('etcd')}, gRPC", lambda c=count: start_etcd(folders.make(), c)),
                                 ("kv raft", lambda c=count: start_kv(options.kv, folders.make(), "raft", c)))]
     results = {i: [] for i in range(len(rows))}
-    syncs = {i: [] for i in range(len(rows))}
+    syncs = {}
     for round_ in range(options.rounds):
-        for i, (name, processes, clients, start) in enumerate(rows):
-            print(f"round {round_ + 1} of {options.rounds}: {name}, {processes}, {clients} clients", file=sys.stderr)
-            servers = start()
-            try:
-                servers.wait()
-                with counted(servers) as found:
-                    rate, median = load(options.kv, servers, options.seconds, clients, 0)
-                reads, _ = load(options.kv, servers, options.seconds, clients, 100)
-                results[i].append((rate, median, reads))
-                syncs[i].append(found["syncs"] / (rate * options.seconds))
-            finally:
-                servers.stop()
-    for i, (name, processes, clients, _) in enumerate(rows):
+        for i, (name, processes, connections, depth, start) in enumerate(rows):
+            print(f"round {round_ + 1} of {options.rounds}: {name}, {processes}, {connections} connections", file=sys.stderr)
+            with start() as servers:
+                arguments = options.load, servers, options.seconds, connections, depth
+                writes, reads = load(*arguments), load(*arguments, reads=True)
+                results[i].append((writes["rate"], writes["median_ms"], reads["rate"]))
+                if round_ == 0:
+                    with counted(servers) as found:
+                        requests = load(*arguments)["requests"]
+                    syncs[i] = found["syncs"] / requests
+    for i, (name, processes, connections, depth, _) in enumerate(rows):
         rate, median, reads = (statistics.median(values) for values in zip(*results[i]))
-        print(f"| {name} | {processes} | {clients} | {rate:,.0f} | {median:.1f} | {reads:,.0f} | {statistics.median(syncs[i]):.3f} |")
-    servers = start_etcd(folders.make(), 3)
-    try:
-        servers.wait()
-        print(f"| etcd 3.4, gRPC, values of 1,024 bytes | 3 | 500 | {load_by_grpc(servers):,.0f} | | | |")
-    finally:
-        servers.stop()
+        print(f"| {name} | {processes} | {connections} | {connections * depth} | {rate:,.0f} | {median:.1f} | {reads:,.0f} | "
+              f"{syncs[i]:.3f} |")
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("kv", type=lambda p: pathlib.Path(p).resolve(), help="the program, built with optimisation")
+    parser.add_argument("--load", type=lambda p: pathlib.Path(p).resolve(), help="the program of load.go, for the table of etcd")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--requests", type=int, default=20000, help="of each measurement with redis-benchmark")
     parser.add_argument("--seconds", type=int, default=5, help="of each measurement beside etcd")
     parser.add_argument("--only", choices=["redis", "etcd"])
     options = parser.parse_args()
-    missing = [p for p in ("redis-server", "redis-benchmark", "etcd", "etcdctl", "perf") if not shutil.which(p)]
+    missing = [p for p in ("redis-server", "redis-benchmark", "etcd", "perf") if not shutil.which(p)]
     if missing:
         sys.exit(f"compare.py needs: {' '.join(missing)}")
     if not options.kv.is_file():
         sys.exit(f"{options.kv}: no such program")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # An exception stops the servers.
     with Folders() as folders:
         if options.only != "etcd":
             compare_with_redis(options, folders)
-        if options.only != "redis":
-            compare_with_etcd(options, folders)
+        if options.only == "redis":
+            return
+        if options.load is None or not options.load.is_file():
+            sys.exit("\nskipped etcd: expected --load with the program of load.go, which `./dev bench kv` builds")
+        compare_with_etcd(options, folders)
 
 
 if __name__ == "__main__":
