@@ -11,8 +11,8 @@
 //          multiplication, VBMI: by vpmultishiftqb), look the characters up
 //   read   look the values up in tables of 16 (AVX2) or of 128 entries (VBMI), then join neighbours: two
 //          of 5 bits to 10, two of those to 20, to 40, to a word
-// A UUID is two halves of 18 characters, of which 16 are written by a register and two by themselves; to be
-// read it is two overlapping pieces of 32. On other processors and compilers everything is declined.
+// A UUID is written in pieces of 16, 4 and 16 characters, and read in two overlapping pieces of 32. On other
+// processors and compilers everything is declined.
 //
 // Source: W. Mula and D. Lemire, "Faster Base64 Encoding and Decoding Using AVX2 Instructions", ACM
 // Transactions on the Web 12(3), 2018, and "Base64 encoding and decoding at almost the speed of a memory
@@ -47,10 +47,11 @@ namespace coterie::inline v0::id::detail {
 
 /// The best level of this processor. Before the runtime library has looked at it: portable.
 [[nodiscard]] inline text_level best_text_level() noexcept {
-    if (__builtin_cpu_supports("avx512vbmi") && __builtin_cpu_supports("avx512vl")) {
-        return text_level::avx512_vbmi;
-    }
-    return __builtin_cpu_supports("avx2") ? text_level::avx2 : text_level::portable;
+    // AVX2 comes first, so that a caller who needs no more than that tests one bit.
+    if (!__builtin_cpu_supports("avx2")) return text_level::portable;
+    return __builtin_cpu_supports("avx512vbmi") && __builtin_cpu_supports("avx512vl")
+               ? text_level::avx512_vbmi
+               : text_level::avx2;
 }
 
 /// Functions for processors that may not be there: call them only after a look at best_text_level().
@@ -60,6 +61,7 @@ template <class Element, std::size_t Bytes>
 struct vector {
     using type [[gnu::vector_size(Bytes)]] = Element;
 };
+using u8x16 = vector<std::uint8_t, 16>::type;
 using u8x32 = vector<std::uint8_t, 32>::type;
 using u8x64 = vector<std::uint8_t, 64>::type;
 using u16x16 = vector<std::uint16_t, 32>::type;
@@ -299,42 +301,63 @@ inline constexpr auto crockford_16_values = make_table<std::uint8_t>(
 
 // --- UUID ------------------------------------------------------------------------------------------
 
-// Writing: the high word's digits fill the lower half of a register, the low word's the upper one. With
-// two hyphens each half of the text is 18 characters: two too many, which are written by themselves.
-inline constexpr std::size_t uuid_half = 18;
-inline constexpr std::size_t uuid_cut = 16;
+// Writing: each word gives a register of 16 digits, the lowest first. The high word's digits fill characters 0 to 15,
+// and the low word's 20 to 35. Characters 16 to 19 have digits of both.
+inline constexpr std::size_t uuid_middle = 16;
+inline constexpr std::size_t uuid_last = 20;
 
-/// The character that byte `i` of such a register holds.
-constexpr std::size_t uuid_character(std::size_t i) { return i < 16 ? i : i - 16 + uuid_half; }
-
-/// For each two digits the byte that they write, then a byte of zeros.
-inline constexpr auto uuid_bytes =
-    make_table<std::uint8_t>([](std::size_t i) { return i % 2 == 0 ? 7 - i % 16 / 2 : zero_byte; });
-inline constexpr auto hex_0_to_15 =
-    make_table<std::uint8_t>([](std::size_t i) { return hex_alphabet[i % 16]; });
-
-/// The digit at each place, counted within its half; zero_byte for hyphens.
+/// For the 16 characters from `From` on: the place of each among the digits of its word, or zero_byte for a hyphen.
+template <std::size_t From>
 inline constexpr auto uuid_spread = make_table<std::uint8_t>([](std::size_t i) {
     for (std::size_t digit = 0; digit < 32; ++digit) {
-        if (uuid_position(digit) == uuid_character(i)) return digit % 16;
+        if (uuid_position(digit) == From + i) return 15 - digit % 16;
     }
     return zero_byte;
 });
+template <std::size_t From>
 inline constexpr auto uuid_hyphens =
-    make_table<std::uint8_t>([](std::size_t i) { return uuid_spread[i] == zero_byte ? '-' : 0; });
+    make_table<std::uint8_t>([](std::size_t i) { return is_uuid_hyphen(From + i) ? '-' : 0; });
+inline constexpr auto hex_0_to_15 =
+    make_table<std::uint8_t>([](std::size_t i) { return hex_alphabet[i % 16]; });
 
-[[gnu::target("avx2")]] inline void write_uuid_avx2(bits128 bits, char* out) noexcept {
-    const auto words = reinterpret_cast<u8x32>(u64x4{bits.high, 0, bits.low, 0});
-    const auto bytes = reinterpret_cast<u16x16>(vpshufb(words, read<u8x32>(uuid_bytes.data())));
-    const auto index = reinterpret_cast<u8x32>((bytes >> 4 | bytes << 8) & 0x0F0F);
-    const u8x32 digits = vpshufb(read<u8x32>(hex_0_to_15.data()), index);
-    const u8x32 text =
-        vpshufb(digits, read<u8x32>(uuid_spread.data())) | read<u8x32>(uuid_hyphens.data());
-    write_halves(text, out, out + uuid_half);
-    const auto pairs = reinterpret_cast<u16x16>(digits);
-    const std::uint16_t last_of_high = pairs[7], last_of_low = pairs[15];
-    std::memcpy(out + uuid_cut, &last_of_high, 2);
-    std::memcpy(out + uuid_half + uuid_cut, &last_of_low, 2);
+/// vpshufb for 16 bytes. It has no target attribute, because that would keep it out of line in a program for plain
+/// x86-64. It is volatile so that no compiler moves it before the check of the processor.
+[[gnu::always_inline]] inline u8x16 shuffle(u8x16 table, u8x16 index) noexcept {
+    u8x16 out;
+    __asm__ __volatile__("vpshufb {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(table), "xm"(index));
+    return out;
+}
+
+[[gnu::always_inline]] inline u8x16 first_half(const std::array<std::uint8_t, 32>& table) noexcept {
+    u8x16 out;
+    std::memcpy(&out, table.data(), sizeof(out));
+    return out;
+}
+
+/// Writes `Count` characters from `From` on.
+template <std::size_t From, std::size_t Count>
+[[gnu::always_inline]] inline void write_uuid_part(u8x16 digits, char* out) noexcept {
+    const u8x16 text =
+        shuffle(digits, first_half(uuid_spread<From>)) | first_half(uuid_hyphens<From>);
+    std::memcpy(out + From, &text, Count);
+}
+
+/// A call would cost as much as the work, so this uses 16-byte registers, which any caller has.
+[[gnu::always_inline]] inline void write_uuid_inline(bits128 bits, char* out) noexcept {
+    __asm__("" : "+r"(bits.low));  // As in to_register.
+    const u64x2 words{bits.high, bits.low};
+    const u8x16 alphabet = first_half(hex_0_to_15);
+    const u8x16 even = shuffle(alphabet, reinterpret_cast<u8x16>(words) & 0x0F);
+    const u8x16 odd = shuffle(alphabet, reinterpret_cast<u8x16>(words >> 4) & 0x0F);
+    const u8x16 high =
+        __builtin_shufflevector(even, odd, 0, 16, 1, 17, 2, 18, 3, 19, 4, 20, 5, 21, 6, 22, 7, 23);
+    const u8x16 low = __builtin_shufflevector(even, odd, 8, 24, 9, 25, 10, 26, 11, 27, 12, 28, 13,
+                                              29, 14, 30, 15, 31);
+    const auto both = reinterpret_cast<u8x16>(
+        __builtin_shufflevector(reinterpret_cast<u64x2>(high), reinterpret_cast<u64x2>(low), 0, 3));
+    write_uuid_part<0, 16>(high, out);
+    write_uuid_part<uuid_middle, uuid_last - uuid_middle>(both, out);
+    write_uuid_part<uuid_last, 16>(low, out);
 }
 
 // Reading: a register from 0 and one from 4 hold all characters, and the digits of the high word are in the
@@ -420,7 +443,7 @@ inline bool read_ulid_text(std::string_view text, bits128& out,
 inline bool write_uuid_text(bits128 bits, std::span<char, uuid_size> out,
                             text_level level = best_text_level()) noexcept {
     if (level == text_level::portable) return false;
-    x86::write_uuid_avx2(bits, out.data());
+    x86::write_uuid_inline(bits, out.data());
     return true;
 }
 
