@@ -53,44 +53,55 @@ struct thread_generators {
     os_entropy entropy;
 };
 
-/// What belongs to a thread. A destructor of another thread_local may run after this one's: it gets null.
-COTERIE_DETAIL_PROCESS_WIDE inline thread_generators* of_this_thread() {
+/// The calling thread's generators: null before their first use, and after their destructor.
+COTERIE_DETAIL_PROCESS_WIDE inline thread_generators*& of_this_thread() noexcept {
+    // This needs no destructor, and so can be looked at until the thread has ended.
+    thread_local thread_generators* mine = nullptr;
+    return mine;
+}
+
+/// Makes the thread's generators, once. A destructor of another thread_local may run after theirs: it gets null.
+COTERIE_DETAIL_PROCESS_WIDE inline thread_generators* make_for_this_thread() {
+    thread_local bool is_over = false;
     struct owner {
         thread_generators object;
-        thread_generators*& mine;
-        bool& is_over;
         ~owner() {
-            mine = nullptr;
+            of_this_thread() = nullptr;
             is_over = true;
         }
     };
-    // Both need no destructor, and so can be looked at until the thread has ended.
-    thread_local thread_generators* mine = nullptr;
-    thread_local bool is_over = false;
-    if (mine == nullptr && !is_over) [[unlikely]] {
-        thread_local owner o{thread_generators(), mine, is_over};
-        mine = &o.object;
-    }
-    return mine;
+    if (is_over) return nullptr;
+    thread_local owner o{thread_generators()};
+    return of_this_thread() = &o.object;
+}
+
+template <class T, class Call>
+[[gnu::noinline]] auto with_new(T thread_generators::* which, Call call) {
+    if (thread_generators* const mine = make_for_this_thread()) return call(mine->*which);
+    T another;
+    return call(another);
 }
 
 /// `call` with the thread's own T; at the very end of the thread, with a new one.
 template <class T, class Call>
-auto with_this_threads(T thread_generators::* which, Call&& call) {
+[[gnu::always_inline]] inline auto with_this_threads(T thread_generators::* which, Call call) {
     if (thread_generators* const mine = of_this_thread()) [[likely]]
         return call(mine->*which);
-    T another;
-    return call(another);
+    return with_new(which, call);
+}
+
+template <class Generator>
+[[gnu::noinline]] auto restart(Generator& ids) {
+    ids.reseed();
+    return ids.next();
 }
 
 /// Returns the next id. If the clock is further behind the last id than the policy allows, the generator forgets that
 /// id. The caller of a one-line function has no generator to replace, and would get errors until the clock caught up.
 inline constexpr auto next_or_restart = [](auto& ids) {
     auto made = ids.next();
-    if (!made.has_value() && made.error().code == id_errc::clock_regressed) [[unlikely]] {
-        ids.reseed();
-        made = ids.next();
-    }
+    if (!made.has_value() && made.error().code == id_errc::clock_regressed) [[unlikely]]
+        made = restart(ids);
     return made;
 };
 
@@ -111,7 +122,9 @@ inline std::expected<uuid, id_error> generate_uuid_v7() {
 }
 
 inline std::expected<uuid, id_error> generate_uuid_v4() {
-    return detail::with_this_threads(&detail::thread_generators::entropy, detail::make_uuid_v4);
+    return detail::with_this_threads(&detail::thread_generators::entropy, [](os_entropy& entropy) {
+        return detail::make_uuid_v4(entropy);
+    });
 }
 
 inline void reseed_this_thread() noexcept {

@@ -62,8 +62,8 @@ public:
     /// The next number, without waiting.
     template <class Shape>
     std::expected<typename Shape::id, id_error> try_next() noexcept {
-        state* const s = state_.get();
         const auto now = clock_.now();
+        state* const s = state_.get();
         if (s != nullptr && in_window(*s, now)) [[likely]] {
             if (bump<Shape>(*s) == step::done) [[likely]]
                 return last<Shape>(*s);
@@ -75,8 +75,8 @@ public:
     template <class Shape>
     std::expected<typename Shape::id, id_error> next() {
         // The way of almost all calls once more, so that the id is built where it is returned.
-        state* const s = state_.get();
         const auto now = clock_.now();
+        state* const s = state_.get();
         if (s != nullptr && in_window(*s, now)) [[likely]] {
             if (bump<Shape>(*s) == step::done) [[likely]]
                 return last<Shape>(*s);
@@ -128,12 +128,17 @@ private:
         std::array<std::uint32_t, 64> chance;
     };
 
+    // The rare paths are out of line, so that the usual one is short enough to be inlined and saves few registers.
+    [[gnu::noinline]] bool refill(state& s) noexcept {
+        if (!entropy_.fill(std::as_writable_bytes(std::span(s.chance))).has_value()) return false;
+        s.left = s.chance.size();
+        return true;
+    }
+
     /// Draws a word of chance, and leaves none of it behind. Returns false where entropy fails.
     bool draw(state& s, std::uint32_t& word) noexcept {
         if (s.left == 0) [[unlikely]] {
-            if (!entropy_.fill(std::as_writable_bytes(std::span(s.chance))).has_value())
-                return false;
-            s.left = s.chance.size();
+            if (!refill(s)) return false;
         }
         word = std::exchange(s.chance[--s.left], 0);
         return true;
@@ -217,8 +222,9 @@ private:
             ++high;
         } else {
             std::uint32_t extra = 0;
-            if (options_.increment == tail_increment::random && !draw(s, extra))
-                return step::no_entropy;
+            if (options_.increment == tail_increment::random) [[likely]] {
+                if (!draw(s, extra)) return step::no_entropy;
+            }
             const std::uint64_t by = std::uint64_t{1} + extra;
             low = (low + by) & Shape::low_mask;
             high += low < by ? 1 : 0;
@@ -284,7 +290,7 @@ private:
     std::expected<typename Shape::id, id_error> try_next_slowly(Time now) noexcept;
 
     template <class Shape, class Time>
-    std::expected<typename Shape::id, id_error> next_slowly(Time now) {
+    [[gnu::noinline]] std::expected<typename Shape::id, id_error> next_slowly(Time now) {
         auto id = try_next_slowly<Shape>(now);
         if (id.has_value() || !waits_for(options_.clock, id.error().code)) return id;
         return with_waiting(options_.clock, sleeper_, [this] { return try_next<Shape>(); });
