@@ -15,8 +15,11 @@
 
 #if defined(__GNUC__)
 #define COTERIE_DETAIL_INLINE [[gnu::always_inline]] inline
+// g++ does not unroll at -O2, and a state that is indexed by a variable stays in memory.
+#define COTERIE_DETAIL_UNROLL _Pragma("GCC unroll 16")
 #else
 #define COTERIE_DETAIL_INLINE inline
+#define COTERIE_DETAIL_UNROLL
 #endif
 
 namespace coterie::inline v0::detail {
@@ -95,6 +98,7 @@ COTERIE_DETAIL_INLINE void chacha20_swap(Vector& a, Vector& b,
 template <std::size_t Lanes, std::size_t Step = 1, class Vector>
 COTERIE_DETAIL_INLINE void chacha20_transpose(Vector (&x)[16]) noexcept {
     if constexpr (Step < Lanes) {
+        COTERIE_DETAIL_UNROLL
         for (std::size_t i = 0; i < 16; ++i) {
             if ((i & Step) != 0) continue;
             chacha20_swap<Step>(x[i], x[i + Step], std::make_index_sequence<Lanes>());
@@ -124,6 +128,7 @@ COTERIE_DETAIL_INLINE void chacha20_blocks(
     for (std::uint32_t lane = 0; lane < Lanes; ++lane) start[12][lane] += lane;
 
     vector x[16];
+    COTERIE_DETAIL_UNROLL
     for (std::size_t i = 0; i < 16; ++i) x[i] = start[i];
 #define COTERIE_DETAIL_ADD_XOR_ROTATE(a, b, c, by) \
     x[a] += x[b];                                  \
@@ -147,10 +152,12 @@ COTERIE_DETAIL_INLINE void chacha20_blocks(
 #undef COTERIE_DETAIL_QUARTER_ROUND
 #undef COTERIE_DETAIL_ADD_XOR_ROTATE
 
+    COTERIE_DETAIL_UNROLL
     for (std::size_t i = 0; i < 16; ++i) x[i] += start[i];
     if constexpr (std::endian::native == std::endian::little && Lanes > 1) {
         // A block is one lane of all sixteen vectors.
         chacha20_transpose<Lanes>(x);
+        COTERIE_DETAIL_UNROLL
         for (std::size_t i = 0; i < 16; ++i) {
             std::memcpy(out.data() + i % Lanes * chacha20_block + i / Lanes * sizeof(vector), &x[i],
                         sizeof(vector));
@@ -227,3 +234,4 @@ inline void chacha20_sixteen_blocks(const chacha20_input& input,
 }  // namespace coterie::inline v0::detail
 
 #undef COTERIE_DETAIL_INLINE
+#undef COTERIE_DETAIL_UNROLL
