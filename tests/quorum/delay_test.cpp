@@ -103,6 +103,19 @@ TEST_CASE("measured delays are sorted, counted and refused") {
           std::string("a measured delay is negative or no number"));
 }
 
+TEST_CASE("delays that differ only in their low bits are sorted") {
+    coterie::rng random(coterie::test::seed());
+    for (const unsigned count : {0U, 1U, 2U, 100U, 200U, 5000U}) {
+        std::vector<delay> delays(count);
+        for (delay& d : delays)
+            d = delay(coterie::uniform_between(random, 1, 3) + coterie::uniform_real(random) / 1e7);
+        auto expected = delays;
+        std::sort(expected.begin(), expected.end());
+        detail::sort_delays(delays);
+        REQUIRE(delays == expected);
+    }
+}
+
 TEST_CASE("delays are sorted as std::sort does it") {
     coterie::rng random(coterie::test::seed());
     for (int round = 0; round < 300; ++round) {

@@ -466,3 +466,22 @@ TEST_CASE("shares: the quantile of k / n is the k-th of n, for all k of n up to 
     }
     CHECK(wrong == 0);
 }
+
+TEST_CASE("a model draws the bits that its distributions draw one by one") {
+    // An alpha of .01 overflows the exponential function. A nested mixture and measured delays take other paths.
+    const wars model{disk, mixture{.5, constant_delay{1ms}, mixture{.5, ssd, pareto{1ms, .01}}},
+                     empirical::from({1ms, 2ms, 7ms}).value(), ssd};
+    coterie::rng together(coterie::test::seed());
+    coterie::rng alone = together;
+    for (std::size_t count = 0; count <= 300; ++count) {
+        std::vector<replica_delays> replicas(count);
+        model.draw(together, replicas);
+        for (const replica_delays& r : replicas) {
+            REQUIRE(r.write == model.write(alone));
+            REQUIRE(r.acknowledge == model.acknowledge(alone));
+            REQUIRE(r.read == model.read(alone));
+            REQUIRE(r.respond == model.respond(alone));
+        }
+        REQUIRE(together == alone);
+    }
+}

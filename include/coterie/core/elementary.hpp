@@ -35,44 +35,81 @@ inline constexpr std::array<double, 13> exponential_series{1,
                                                            1.0 / 479001600,
                                                            1.0 / 6227020800};
 
-/// Returns coefficients[0] + coefficients[1] x + ... It sums even and odd powers apart, so that a processor can do
-/// both at once.
-template <std::size_t N>
-constexpr double polynomial(double x, const std::array<double, N>& coefficients) noexcept {
-    const double xx = x * x;
-    std::array<double, 2> sums{};
-    for (std::size_t i = N; i-- > 0;) sums[i % 2] = unfused(sums[i % 2] * xx) + coefficients[i];
-    return sums[0] + unfused(x * sums[1]);
+// `Real` below is double, or a type that computes several doubles at once.
+
+/// Returns coefficients[I] + coefficients[I + 2] y + coefficients[I + 4] y^2 + ..., by Horner's method. It is
+/// recursive because g++ does not unroll a loop at -O2.
+template <std::size_t I, class Real, std::size_t N>
+constexpr Real every_second_term(const Real& y,
+                                 const std::array<double, N>& coefficients) noexcept {
+    if constexpr (I + 2 >= N) {
+        return coefficients[I];
+    } else {
+        return unfused(every_second_term<I + 2>(y, coefficients) * y) + coefficients[I];
+    }
 }
 
-/// The natural logarithm, to within 2 units in the last place. Requires: x is positive, normal and finite.
-constexpr double natural_log(double x) noexcept {
-    // x = 2^exponent * m, with m between sqrt(1/2) and sqrt(2), so that the series of ln m is short.
+/// Returns coefficients[0] + coefficients[1] x + ... It sums even and odd powers apart, so that a processor can do
+/// both at once.
+template <class Real, std::size_t N>
+constexpr Real polynomial(const Real& x, const std::array<double, N>& coefficients) noexcept {
+    const Real xx = x * x;
+    return every_second_term<0>(xx, coefficients) +
+           unfused(x * every_second_term<1>(xx, coefficients));
+}
+
+/// x = 2^exponent * m, with m between sqrt(1/2) and sqrt(2), so that the series of ln m is short.
+template <class Real>
+struct log_argument {
+    Real exponent, m;
+};
+
+constexpr log_argument<double> reduce_for_log(double x) noexcept {
     constexpr std::uint64_t sqrt_half = 0x3FE6'A09E'667F'3BCD;
     constexpr std::uint64_t fraction_mask = 0x000F'FFFF'FFFF'FFFF;
     const auto bits = std::bit_cast<std::uint64_t>(x) - sqrt_half;
-    const auto exponent = static_cast<double>(static_cast<std::int64_t>(bits) >> 52);
-    const double m = std::bit_cast<double>((bits & fraction_mask) + sqrt_half);
+    return {static_cast<double>(static_cast<std::int64_t>(bits) >> 52),
+            std::bit_cast<double>((bits & fraction_mask) + sqrt_half)};
+}
+
+template <class Real>
+constexpr Real log_of_reduced(const log_argument<Real>& x) noexcept {
     // ln m = 2 artanh s = 2 (s + s^3/3 + s^5/5 + ...)
-    const double s = (m - 1) / (m + 1);
-    const double z = s * s;
-    const double series = z * polynomial(z, artanh_series);
-    return unfused(exponent * ln2_high) +
-           (s + s + (unfused(2 * s * series) + unfused(exponent * ln2_low)));
+    const Real s = (x.m - 1) / (x.m + 1);
+    const Real z = s * s;
+    const Real series = z * polynomial(z, artanh_series);
+    return unfused(x.exponent * ln2_high) +
+           (s + s + (unfused(2 * s * series) + unfused(x.exponent * ln2_low)));
+}
+
+/// The natural logarithm, to within 2 units in the last place. Requires: x is positive, normal and finite.
+constexpr double natural_log(double x) noexcept { return log_of_reduced(reduce_for_log(x)); }
+
+/// x = k ln 2 + rest, with |rest| at most ln(2)/2, and power = 2^k.
+template <class Real>
+struct exponential_argument {
+    Real x, k, power;
+};
+
+constexpr exponential_argument<double> reduce_for_exponential(double x) noexcept {
+    if (x < -708) return {0, 0, 0};
+    x = unfused(x > 709 ? 709 : x);
+    const double scaled = unfused(x * 0x1.71547652b82fep+0);
+    const auto k = static_cast<std::int64_t>(scaled + (scaled < 0 ? -0.5 : 0.5));
+    return {x, static_cast<double>(k),
+            std::bit_cast<double>(static_cast<std::uint64_t>(k + 1023) << 52)};
+}
+
+template <class Real>
+constexpr Real exponential_of_reduced(const exponential_argument<Real>& a) noexcept {
+    const Real rest = (a.x - unfused(a.k * ln2_high)) - unfused(a.k * ln2_low);
+    const Real series = unfused(rest * polynomial(rest, exponential_series));
+    return unfused((1 + series) * a.power);
 }
 
 /// e to the x, to within 2 units in the last place; 0 below -708, and e^709 above 709.
 constexpr double exponential_of(double x) noexcept {
-    if (x < -708) return 0;
-    x = unfused(x > 709 ? 709 : x);
-    // x = k ln 2 + rest, with |rest| at most ln(2)/2.
-    const double scaled = unfused(x * 0x1.71547652b82fep+0);
-    const auto k = static_cast<std::int64_t>(scaled + (scaled < 0 ? -0.5 : 0.5));
-    const double rest = (x - unfused(static_cast<double>(k) * ln2_high)) -
-                        unfused(static_cast<double>(k) * ln2_low);
-    const double series = unfused(rest * polynomial(rest, exponential_series));
-    return unfused((1 + series) *
-                   std::bit_cast<double>(static_cast<std::uint64_t>(k + 1023) << 52));
+    return exponential_of_reduced(reduce_for_exponential(x));
 }
 
 }  // namespace coterie::inline v0::detail

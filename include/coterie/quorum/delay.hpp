@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <expected>
 #include <ratio>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -162,24 +163,53 @@ constexpr bool is_delay(delay d) noexcept {
     return d >= delay::zero() && d <= delay::max();  // false for what is no number
 }
 
-/// Sorts delays that are not negative: their bits are in the order of their values, and are taken eight at a
-/// time. It is here because <algorithm> is half of what a header may cost; a million takes half the time that
-/// it takes std::sort.
-constexpr void sort_delays(std::vector<delay>& delays) {
-    constexpr unsigned digit_bits = 8;
-    constexpr std::uint64_t digits = std::uint64_t{1} << digit_bits;
-    std::vector<delay> other(delays.size(), delay::zero());
-    for (unsigned shift = 0; shift < 64; shift += digit_bits) {
+/// Returns a number that orders delays that are not negative. Adding zero makes minus zero plain zero.
+constexpr std::uint64_t sort_key(delay d) noexcept {
+    return std::bit_cast<std::uint64_t>(d.count() + 0.0);
+}
+
+constexpr void insertion_sort(std::span<delay> delays) noexcept {
+    for (std::size_t i = 1; i < delays.size(); ++i) {
+        const delay d = delays[i];
+        std::size_t at = i;
+        for (; at > 0 && sort_key(d) < sort_key(delays[at - 1]); --at) delays[at] = delays[at - 1];
+        delays[at] = d;
+    }
+}
+
+/// Sorts by the 32 bits of the keys from bit `Low` on, least significant digit first. `scratch` is as long as `delays`.
+template <unsigned Low>
+constexpr void radix_sort(std::span<delay> delays, std::span<delay> scratch) noexcept {
+    for (unsigned shift = Low; shift < Low + 32; shift += 8) {
         const auto digit = [shift](delay d) {
-            // Adding zero makes minus zero plain zero.
-            return static_cast<std::size_t>(std::bit_cast<std::uint64_t>(d.count() + 0.0) >> shift &
-                                            (digits - 1));
+            return static_cast<std::size_t>(sort_key(d) >> shift & 0xFF);
         };
-        std::array<std::size_t, digits + 1> start{};
+        std::array<std::size_t, 257> start{};
         for (const delay d : delays) ++start[digit(d) + 1];
         for (std::size_t i = 1; i < start.size(); ++i) start[i] += start[i - 1];
-        for (const delay d : delays) other[start[digit(d)]++] = d;
-        delays.swap(other);
+        for (const delay d : delays) scratch[start[digit(d)]++] = d;
+        std::swap(delays, scratch);  // An even number of passes leaves the result in `delays`.
+    }
+}
+
+/// Sorts delays that are not negative, in linear time. It is here because <algorithm> is half of what a header may
+/// cost. The upper half of a key tells almost all random delays apart, so only ties are sorted by the lower half.
+constexpr void sort_delays(std::vector<delay>& delays) {
+    constexpr std::size_t short_run = 64;
+    std::vector<delay> scratch(delays.size(), delay::zero());
+    radix_sort<32>(delays, scratch);
+    for (std::size_t from = 0, to = 0; from < delays.size(); from = to) {
+        const std::uint64_t first = sort_key(delays[from]);
+        std::uint64_t differing = 0;
+        while (++to < delays.size() && (sort_key(delays[to]) ^ first) >> 32 == 0)
+            differing |= sort_key(delays[to]) ^ first;
+        if (differing == 0) continue;
+        const auto ties = std::span(delays).subspan(from, to - from);
+        if (ties.size() <= short_run) {
+            insertion_sort(ties);
+        } else {
+            radix_sort<0>(ties, std::span(scratch).first(ties.size()));
+        }
     }
 }
 

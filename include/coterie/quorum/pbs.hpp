@@ -40,6 +40,7 @@
 #include <coterie/core/share.hpp>
 #include <coterie/core/unfused.hpp>
 #include <coterie/quorum/delay.hpp>
+#include <coterie/quorum/detail/delay_batch.hpp>
 #include <coterie/quorum/elementary.hpp>
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/nrw.hpp>
@@ -74,12 +75,14 @@ struct wars {
     /// Draws the delays of one trial.
     template <random_bit_generator G>
     constexpr void draw(G& random, std::span<replica_delays> replicas) const {
+        detail::delay_batch batch;
         for (replica_delays& r : replicas) {
-            r.write = write(random);
-            r.acknowledge = acknowledge(random);
-            r.read = read(random);
-            r.respond = respond(random);
+            batch.draw(write, random, r.write);
+            batch.draw(acknowledge, random, r.acknowledge);
+            batch.draw(read, random, r.read);
+            batch.draw(respond, random, r.respond);
         }
+        batch.finish();
     }
 };
 
@@ -217,6 +220,12 @@ constexpr delay select_first(std::span<replica_delays> replicas, std::size_t cou
     return key(replicas[count - 1]);
 }
 
+/// Whether a model treats all replicas alike and independently, so that one call can draw several trials.
+template <class M>
+inline constexpr bool has_independent_replicas = false;
+template <class W, class A, class R, class S>
+inline constexpr bool has_independent_replicas<wars<W, A, R, S>> = true;
+
 /// One write and one read after it.
 struct trial {
     delay read, stale, write;
@@ -279,13 +288,17 @@ constexpr staleness::staleness(const nrw& c, const M& model, std::size_t trials,
     COTERIE_ASSERT(c.is_valid() && c.n <= node_set::max_nodes && trials > 0);
     for (auto* const delays : {&stale_, &reads_, &writes_}) delays->reserve(trials);
     std::array<replica_delays, node_set::max_nodes> all{};
-    const std::span<replica_delays> replicas(all.data(), c.n);
-    for (std::size_t i = 0; i < trials; ++i) {
-        model.draw(random, replicas);
-        const detail::trial trial(c, replicas);
-        stale_.push_back(trial.stale);
-        reads_.push_back(trial.read);
-        writes_.push_back(trial.write);
+    const std::size_t at_once = detail::has_independent_replicas<M> ? all.size() / c.n : 1;
+    while (stale_.size() < trials) {
+        const std::span<replica_delays> drawn(
+            all.data(), c.n * detail::smaller(at_once, trials - stale_.size()));
+        model.draw(random, drawn);
+        for (std::size_t first = 0; first < drawn.size(); first += c.n) {
+            const detail::trial trial(c, drawn.subspan(first, c.n));
+            stale_.push_back(trial.stale);
+            reads_.push_back(trial.read);
+            writes_.push_back(trial.write);
+        }
     }
     for (auto* const delays : {&stale_, &reads_, &writes_}) detail::sort_delays(*delays);
 }
