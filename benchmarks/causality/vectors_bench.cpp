@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// Comparing and merging vector clocks. The floor is a memcmp of the counters of both. Usually both clocks have
-// the same replicas, which has to be found out first; in the others, each lacks some that the other has.
+// Comparing and merging vector clocks of 3 to a million replicas, beside a sorted vector and a hash table. And clocks
+// with the same replicas beside a memcmp of their counters, for each kind of name.
 
 #include <concepts>
 #include <cstddef>
@@ -14,7 +14,10 @@
 #include <coterie/causality/vector_clock.hpp>
 #include <coterie/causality/version_vector.hpp>
 
+#include "support/clock_pool.hpp"
 #include "support/measure.hpp"
+#include "support/plain.hpp"
+#include "support/sweep.hpp"
 
 namespace {
 
@@ -33,10 +36,9 @@ Replica name(std::size_t i) {
 
 /// A clock of some replicas of which the last has counted further by `ahead`.
 template <class Replica>
-vector_clock<Replica> clock_of(std::size_t replicas, std::uint64_t ahead, std::size_t without) {
+vector_clock<Replica> clock_of(std::size_t replicas, std::uint64_t ahead) {
     coterie::causality::version_vector<Replica> events;
     for (std::size_t i = 0; i < replicas; ++i) {
-        if (without != 0 && i % 8 == without) continue;
         events.raise(name<Replica>(i), 100 + i + (i + 1 == replicas ? ahead : 0));
     }
     return vector_clock<Replica>(events);
@@ -76,18 +78,49 @@ void measure_size(std::size_t replicas) {
     const auto target = [&](double most) {
         return replicas == 32 ? bench::at_most(floor.c_str(), most) : bench::beside(floor.c_str());
     };
-    measure_pair("_numbered", target(1.5), clock_of<std::uint16_t>(replicas, 0, 0),
-                 clock_of<std::uint16_t>(replicas, 1, 0));
-    measure_pair("_64_bit_names", target(2.5), clock_of<std::uint64_t>(replicas, 0, 0),
-                 clock_of<std::uint64_t>(replicas, 1, 0));
-    measure_pair("", target(2.5), clock_of<replica_id>(replicas, 0, 0),
-                 clock_of<replica_id>(replicas, 1, 0));
-    measure_pair("_other_replicas", floor.c_str(), clock_of<replica_id>(replicas, 1, 0),
-                 clock_of<replica_id>(replicas, 0, 3));
+    measure_pair("_numbered", target(1.5), clock_of<std::uint16_t>(replicas, 0),
+                 clock_of<std::uint16_t>(replicas, 1));
+    measure_pair("_64_bit_names", target(2.5), clock_of<std::uint64_t>(replicas, 0),
+                 clock_of<std::uint64_t>(replicas, 1));
+    measure_pair("", target(2.5), clock_of<replica_id>(replicas, 0),
+                 clock_of<replica_id>(replicas, 1));
+}
+
+template <class Replica>
+void compare_clocks(benchmark::State& state, std::size_t size) {
+    using bench::clock_pool;
+    using bench::usual_target;
+    const auto names = bench::replica_names<Replica>(size);
+    clock_pool<vector_clock<Replica>, Replica> ours{"coterie", names};
+    clock_pool<bench::plain::sorted_clock<Replica>, Replica> sorted{"sorted vector", names};
+    clock_pool<bench::plain::hashed_clock<Replica>, Replica> hashed{"hash table", names};
+    bench::require(ours.clock(bench::lacking).events().size() < size &&
+                       ours.clock(bench::ahead_and_lacking).events().size() < size,
+                   "the replicas differ");
+    bench::contest sides(state, size, ours, sorted, hashed);
+    const double compare_target = size <= 32 ? 1.5 : usual_target;
+    const double merge_target = size <= 32 ? 1 : usual_target;
+    // The clocks are ordered, so that no comparison can stop early.
+    sides.time("compare, same replicas", usual_target,
+               [](auto& p) { return p.compare(bench::complete, bench::ahead); });
+    sides.time("compare, differing replicas", compare_target,
+               [](auto& p) { return p.compare(bench::lacking, bench::ahead); });
+    sides.time("merge, same replicas", usual_target,
+               [](auto& p) { return p.merge(bench::complete, bench::ahead); });
+    sides.time("merge, fewer replicas", merge_target,
+               [](auto& p) { return p.merge(bench::complete, bench::ahead_and_lacking); });
+    sides.time("merge, new replicas", merge_target,
+               [](auto& p) { return p.merge(bench::lacking, bench::ahead_and_lacking); });
+    sides.time("increment", usual_target, [](auto& p) { return p.increments(bench::timer); });
+    sides.count("memory of a replica", "bytes", usual_target,
+                [](auto& p) { return p.bytes_for_each_replica(); });
 }
 
 [[maybe_unused]] const bool registered = [] {
-    for (const std::size_t replicas : {3, 32, 100, 1000}) measure_size(replicas);
+    const auto sizes = {3UZ, 8UZ, 32UZ, 1000UZ, 1'000'000UZ};
+    bench::sweep("vector_clock<replica_id>", sizes, compare_clocks<replica_id>);
+    bench::sweep("vector_clock<string>", sizes, compare_clocks<std::string>);
+    for (const std::size_t replicas : {3U, 32U, 100U, 1000U}) measure_size(replicas);
     return true;
 }();
 

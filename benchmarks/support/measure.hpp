@@ -3,6 +3,8 @@
 
 // Registers benchmarks by name, each beside the floor that it is measured against in the same run.
 
+#include <cstdio>
+#include <cstdlib>
 #include <string>
 
 #include <benchmark/benchmark.h>
@@ -12,6 +14,14 @@
 #endif
 
 namespace bench {
+
+/// Ends the program if the measured work did not happen. Its time would mean nothing.
+inline void require(bool holds, const char* what) {
+    if (holds) [[likely]]
+        return;
+    std::fprintf(stderr, "error: a benchmark expects that %s\n", what);
+    std::abort();
+}
 
 /// Has the program keep what it frees, so that what is measured is not the system's zeroing of fresh pages.
 inline void keep_memory() {
