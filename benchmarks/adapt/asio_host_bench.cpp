@@ -115,9 +115,10 @@ void bare_udp(benchmark::State& state, std::size_t size) {
         }
     } server{b, at_b, from_a};
     server.receive();
+    const udp::endpoint to = b.local_endpoint();  // a system call
     for (auto _ : state) {
         is_back = false;
-        a.async_send_to(asio::buffer(sent), b.local_endpoint(), [&](asio::error_code, std::size_t) {
+        a.async_send_to(asio::buffer(sent), to, [&](asio::error_code, std::size_t) {
             a.async_receive_from(asio::buffer(at_a), from_b,
                                  [&](asio::error_code, std::size_t) { is_back = true; });
         });

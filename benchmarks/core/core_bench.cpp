@@ -86,7 +86,7 @@ void measure_bytes() {
                      return bytes.data();
                  });
     measure_call("wire_read_1024_varints", "copy_8_kib", [bytes = coterie::encode(numbers())] {
-        return coterie::reader(bytes).varint_column().size();
+        return coterie::reader(bytes).varint_column();
     });
     measure_call("wire_write_1024_fixed", "copy_8_kib",
                  [bytes = std::vector<std::byte>()]() mutable {
@@ -97,7 +97,7 @@ void measure_bytes() {
     std::vector<std::byte> fixed;
     coterie::writer(fixed).fixed_column<std::uint64_t>(numbers());
     measure_call("wire_read_1024_fixed", "copy_8_kib",
-                 [fixed] { return coterie::reader(fixed).fixed_column<std::uint64_t>().size(); });
+                 [fixed] { return coterie::reader(fixed).fixed_column<std::uint64_t>(); });
 }
 
 [[maybe_unused]] const bool registered = [] {

@@ -72,6 +72,7 @@ void measure_next(const char* name, bench::beside floor, Arguments... arguments)
             benchmark::DoNotOptimize(ids.next());
             benchmark::ClobberMemory();
         }
+        bench::require(ids.next().has_value(), "the generator makes ids");
     });
 }
 
@@ -135,7 +136,7 @@ void measure_blocks(const char* name, std::size_t size) {
     });
 }
 
-/// How full the milliseconds are that `threads` threads made ids in for a while, without the first and the
+/// How full the milliseconds are while `threads` threads make ids, with the empty ones but without the first and the
 /// last; in per cent of what the layout holds.
 double filled_slots(std::size_t threads) {
     using layout = id::layouts::discord;
@@ -168,7 +169,7 @@ double filled_slots(std::size_t threads) {
     by_ms.erase(last);
     std::size_t used = 0;
     for (const auto& [ms, count] : by_ms) used += count;
-    return 100. * static_cast<double>(used) / static_cast<double>(by_ms.size() * slots);
+    return 100. * static_cast<double>(used) / (static_cast<double>(last - first - 1) * slots);
 }
 
 void measure_sustained(const char* name, std::size_t threads) {

@@ -96,27 +96,29 @@ struct sampled : swim {
     }
 };
 
+template <class Protocol>
+void run_cluster() {
+    sim::world world(1);
+    sim::host_network net(world);
+    const auto run = [](host& node) {
+        membership::swim_options options;
+        if (node.name() != name_of(0)) options.contacts = {name_of(0)};
+        (void)node.add(
+            "members",
+            Protocol({.name = node.name(), .address = node.address(), .boot = node.boot()},
+                     options));
+    };
+    for (std::size_t i = 0; i < 1000; ++i) net.add(name_of(i), run);
+    world.run_for(60s);
+}
+
 void run_world(benchmark::State& state) {
-    for (auto _ : state) {
-        sampled::samples.clear();
-        sampled::count = 0;
-        sim::world world(1);
-        sim::host_network net(world);
-        const auto run = [](host& node) {
-            membership::swim_options options;
-            if (node.name() != name_of(0)) options.contacts = {name_of(0)};
-            (void)node.add(
-                "members",
-                sampled({.name = node.name(), .address = node.address(), .boot = node.boot()},
-                        options));
-        };
-        for (std::size_t i = 0; i < 1000; ++i) net.add(name_of(i), run);
-        world.run_for(60s);
-    }
+    for (auto _ : state) run_cluster<swim>();
 }
 
 /// Writes and reads the same messages, piece by piece.
 void encode_and_decode(benchmark::State& state) {
+    if (sampled::samples.empty()) run_cluster<sampled>();
     std::vector<std::byte> news, packet;
     for (auto _ : state) {
         for (std::uint64_t again = 0; again < sampled::each; ++again) {
@@ -142,7 +144,8 @@ const bool registered = [] {
     const swim_message ten = news_of(swim_kind::gossip, 10);
     bench::measure_call("decode news of 10", "",
                         [packet = encode(ten)] { return decode<swim_message>(packet); });
-    bench::measure("receive news of 10", bench::at_most("decode news of 10", 2),
+    // All but the first of these datagrams repeat what the node knows, as most gossip does.
+    bench::measure("receive known news of 10", bench::at_most("decode news of 10", 2),
                    [ten](benchmark::State& state) {
                        member m(1'000);
                        for (auto _ : state) {

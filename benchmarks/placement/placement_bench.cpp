@@ -42,6 +42,7 @@ const std::vector<std::uint64_t>& hashes() {
 
 template <class Look>
 auto each_key(Look look) {
+    (void)look(hashes()[0]);  // builds its table before the time starts
     return [look, i = std::size_t{0}]() mutable { return look(hashes()[++i & 0xFFFF]); };
 }
 
@@ -73,7 +74,7 @@ std::uint64_t walk_map(std::uint64_t hash) {
 
 std::uint64_t read_array(std::uint64_t hash) {
     static const std::vector<std::uint64_t> array(128'000 * 28 / sizeof(std::uint64_t), 1);
-    return array[hash % array.size()];
+    return array[(hash >> 32) * array.size() >> 32];
 }
 
 [[maybe_unused]] const bool registered = [] {

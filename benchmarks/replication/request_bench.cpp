@@ -169,11 +169,11 @@ private:
                         [maps = three_maps()]() mutable { return maps.read(next_key()); });
     bench::measure("write_w2", bench::at_most("three_puts", 10), [](benchmark::State& state) {
         cluster all;
-        for (auto _ : state) benchmark::DoNotOptimize(all.write(next_key()));
+        for (auto _ : state) bench::require(all.write(next_key()) >= 2, "a quorum responds");
     });
     bench::measure("read_r2", bench::at_most("three_gets", 10), [](benchmark::State& state) {
         cluster all;
-        for (auto _ : state) benchmark::DoNotOptimize(all.read(next_key()));
+        for (auto _ : state) bench::require(all.read(next_key()) >= 2, "a quorum responds");
     });
     return true;
 }();

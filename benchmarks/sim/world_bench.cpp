@@ -157,7 +157,7 @@ std::uint64_t run_minute(std::uint64_t seed) {
         court c;
         run(state, c);
     });
-    bench::measure("delivered_or_lost_message", floor, [](benchmark::State& state) {
+    bench::measure("delivered_message_with_fault_checks", floor, [](benchmark::State& state) {
         court c({.loss = 1e-9, .duplication = 1e-9, .in_order = true});
         run(state, c);
     });

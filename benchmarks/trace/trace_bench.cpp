@@ -38,12 +38,12 @@ struct same_bytes {
 
 void record(trace::trace& t, std::uint64_t i) {
     const auto at = steady_time(std::chrono::nanoseconds(i));
-    const auto from = static_cast<trace::node_id>(i % 5),
-               to = static_cast<trace::node_id>((i + 1) % 5);
+    const auto from = static_cast<trace::node_id>(i / 2 % 5),
+               to = static_cast<trace::node_id>((i / 2 + 1) % 5);
     if (i % 2 == 0)
         t.record(at, trace::trace_kind::send, from, to, i / 2, text);
     else
-        t.record(at, trace::trace_kind::receive, from, to, i / 2, text);
+        t.record(at, trace::trace_kind::receive, to, from, i / 2, text);
 }
 
 trace::trace recorded(std::size_t events) {
@@ -52,7 +52,7 @@ trace::trace recorded(std::size_t events) {
     return t;
 }
 
-/// Writes a run of 100,000 events; the counter is nanoseconds an event.
+/// Writes a run of 100,000 events; the counter is events a second.
 template <class Write>
 void measure_output(const char* name, const bench::beside& floor, Write write) {
     bench::measure(name, floor, [write](benchmark::State& state) {
