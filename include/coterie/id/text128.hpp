@@ -44,13 +44,20 @@ constexpr std::expected<Id, parse_error> parse_id(std::string_view text) noexcep
     return id_of<Id>(Text::decode(text));
 }
 
+/// Stays out of line, so that write_id is short enough to be inlined.
+template <class Text>
+[[gnu::noinline]] void write_portably(bits128 bits, std::span<char, Text::size> out) noexcept {
+    Text::encode(bits, out);
+}
+
 /// Writes a text. Returns: its end.
 template <class Text>
 constexpr char* write_id(const bits128& bits, std::span<char, Text::size> out) noexcept {
     if consteval {
         Text::encode(bits, out);
     } else {
-        if (!Text::write(bits, out, best_text_level())) Text::encode(bits, out);
+        if (!Text::write(bits, out, best_text_level())) [[unlikely]]
+            write_portably<Text>(bits, out);
     }
     return out.data() + out.size();
 }
