@@ -180,14 +180,20 @@ constexpr void insertion_sort(std::span<delay> delays) noexcept {
 /// Sorts by the 32 bits of the keys from bit `Low` on, least significant digit first. `scratch` is as long as `delays`.
 template <unsigned Low>
 constexpr void radix_sort(std::span<delay> delays, std::span<delay> scratch) noexcept {
-    for (unsigned shift = Low; shift < Low + 32; shift += 8) {
-        const auto digit = [shift](delay d) {
-            return static_cast<std::size_t>(sort_key(d) >> shift & 0xFF);
-        };
-        std::array<std::size_t, 257> start{};
-        for (const delay d : delays) ++start[digit(d) + 1];
+    const auto digit = [](delay d, unsigned pass) {
+        return static_cast<std::size_t>(sort_key(d) >> (Low + 8 * pass) & 0xFF);
+    };
+    std::array<std::array<std::size_t, 257>, 4> starts{};
+    for (const delay d : delays) {
+        ++starts[0][digit(d, 0) + 1];
+        ++starts[1][digit(d, 1) + 1];
+        ++starts[2][digit(d, 2) + 1];
+        ++starts[3][digit(d, 3) + 1];
+    }
+    for (unsigned pass = 0; pass < starts.size(); ++pass) {
+        auto& start = starts[pass];
         for (std::size_t i = 1; i < start.size(); ++i) start[i] += start[i - 1];
-        for (const delay d : delays) scratch[start[digit(d)]++] = d;
+        for (const delay d : delays) scratch[start[digit(d, pass)]++] = d;
         std::swap(delays, scratch);  // An even number of passes leaves the result in `delays`.
     }
 }
@@ -201,7 +207,7 @@ constexpr void sort_delays(std::vector<delay>& delays) {
     for (std::size_t from = 0, to = 0; from < delays.size(); from = to) {
         const std::uint64_t first = sort_key(delays[from]);
         std::uint64_t differing = 0;
-        while (++to < delays.size() && (sort_key(delays[to]) ^ first) >> 32 == 0)
+        for (++to; to < delays.size() && (sort_key(delays[to]) ^ first) >> 32 == 0; ++to)
             differing |= sort_key(delays[to]) ^ first;
         if (differing == 0) continue;
         const auto ties = std::span(delays).subspan(from, to - from);

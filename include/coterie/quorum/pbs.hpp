@@ -213,11 +213,21 @@ constexpr double square_root(double x) noexcept {
 /// Moves the `count` replicas with the smallest keys to the front, in order. Returns the last of these keys.
 template <class Key>
 constexpr delay select_first(std::span<replica_delays> replicas, std::size_t count, Key key) {
-    for (std::size_t i = 0; i < count; ++i) {
+    const std::size_t last = count - 1;
+    for (std::size_t i = 0; i < last; ++i) {
         for (std::size_t j = i + 1; j < replicas.size(); ++j)
             if (key(replicas[j]) < key(replicas[i])) std::swap(replicas[i], replicas[j]);
     }
-    return key(replicas[count - 1]);
+    // The order of the rest does not matter, so the last round needs no unpredictable branch.
+    std::size_t best = last;
+    delay least = key(replicas[last]);
+    for (std::size_t j = count; j < replicas.size(); ++j) {
+        const delay k = key(replicas[j]);
+        best += (j - best) * static_cast<std::size_t>(k < least);
+        least = smaller(least, k);
+    }
+    std::swap(replicas[last], replicas[best]);
+    return least;
 }
 
 /// Whether a model treats all replicas alike and independently, so that one call can draw several trials.
