@@ -151,6 +151,7 @@ struct map_pool {
     template <class Call>
     [[nodiscard]] double time_keys(Call call) const {
         std::vector<std::pair<std::size_t, const Key*>> order;
+        order.reserve(count * changes);
         for (std::size_t i = 0; i < count * changes; ++i)
             order.emplace_back(i / changes, &key(i / changes, element<std::uint64_t>(i) % size));
         return time_each(order.size(),
@@ -237,7 +238,9 @@ void compare_reads(benchmark::State& state, std::size_t size) {
     for (std::size_t i = 0; i < size; ++i) users[i] = element<std::string>(i);
     our_groups ours;
     for (const auto& user : users)
-        (void)ours.groups.update(first, group, [&](auto& s) { return s.add(first, user); });
+        require(ours.groups.update(first, group, [&](auto& s) { return s.add(first, user); })
+                    .has_value(),
+                "an update succeeds");
     plain_groups hashed;
     hashed.groups[group].add_all(first, users);
     // Both sides ask for the same few users, however many calls they make.
@@ -255,10 +258,13 @@ public:
     grow_only_value(const char* side, std::size_t size) : name(side), next_(size) {
         crdt::g_set<std::uint64_t> all;
         for (std::uint64_t i = 0; i < size; ++i) (void)all.add(i);
-        (void)map_.update(first, 0, [&](auto& s) {
-            s.merge(all);
-            return all;
-        });
+        require(map_.update(first, 0,
+                            [&](auto& s) {
+                                s.merge(all);
+                                return all;
+                            })
+                    .has_value(),
+                "an update succeeds");
     }
 
     auto add() {
@@ -290,14 +296,16 @@ class replicated_document {
 public:
     replicated_document(const char* side, std::size_t size) : name(side), next_(size) {
         document start;
-        for (std::size_t i = 0; i < size; ++i) (void)assign(start, i);
+        for (std::size_t i = 0; i < size; ++i)
+            require(assign(start, i).has_value(), "an update succeeds");
         for (const int peer : {1, 0}) nodes_.emplace_back(1, std::vector{peer}, start);
         for (std::size_t i = 0; i < 2; ++i) nodes_[i].start(now_, out_[i]);
         exchange();
     }
 
     void replicate_new_field() {
-        (void)nodes_[0].update(now_, [&](document& d) { return assign(d, next_++); });
+        require(nodes_[0].update(now_, [&](document& d) { return assign(d, next_++); }).has_value(),
+                "an update succeeds");
         now_ += std::chrono::milliseconds(100);
         exchange();
     }
@@ -323,8 +331,10 @@ private:
             nodes_[from].tick(now_, out_[from]);
             for (const auto& sent : out_[from].messages) {
                 const auto arrived = coterie::decode<node::message>(coterie::encode(sent.message));
-                (void)nodes_[1 - from].receive(static_cast<int>(from), arrived.value(), now_,
-                                               out_[1 - from]);
+                require(nodes_[1 - from]
+                            .receive(static_cast<int>(from), arrived.value(), now_, out_[1 - from])
+                            .has_value(),
+                        "a message is accepted");
             }
             out_[from].clear();
         }

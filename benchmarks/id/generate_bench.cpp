@@ -184,17 +184,17 @@ void measure_sustained(const char* name, std::size_t threads) {
 }
 
 [[maybe_unused]] const bool registered = [] {
-    measure_call(precise, {}, read_clock<CLOCK_REALTIME>);
-    measure_call(coarse, {}, read_clock<CLOCK_REALTIME_COARSE>);
+    measure_call(precise, {}, [] { return read_clock<CLOCK_REALTIME>(); });
+    measure_call(coarse, {}, [] { return read_clock<CLOCK_REALTIME_COARSE>(); });
     measure_clock_and_cas<CLOCK_REALTIME>(precise_cas);
     measure_clock_and_cas<CLOCK_REALTIME_COARSE>(coarse_cas);
 
     using coterie::coarse_clock;
     const id::ulid_options random_steps;
     const id::ulid_options plus_one{.increment = id::tail_increment::one};
-    measure_call("generate_ulid", at_most(precise, 1.2), id::generate_ulid);
-    measure_call("generate_uuid_v7", at_most(precise, 1.2), id::generate_uuid_v7);
-    measure_call("generate_uuid_v4", {}, id::generate_uuid_v4);
+    measure_call("generate_ulid", at_most(precise, 1.2), [] { return id::generate_ulid(); });
+    measure_call("generate_uuid_v7", at_most(precise, 1.2), [] { return id::generate_uuid_v7(); });
+    measure_call("generate_uuid_v4", {}, [] { return id::generate_uuid_v4(); });
     measure_next<id::ulid_generator<>>("ulid_next", at_most(precise, 1.2), random_steps);
     measure_next<id::ulid_generator<>>("ulid_next_plus_one", at_most(precise, 1.2), plus_one);
     measure_next<id::ulid_generator<coarse_clock>>("ulid_next_coarse", at_most(coarse, 1.5),

@@ -304,7 +304,7 @@ private:
         if constexpr (IsHashed) {
             return rows.find(x);
         } else {
-            return std::ranges::lower_bound(rows, x, {}, &row::first);
+            return std::ranges::partition_point(rows, [&](const row& r) { return r.first < x; });
         }
     }
 
