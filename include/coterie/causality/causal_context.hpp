@@ -18,7 +18,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
-#include <iterator>
 #include <span>
 #include <utility>
 #include <vector>
@@ -238,10 +237,9 @@ void causal_context<Replica>::merge(const causal_context& other) {
     }
     seen_.merge(other.seen_);
     // Each range once more, since the vector may have caught up with it.
-    std::vector<range> ranges;
-    ranges.reserve(cloud_.size() + other.cloud_.size());
+    std::vector<range> ranges(cloud_.size() + other.cloud_.size());
     std::merge(cloud_.begin(), cloud_.end(), other.cloud_.begin(), other.cloud_.end(),
-               std::back_inserter(ranges), [](const range& a, const range& b) {
+               ranges.begin(), [](const range& a, const range& b) {
                    return a.replica == b.replica ? a.first < b.first : a.replica < b.replica;
                });
     cloud_.clear();

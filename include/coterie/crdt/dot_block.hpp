@@ -19,7 +19,8 @@ class dot_block {
 public:
     using value_array = coterie::detail::small_vector<T, 1>;
 
-    constexpr dot_block() noexcept {}  // NOLINT(modernize-use-equals-default): as small_vector
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
+    constexpr dot_block() noexcept {}
 
     /// The slots that have a value.
     [[nodiscard]] const block_mask& alive() const noexcept { return alive_; }
@@ -52,11 +53,11 @@ public:
 
     /// Gives an empty block some slots, with the values that `next()` returns. Returns: how many there were.
     template <class F>
-    std::size_t fill(const block_mask& slots, F&& next) {
-        const std::size_t count = slots.count();
+    std::size_t fill(const block_mask& mask, F&& next) {
+        const std::size_t count = mask.count();
         values_.reserve(count);
         for (std::size_t i = 0; i < count; ++i) values_.push_back(next());
-        alive_ = slots;
+        alive_ = mask;
         return count;
     }
 

@@ -548,30 +548,35 @@ template <class T, replica_name Replica>
 class dot_columns<T, Replica>::cursor {
 public:
     cursor() = default;
-    cursor(const dot_columns& columns, std::size_t place) : columns_(&columns), place_(place) {}
+    cursor(const dot_columns& columns, std::size_t place) : columns_(&columns), place_(place) {
+        enter();
+    }
 
-    [[nodiscard]] bool is_at_end() const { return place_ == columns_->order_.size(); }
+    [[nodiscard]] bool is_at_end() const { return at_ == nullptr; }
     /// Requires: not at the end.
-    [[nodiscard]] const T& value() const { return values()[value_]; }
+    [[nodiscard]] const T& value() const { return *at_; }
     /// Requires: not at the end.
     void next() {
-        if (++value_ < values().size()) return;
+        if (++at_ != end_) return;
         ++place_;
-        value_ = 0;
+        enter();
     }
 
-    friend bool operator==(const cursor& a, const cursor& b) {
-        return a.place_ == b.place_ && a.value_ == b.value_;
-    }
+    friend bool operator==(const cursor& a, const cursor& b) { return a.at_ == b.at_; }
 
 private:
-    [[nodiscard]] const auto& values() const {
-        return columns_->blocks_[columns_->order_[place_]].dots.values();
+    void enter() {
+        at_ = nullptr;
+        if (place_ == columns_->order_.size()) return;
+        const auto& values = columns_->blocks_[columns_->order_[place_]].dots.values();
+        at_ = values.begin();
+        end_ = values.end();
     }
 
     const dot_columns* columns_ = nullptr;
-    std::size_t place_ = 0;  // in the order of the blocks
-    std::size_t value_ = 0;
+    std::size_t place_ = 0;   // in the order of the blocks
+    const T* at_ = nullptr;   // null at the end
+    const T* end_ = nullptr;  // of the block
 };
 
 }  // namespace coterie::inline v0::crdt::detail

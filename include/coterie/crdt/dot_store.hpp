@@ -19,7 +19,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <optional>
 #include <span>
 #include <utility>
@@ -68,10 +67,12 @@ public:
                             const causal_context<Replica>& theirs) {
         std::uint64_t count = 0;
         for (const std::uint64_t n : theirs.contiguous().counters()) {
-            if ((count += n) > most) return false;
+            count += n;
+            if (count > most) return false;
         }
         for (const dot_range<Replica>& r : theirs.cloud()) {
-            if ((count += r.last - r.first + 1) > most) return false;
+            count += r.last - r.first + 1;
+            if (count > most) return false;
         }
         theirs.for_each_range([&](const dot_range<Replica>& r) {
             for (dot<Replica> d{r.replica, r.first}; d.counter <= r.last; ++d.counter) {
@@ -133,7 +134,8 @@ class few_rows : public coterie::detail::small_vector<Row, 1> {
     using array = coterie::detail::small_vector<Row, 1>;
 
 public:
-    constexpr few_rows() noexcept {}  // NOLINT(modernize-use-equals-default): as small_vector
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
+    constexpr few_rows() noexcept {}
 
     template <class Key>
     [[nodiscard]] auto lower_bound(const Key& key) const {
@@ -199,7 +201,8 @@ public:
         friend bool operator==(const entry&, const entry&) = default;
     };
 
-    constexpr dot_values() noexcept {}  // NOLINT(modernize-use-equals-default): as small_vector
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
+    constexpr dot_values() noexcept {}
 
     /// The values, in the order of their dots.
     [[nodiscard]] const auto& entries() const noexcept { return entries_; }
@@ -404,7 +407,8 @@ class causal_state {
 public:
     using context_type = causal_context<Replica>;
 
-    constexpr causal_state() noexcept {}  // NOLINT(modernize-use-equals-default): as small_vector
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
+    constexpr causal_state() noexcept {}
     causal_state(Store&& rows, context_type&& seen) noexcept
         : context(std::move(seen)), own_(std::move(rows)) {}
 
@@ -516,17 +520,16 @@ private:
         std::vector<dot<Replica>> known = other.alive_in(context);
         if constexpr (requires(const dot<Replica>& d) { store().is_alive(d); }) {
             std::erase_if(known, [&](const dot<Replica>& d) { return store().is_alive(d); });
-            return known;
         } else {
-            std::vector<dot<Replica>> alive, gone;
+            std::vector<dot<Replica>> alive;
             if (!known.empty())
                 store().for_each_dot([&](const dot<Replica>& d) { alive.push_back(d); });
-            std::sort(known.begin(), known.end());
             std::sort(alive.begin(), alive.end());
-            std::set_difference(known.begin(), known.end(), alive.begin(), alive.end(),
-                                std::back_inserter(gone));
-            return gone;
+            std::erase_if(known, [&alive](const dot<Replica>& d) {
+                return std::binary_search(alive.begin(), alive.end(), d);
+            });
         }
+        return known;
     }
 
     /// Removes what an incomplete merge has added: the context does not know it.

@@ -13,7 +13,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <optional>
 #include <span>
 #include <type_traits>
@@ -44,7 +43,8 @@ class dot_table {
 public:
     static constexpr bool is_shared_by_maps = true;
 
-    constexpr dot_table() noexcept {}  // NOLINT(modernize-use-equals-default): as small_vector
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
+    constexpr dot_table() noexcept {}
 
     /// Rows, one for each dot.
     [[nodiscard]] std::size_t rows() const noexcept { return columns_.rows(); }
@@ -508,6 +508,7 @@ public:
     using difference_type = std::ptrdiff_t;
     using reference = const T&;
     using pointer = const T*;
+    // NOLINTNEXTLINE(misc-include-cleaner): <vector> has it too, and <iterator> costs 3,000 lines
     using iterator_category = std::forward_iterator_tag;
 
     iterator() = default;

@@ -97,7 +97,8 @@ private:
     }
 
     /// Adds to the count of `r`, and makes an empty counter the delta. Returns: whether the value fits.
-    [[nodiscard]] bool count(const Replica& r, std::uint64_t n, g_counter& delta) {
+    [[nodiscard, gnu::always_inline]] bool count(const Replica& r, std::uint64_t n,
+                                                 g_counter& delta) {
         if (n > ~std::uint64_t{0} - value()) return false;
         if (const std::uint64_t total = counts_.add(r, n)) delta.counts_.append(r, total);
         return true;

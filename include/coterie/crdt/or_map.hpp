@@ -84,6 +84,9 @@ public:
     /// Whether keys can be removed. That is false if values are bounded_counters, or maps of them.
     static constexpr bool is_removable = detail::is_removable<Value>;
 
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
+    constexpr or_map() noexcept {}
+
     /// Calls `f(value)` to change the value of a key. A missing key gets a new value. Returns: the delta of the map.
     ///
     /// The delta has all that f did, and changes no other key. f need not return anything. If it returns an error or
@@ -138,27 +141,13 @@ public:
     /// Complexity: a set or map shares its elements with this map. They are copied only if either of the two changes
     /// them while both exist. A g_set, two_phase_set or lww_map with concurrent updates is merged on each call.
     [[nodiscard]] std::optional<Value> find(const Key& key) const {
-        std::optional<Value> found;
         const auto* const entry = this->state_.store().find_entry(key);
-        if (entry == nullptr) return found;
-        const value_store& store = rows_type::read(*entry);
+        if (entry == nullptr) return std::nullopt;
         if constexpr (detail::causal<Value>) {
-            auto& state = detail::causal_access::state(found.emplace());
-            if constexpr (detail::shared_by_maps<value_store>) {
-                state.share(entry->second);
-            } else {
-                state.store() = store;
-            }
-            // During an update, the context of the map is with the lent value.
-            if (this->is_away()) {
-                state.context = this->dots_of(store);
-            } else {
-                state.context = this->state_.context;
-            }
+            return causal_value_of(*entry);
         } else {
-            found.emplace(value_of(store));
+            return value_of(rows_type::read(*entry));
         }
-        return found;
     }
 
     [[nodiscard]] bool contains(const Key& key) const {
@@ -189,6 +178,21 @@ private:
 
     using value_store = detail::store_for<Value, Replica>::type;
     using rows_type = detail::keyed_stores<Key, value_store, Replica>;
+
+    [[nodiscard]] std::optional<Value> causal_value_of(const rows_type::entry& entry) const {
+        std::optional<Value> found(std::in_place);
+        auto& state = detail::causal_access::state(*found);
+        const value_store& store = rows_type::read(entry);
+        if constexpr (detail::shared_by_maps<value_store>) {
+            state.share(entry.second);
+        } else {
+            state.store() = store;
+        }
+        // During an update, the context of the map is with the lent value.
+        using context = causality::causal_context<Replica>;
+        state.context = this->is_away() ? this->dots_of(store) : context(this->state_.context);
+        return found;
+    }
 
     [[nodiscard]] Value value_of(const value_store& store) const {
         if constexpr (detail::shareable<Value>) {

@@ -50,8 +50,8 @@ public:
     using const_iterator = detail::dot_table<T, Replica>::iterator;
     using iterator = const_iterator;
 
-    constexpr or_set() noexcept {
-    }  // NOLINT(modernize-use-equals-default): a new set is not zeroed first
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
+    constexpr or_set() noexcept {}
 
     /// Adds an element, as an event of `r`. Returns: the delta. Errors: dots_exhausted.
     std::expected<or_set, crdt_errc> add(const Replica& r, T x) {

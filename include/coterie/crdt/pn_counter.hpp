@@ -37,6 +37,9 @@ public:
     /// Says that a copy is cheap. The library does not read it.
     static constexpr bool is_cheap_to_copy = true;
 
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
+    constexpr pn_counter() noexcept {}
+
     /// Adds a number of any arithmetic type. A negative one counts as a decrement. Returns: the delta.
     ///
     /// Errors: invalid_amount if it is not whole; counter_overflow if all increments together, or all decrements, do
@@ -80,8 +83,8 @@ private:
     friend struct codec<pn_counter>;
     friend struct detail::counter_access;
 
-    std::expected<pn_counter, crdt_errc> count(g_counter<Replica> pn_counter::* side,
-                                               const Replica& r, detail::amount amount) {
+    [[gnu::always_inline]] std::expected<pn_counter, crdt_errc> count(
+        g_counter<Replica> pn_counter::* side, const Replica& r, detail::amount amount) {
         std::expected<pn_counter, crdt_errc> delta;
         if (!amount.is_exact()) {
             delta = std::unexpected(crdt_errc::invalid_amount);

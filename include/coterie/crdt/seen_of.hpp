@@ -5,6 +5,7 @@
 // held against the context word by word, and not dot by dot. For the library's own headers.
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <span>
 
@@ -39,11 +40,11 @@ public:
     }
 
     /// Removes what was seen from some slots of block `number`.
-    void remove_from(std::uint64_t number, block_mask& slots) const noexcept {
+    void remove_from(std::uint64_t number, block_mask& mask) const noexcept {
         if (number < first_gap() || !cloud_.empty()) {
-            slots = slots & ~block(number);
+            mask = mask & ~block(number);
         } else if (number == first_gap()) {
-            slots.reset_before(static_cast<std::size_t>(contiguous_ % block_dots));
+            mask.reset_before(static_cast<std::size_t>(contiguous_ % block_dots));
         }
     }
 

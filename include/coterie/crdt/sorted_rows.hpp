@@ -6,7 +6,6 @@
 // few rows take little more than a vector. For the library's own headers.
 
 #include <cstddef>
-#include <iterator>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -237,7 +236,7 @@ public:
     /// Returns equal rows that share all chunks but the first with these, until either changes.
     [[nodiscard]] sorted_rows share() const {
         sorted_rows same;
-        same.first_ = first_;
+        same.first_ = chunk(first_);  // For an assignment g++ 12 warns of a null pointer.
         if (more_.has_value()) same.more_ = more_.share();
         return same;
     }
@@ -370,6 +369,7 @@ public:
     using difference_type = std::ptrdiff_t;
     using reference = const Row&;
     using pointer = const Row*;
+    // NOLINTNEXTLINE(misc-include-cleaner): <vector> has it too, and <iterator> costs 3,000 lines
     using iterator_category = std::forward_iterator_tag;
 
     const_iterator() = default;

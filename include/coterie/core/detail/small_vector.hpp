@@ -6,7 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <new>
+#include <new>  // IWYU pragma: keep (placement new)
 #include <type_traits>
 #include <utility>
 #include <vector>  // IWYU pragma: keep (std::allocator)

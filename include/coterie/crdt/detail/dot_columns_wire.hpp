@@ -11,8 +11,6 @@
 #include <span>
 #include <utility>
 
-#include <coterie/causality/causal_context.hpp>
-#include <coterie/causality/replica_id.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/block_mask.hpp>
 #include <coterie/crdt/dot_columns.hpp>
