@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <cstring>
 
+#include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
+
 namespace coterie::inline v0::quorum::detail {
 
 #if defined(__GNUC__) && (defined(__SSE2_MATH__) || defined(__aarch64__))
@@ -53,7 +55,9 @@ using lanes = double;
 
 /// The number of doubles in `Real`, which is `lanes` or double.
 template <class Real>
-inline constexpr std::size_t lane_count = sizeof(Real) / sizeof(double);
+inline constexpr std::size_t lane_count = 8;
+template <>
+inline constexpr std::size_t lane_count<double> = 1;
 
 template <class Real>
 constexpr Real load_lanes(const double* from) noexcept {
