@@ -5,7 +5,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <cstdio>
 #include <cstring>
 #include <expected>
 #include <span>
@@ -22,13 +21,6 @@
 #include <coterie/id/uuid.hpp>
 
 #include "support/measure.hpp"
-
-// Boost 1.91 has vector code for the text of a UUID, and this header.
-#if __has_include(<boost/uuid/detail/from_chars_x86.hpp>)
-#define COTERIE_HAS_BOOST_UUID
-#include <boost/uuid/uuid.hpp>
-#include <boost/uuid/uuid_io.hpp>
-#endif
 
 namespace {
 
@@ -154,38 +146,7 @@ void measure_level(const std::string& name, const char* level, const bench::besi
         [&s, i = std::size_t{0}]() mutable { return read_at<Level>(s.text(i++ % samples), Id()); });
 }
 
-/// Both are inlined into the loop, as in a user's code.
-void measure_beside_boost() {
-#ifdef COTERIE_HAS_BOOST_UUID
-    const auto writing = [](const auto& ids, auto write) {
-        return [ids, write](benchmark::State& state) {
-            std::array<char, 36> text{};
-            std::size_t i = 0;
-            for (auto _ : state) {
-                write(ids[i++ % samples], text);
-                benchmark::DoNotOptimize(text);
-            }
-            bench::require(text == words<id::uuid>().texts[(i - 1) % samples],
-                           "the texts are equal");
-        };
-    };
-    std::array<boost::uuids::uuid, samples> theirs;
-    for (std::size_t i = 0; i < samples; ++i)
-        std::memcpy(theirs[i].data(), words<id::uuid>().ids[i].bytes().data(), 16);
-    bench::measure("boost_uuid_to_chars", {}, writing(theirs, [](const auto& x, auto& text) {
-                       boost::uuids::to_chars(x, text.data(), text.data() + text.size());
-                   }));
-    bench::measure(
-        "uuid_to_chars", bench::at_most("boost_uuid_to_chars", 1),
-        writing(words<id::uuid>().ids, [](const auto& x, auto& text) { x.to_chars(text); }));
-#else
-    std::fputs("uuid_to_chars is left out: it needs Boost 1.91. ./dev bench peers measures it.\n",
-               stderr);
-#endif
-}
-
 [[maybe_unused]] const bool registered = [] {
-    measure_beside_boost();
     measure_copy<20>("copy_20");
     measure_copy<26>("copy_26");
     measure_copy<36>("copy_36");
