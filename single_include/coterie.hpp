@@ -773,7 +773,6 @@ inline clock_error_bound kernel_clock_error::read() const noexcept { return {}; 
 
 }
 #include <algorithm>
-#include <iterator>
 #include <vector>
 #include <optional>
 
@@ -1099,6 +1098,182 @@ inline void raise_counters(std::uint64_t* mine, const std::uint64_t* theirs,
 #endif
     raise_some(mine, theirs, 0, size);
 }
+
+}
+#include <new>
+
+// <coterie/core/detail/small_vector.hpp>
+namespace coterie::inline v0::detail {
+
+template <class T, std::size_t Inline>
+class small_vector {
+public:
+    using value_type = T;
+
+    static constexpr std::uint32_t inline_capacity =
+        std::is_nothrow_move_constructible_v<T> && sizeof(T) <= 256 ? Inline : 0;
+
+    constexpr small_vector() noexcept {}
+    small_vector(const small_vector& other) : small_vector() {
+        reserve(other.size_);
+        construct_all<const T&>(other);
+    }
+    small_vector(small_vector&& other) noexcept { take(other); }
+    small_vector& operator=(const small_vector& other) {
+        if (this != &other) *this = small_vector(other);
+        return *this;
+    }
+    small_vector& operator=(small_vector&& other) noexcept {
+        release();
+        data_ = buffer();
+        capacity_ = inline_capacity;
+        take(other);
+        return *this;
+    }
+    ~small_vector() { release(); }
+
+    [[nodiscard]] std::size_t size() const noexcept { return size_; }
+    [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
+    [[nodiscard]] std::size_t capacity() const noexcept { return capacity_; }
+    [[nodiscard]] std::size_t heap_bytes() const noexcept {
+        return capacity_ > inline_capacity ? capacity_ * sizeof(T) : 0;
+    }
+
+    [[nodiscard]] T* data() noexcept { return data_; }
+    [[nodiscard]] const T* data() const noexcept { return data_; }
+    [[nodiscard]] T* begin() noexcept { return data_; }
+    [[nodiscard]] const T* begin() const noexcept { return data_; }
+    [[nodiscard]] T* end() noexcept { return data_ + size_; }
+    [[nodiscard]] const T* end() const noexcept { return data_ + size_; }
+    [[nodiscard]] T& operator[](std::size_t i) noexcept { return data_[i]; }
+    [[nodiscard]] const T& operator[](std::size_t i) const noexcept { return data_[i]; }
+    [[nodiscard]] const T& front() const noexcept { return data_[0]; }
+    [[nodiscard]] T& back() noexcept { return data_[size_ - 1]; }
+    [[nodiscard]] const T& back() const noexcept { return data_[size_ - 1]; }
+
+    void reserve(std::size_t capacity) {
+        if (capacity > capacity_) reallocate(capacity);
+    }
+    void shrink_to_fit() {
+        if (capacity_ > size_ && capacity_ > inline_capacity) reallocate(size_);
+    }
+
+    template <class... Args>
+    [[gnu::always_inline]] T& emplace_back(Args&&... args) {
+        if (size_ == capacity_) [[unlikely]] {
+
+            constexpr std::size_t least = sizeof(T) <= 16   ? 64 / sizeof(T)
+                                          : sizeof(T) <= 32 ? 4
+                                                            : 2;
+            reallocate(2 * size() < least ? least : 2 * size());
+        }
+        const std::uint32_t size = size_;
+        T* const added = ::new (static_cast<void*>(data_ + size)) T(std::forward<Args>(args)...);
+        size_ = size + 1;
+        return *added;
+    }
+    void push_back(const T& x) { emplace_back(x); }
+    void push_back(T&& x) { emplace_back(std::move(x)); }
+
+    [[gnu::noinline]] void insert(const T* before, T x) {
+        const auto at = static_cast<std::size_t>(before - data_);
+        if (at == size_) return push_back(std::move(x));
+        emplace_back(T(std::move(back())));
+        for (std::size_t i = size_ - 2; i > at; --i) data_[i] = std::move(data_[i - 1]);
+        data_[at] = std::move(x);
+    }
+
+    void erase(const T* first, const T* last) {
+        if (first == last) return;
+        T* to = data_ + (first - data_);
+        for (T* from = data_ + (last - data_); from != end(); ++from) *to++ = std::move(*from);
+        truncate(static_cast<std::uint32_t>(to - data_));
+    }
+    void erase(const T* at) { erase(at, at + 1); }
+    void clear() noexcept { truncate(0); }
+
+    friend bool operator==(const small_vector& a, const small_vector& b) {
+        if (a.size_ != b.size_) return false;
+        for (std::size_t i = 0; i < a.size_; ++i) {
+            if (!(a[i] == b[i])) return false;
+        }
+        return true;
+    }
+
+private:
+
+    using allocator = std::allocator<T>;
+
+    [[nodiscard]] constexpr T* buffer() noexcept {
+        if constexpr (inline_capacity == 0) {
+            return nullptr;
+        } else {
+            return buffer_;
+        }
+    }
+
+    void truncate(std::uint32_t size) noexcept {
+        if constexpr (!std::is_trivially_destructible_v<T>) {
+            for (T *x = data_ + size, *const last = end(); x != last; ++x) x->~T();
+        }
+        size_ = size;
+    }
+    [[gnu::always_inline]] void release() noexcept {
+        clear();
+        if (data_ != buffer()) allocator().deallocate(data_, capacity_);
+    }
+
+    template <class Reference, class Other>
+    void construct_all(Other& other) {
+        if constexpr (std::is_trivially_copyable_v<T>) {
+
+            T* const to = data_;
+            const T* const from = other.data_;
+            for (std::size_t i = 0, n = other.size_; i < n; ++i) {
+                ::new (static_cast<void*>(to + i)) T(from[i]);
+            }
+            size_ = other.size_;
+        } else {
+            for (; size_ < other.size_; ++size_) {
+                ::new (static_cast<void*>(end())) T(static_cast<Reference>(other[size_]));
+            }
+        }
+    }
+
+    void take(small_vector& other) noexcept {
+        if (other.data_ != other.buffer()) {
+            data_ = std::exchange(other.data_, other.buffer());
+            capacity_ = std::exchange(other.capacity_, inline_capacity);
+            size_ = std::exchange(other.size_, 0);
+        } else if constexpr (inline_capacity != 0) {
+            for (std::size_t i = 0; i < inline_capacity && i < other.size_; ++i) {
+                ::new (static_cast<void*>(buffer() + i)) T(std::move(other.buffer()[i]));
+                other.buffer()[i].~T();
+            }
+            size_ = std::exchange(other.size_, 0);
+        }
+    }
+
+    [[gnu::noinline]] void reallocate(std::size_t capacity) {
+        COTERIE_ASSERT(capacity < std::size_t{1} << 31);
+        small_vector other;
+        if (capacity > inline_capacity) {
+            other.data_ = allocator().allocate(capacity);
+            other.capacity_ = static_cast<std::uint32_t>(capacity);
+        }
+        other.construct_all<decltype(std::move_if_noexcept(*data_))>(*this);
+        *this = std::move(other);
+    }
+
+    union {
+        bool is_unused_ = true;
+        std::conditional_t<inline_capacity == 0, bool, T>
+            buffer_[inline_capacity == 0 ? 1 : inline_capacity];
+    };
+    T* data_ = buffer();
+    std::uint32_t size_ = 0;
+    std::uint32_t capacity_ = inline_capacity;
+};
 
 }
 
@@ -1880,35 +2055,49 @@ struct codec<T> {
 // <coterie/causality/counter_table.hpp>
 namespace coterie::inline v0::causality::detail {
 
-template <class Replica>
+template <class Replica, std::size_t Inline = 0>
     requires std::regular<Replica> && std::totally_ordered<Replica>
 class counter_table {
-public:
-    [[nodiscard]] std::size_t size() const noexcept { return replicas_.size(); }
-    [[nodiscard]] bool empty() const noexcept { return replicas_.empty(); }
+    template <class T>
+    using array =
+        std::conditional_t<Inline == 0, std::vector<T>, coterie::detail::small_vector<T, Inline>>;
 
-    [[nodiscard]] const std::vector<Replica>& replicas() const noexcept { return replicas_; }
-    [[nodiscard]] const std::vector<std::uint64_t>& counters() const noexcept { return counters_; }
+public:
+    [[nodiscard]] std::size_t size() const noexcept { return counters_.size(); }
+    [[nodiscard]] bool empty() const noexcept { return counters_.empty(); }
+
+    [[nodiscard]] const array<Replica>& replicas() const noexcept { return replicas_; }
+    [[nodiscard]] const array<std::uint64_t>& counters() const noexcept { return counters_; }
 
     [[nodiscard]] std::uint64_t at(const Replica& r) const {
-        const std::size_t i = place_of(r);
-        return is_at(i, r) ? counters_[i] : 0;
+        if (size() > most_to_scan) {
+            const std::size_t i = search(r);
+            return i == size() ? 0 : counters_[i];
+        }
+        const Replica* name = replicas_.data();
+        for (const std::uint64_t& counter : counters_) {
+            if (*name++ == r) return counter;
+        }
+        return 0;
     }
 
     void raise(const Replica& r, std::uint64_t counter) {
-        if (counter == 0) return;
-        const std::size_t i = place_of(r);
-        if (is_at(i, r)) {
+        if (const std::size_t i = find(r); i != size()) {
             counters_[i] = std::max(counters_[i], counter);
-            return;
+        } else if (counter != 0) {
+            insert(r, counter);
         }
-        replicas_.insert(replicas_.begin() + static_cast<std::ptrdiff_t>(i), r);
-        counters_.insert(counters_.begin() + static_cast<std::ptrdiff_t>(i), counter);
+    }
+
+    std::uint64_t add(const Replica& r, std::uint64_t n) {
+        if (const std::size_t i = find(r); i != size()) return counters_[i] += n;
+        if (n != 0) insert(r, n);
+        return n;
     }
 
     void erase(const Replica& r) {
-        const std::size_t i = place_of(r);
-        if (!is_at(i, r)) return;
+        const std::size_t i = find(r);
+        if (i == size()) return;
         replicas_.erase(replicas_.begin() + static_cast<std::ptrdiff_t>(i));
         counters_.erase(counters_.begin() + static_cast<std::ptrdiff_t>(i));
     }
@@ -1919,19 +2108,23 @@ public:
     }
 
     void merge(const counter_table& other) {
-        if (same_replicas(other)) {
-            raise_counters(counters_.data(), other.counters_.data(), size());
+        const std::size_t n = size(), m = other.size();
+        if (m >= least_for_vector_code && same_replicas(other)) {
+            raise_counters(counters_.data(), other.counters_.data(), n);
             return;
         }
-        if (other.size() < size() / 16 && raise_known(other)) return;
-        counter_table merged;
-        merged.replicas_.reserve(size() + other.size());
-        merged.counters_.reserve(size() + other.size());
-        for_each_pair(*this, other, [&](const Replica& r, std::uint64_t a, std::uint64_t b) {
-            merged.append(r, std::max(a, b));
-            return true;
-        });
-        *this = std::move(merged);
+        std::size_t j = 0;
+        if (m >= n / most_to_scan) {
+            const Replica *const mine = replicas_.data(), *const theirs = other.replicas_.data();
+            std::uint64_t* const to = counters_.data();
+            const std::uint64_t* const from = other.counters_.data();
+            for (std::size_t i = 0; j < m && i < n; ++i) {
+                if (!(mine[i] == theirs[j])) continue;
+                to[i] = std::max(to[i], from[j]);
+                ++j;
+            }
+        }
+        if (j != m) merge_from(j, other);
     }
 
     [[nodiscard]] counter_table larger_than(const counter_table& other) const {
@@ -1945,23 +2138,15 @@ public:
     }
 
     friend std::partial_ordering compare(const counter_table& a, const counter_table& b) {
-        bool any_less = false, any_greater = false;
-        if (a.same_replicas(b)) {
-            const counters_order order =
-                compare_counters(a.counters_.data(), b.counters_.data(), a.size());
-            any_less = order.any_less;
-            any_greater = order.any_greater;
-        } else {
-            for_each_pair(a, b, [&](const Replica&, std::uint64_t x, std::uint64_t y) {
-                any_less = any_less || x < y;
-                any_greater = any_greater || x > y;
-                return !(any_less && any_greater);
-            });
+        const counters_order order = a.size() >= least_for_vector_code && a.size() == b.size()
+                                         ? a.compare_equal_sizes(b)
+                                         : a.compare_by_name(b);
+        if (order.any_less) {
+            return order.any_greater ? std::partial_ordering::unordered
+                                     : std::partial_ordering::less;
         }
-        if (any_less) {
-            return any_greater ? std::partial_ordering::unordered : std::partial_ordering::less;
-        }
-        return any_greater ? std::partial_ordering::greater : std::partial_ordering::equivalent;
+        return order.any_greater ? std::partial_ordering::greater
+                                 : std::partial_ordering::equivalent;
     }
 
     template <class F>
@@ -1995,7 +2180,8 @@ public:
     {
         counter_table table;
         const std::size_t size = r.count();
-        table.replicas_.reserve(r.reservable(size, sizeof(Replica)));
+        if (size > table.replicas_.capacity())
+            table.replicas_.reserve(r.reservable(size, sizeof(Replica)));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto replica = r.value<Replica>();
             if (r.ok() && i > 0 && !(table.replicas_.back() < replica)) {
@@ -2003,7 +2189,8 @@ public:
             }
             table.replicas_.push_back(std::move(replica));
         }
-        table.counters_.reserve(r.reservable(size, sizeof(std::uint64_t)));
+        if (size > table.counters_.capacity())
+            table.counters_.reserve(r.reservable(size, sizeof(std::uint64_t)));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             const std::uint64_t counter = r.varint();
             if (r.ok() && counter == 0) r.fail(decode_errc::invalid_value);
@@ -2014,28 +2201,91 @@ public:
     }
 
 private:
+
+    static constexpr std::size_t most_to_scan = 16;
+
+    static constexpr std::size_t least_for_vector_code = 5;
+
     [[nodiscard]] std::size_t place_of(const Replica& r) const {
         return static_cast<std::size_t>(std::lower_bound(replicas_.begin(), replicas_.end(), r) -
                                         replicas_.begin());
     }
 
-    [[nodiscard]] bool is_at(std::size_t i, const Replica& r) const {
-        return i < replicas_.size() && replicas_[i] == r;
+    [[nodiscard, gnu::always_inline]] std::size_t find(const Replica& r) const {
+        const std::size_t n = size();
+        if (n > most_to_scan) return search(r);
+        const Replica* const all = replicas_.data();
+        for (std::size_t i = 0; i < n; ++i) {
+            if (all[i] == r) return i;
+        }
+        return n;
+    }
+    [[nodiscard, gnu::noinline]] std::size_t search(const Replica& r) const {
+        const std::size_t i = place_of(r);
+        return i < size() && replicas_[i] == r ? i : size();
     }
 
-    [[nodiscard]] bool raise_known(const counter_table& other) {
-        std::vector<std::size_t> others;
-        for (std::size_t i = 0; i < other.size(); ++i) {
-            const std::size_t own = place_of(other.replicas_[i]);
-            if (!is_at(own, other.replicas_[i])) {
-                others.push_back(i);
+    [[gnu::noinline]] void insert(const Replica& r, std::uint64_t counter) {
+        const auto i = static_cast<std::ptrdiff_t>(place_of(r));
+        replicas_.insert(replicas_.begin() + i, r);
+        counters_.insert(counters_.begin() + i, counter);
+    }
+
+    [[gnu::noinline]] void merge_from(std::size_t j, const counter_table& other) {
+        for (; j < other.size(); ++j) {
+            const std::size_t i = find(other.replicas_[j]);
+            if (i != size()) {
+                counters_[i] = std::max(counters_[i], other.counters_[j]);
+            } else if (other.size() - j <= 4) {
+                insert(other.replicas_[j], other.counters_[j]);
             } else {
-                counters_[own] = std::max(counters_[own], other.counters_[i]);
+                return join(other);
             }
         }
-        if (others.size() > 4) return false;
-        for (const std::size_t i : others) raise(other.replicas_[i], other.counters_[i]);
-        return true;
+    }
+
+    void join(const counter_table& other) {
+        counter_table merged;
+        merged.replicas_.reserve(size() + other.size());
+        merged.counters_.reserve(size() + other.size());
+        for_each_pair(*this, other, [&](const Replica& r, std::uint64_t a, std::uint64_t b) {
+            merged.append(r, std::max(a, b));
+            return true;
+        });
+        *this = std::move(merged);
+    }
+
+    [[nodiscard, gnu::noinline]] counters_order compare_equal_sizes(
+        const counter_table& other) const {
+        return same_replicas(other)
+                   ? compare_counters(counters_.data(), other.counters_.data(), size())
+                   : compare_by_name(other);
+    }
+    [[nodiscard, gnu::always_inline]] counters_order compare_by_name(
+        const counter_table& other) const {
+        const Replica *x = replicas_.data(), *y = other.replicas_.data();
+        const std::uint64_t *p = counters_.data(), *q = other.counters_.data();
+        const std::uint64_t *const p_end = p + size(), *const q_end = q + other.size();
+        bool any_less = false, any_greater = false;
+        while (p != p_end && q != q_end) {
+            if (*x == *y) [[likely]] {
+                if (*p != *q) [[unlikely]] {
+                    any_less = any_less || *p < *q;
+                    any_greater = any_greater || *p > *q;
+                    if (any_less && any_greater) break;
+                }
+                ++x, ++p, ++y, ++q;
+            } else if (*x < *y) {
+                any_greater = true;
+                if (any_less) break;
+                ++x, ++p;
+            } else {
+                any_less = true;
+                if (any_greater) break;
+                ++y, ++q;
+            }
+        }
+        return {any_less || q != q_end, any_greater || p != p_end};
     }
 
     [[nodiscard]] bool same_replicas(const counter_table& other) const {
@@ -2049,8 +2299,8 @@ private:
         }
     }
 
-    std::vector<Replica> replicas_;
-    std::vector<std::uint64_t> counters_;
+    array<Replica> replicas_;
+    array<std::uint64_t> counters_;
 };
 
 }
@@ -2137,6 +2387,7 @@ public:
 
     [[nodiscard]] bool contains(const dot<Replica>& d) const {
         if (d.counter <= seen_.at(d.replica)) return d.counter != 0;
+        if (cloud_.empty()) return false;
         const auto after = first_after(d.replica, d.counter);
         return after != cloud_.begin() && holds(*(after - 1), d);
     }
@@ -2204,10 +2455,13 @@ private:
     }
 
     [[nodiscard]] std::uint64_t last_of(const Replica& r) const {
+        if (cloud_.empty()) return seen_.at(r);
         const auto after = first_after(r, max_counter);
         if (after != cloud_.begin() && (after - 1)->replica == r) return (after - 1)->last;
         return seen_.at(r);
     }
+
+    [[gnu::noinline]] void join_cloud(const range& r, std::uint64_t seen);
 
     version_vector<Replica> seen_;
     std::vector<range> cloud_;
@@ -2218,6 +2472,14 @@ void causal_context<Replica>::insert_range(const range& r) {
     COTERIE_ASSERT(r.first >= 1 && r.first <= r.last && r.last <= max_counter);
     const std::uint64_t seen = seen_.at(r.replica);
     if (r.last <= seen) return;
+    if (!cloud_.empty()) return join_cloud(r, seen);
+    if (r.first <= seen + 1) return seen_.raise(r.replica, r.last);
+    cloud_.reserve(2);
+    cloud_.push_back(r);
+}
+
+template <replica_name Replica>
+void causal_context<Replica>::join_cloud(const range& r, std::uint64_t seen) {
     range grown{r.replica, std::max(r.first, seen + 1), r.last};
 
     auto begin = first_after(grown.replica, grown.first);
@@ -2280,17 +2542,16 @@ void causal_context<Replica>::insert_all(std::vector<dot<Replica>> events) {
 
 template <replica_name Replica>
 void causal_context<Replica>::merge(const causal_context& other) {
+    if (cloud_.empty() && other.cloud_.empty()) return seen_.merge(other.seen_);
     if (other.seen_.size() + other.cloud_.size() <= 8) {
         other.for_each_range([this](const range& r) { insert_range(r); });
         return;
     }
     seen_.merge(other.seen_);
-    if (cloud_.empty() && other.cloud_.empty()) return;
 
-    std::vector<range> ranges;
-    ranges.reserve(cloud_.size() + other.cloud_.size());
+    std::vector<range> ranges(cloud_.size() + other.cloud_.size());
     std::merge(cloud_.begin(), cloud_.end(), other.cloud_.begin(), other.cloud_.end(),
-               std::back_inserter(ranges), [](const range& a, const range& b) {
+               ranges.begin(), [](const range& a, const range& b) {
                    return a.replica == b.replica ? a.first < b.first : a.replica < b.replica;
                });
     cloud_.clear();
@@ -2425,6 +2686,7 @@ struct clock_error {
 };
 
 }
+#include <iterator>
 
 // <coterie/causality/dotted_version_vector_set.hpp>
 namespace coterie::inline v0::causality {
@@ -3600,7 +3862,6 @@ struct coterie::codec<coterie::causality::vector_clock<Replica>> {
         return clock(std::move(*events));
     }
 };
-#include <new>
 
 // <coterie/core/callback.hpp>
 namespace coterie::inline v0 {
@@ -3864,40 +4125,71 @@ inline constexpr std::array<double, 13> exponential_series{1,
                                                            1.0 / 479001600,
                                                            1.0 / 6227020800};
 
-template <std::size_t N>
-constexpr double polynomial(double x, const std::array<double, N>& coefficients) noexcept {
-    const double xx = x * x;
-    std::array<double, 2> sums{};
-    for (std::size_t i = N; i-- > 0;) sums[i % 2] = unfused(sums[i % 2] * xx) + coefficients[i];
-    return sums[0] + unfused(x * sums[1]);
+template <std::size_t I, class Real, std::size_t N>
+constexpr Real every_second_term(const Real& y,
+                                 const std::array<double, N>& coefficients) noexcept {
+    if constexpr (I + 2 >= N) {
+        return coefficients[I];
+    } else {
+        return unfused(every_second_term<I + 2>(y, coefficients) * y) + coefficients[I];
+    }
 }
 
-constexpr double natural_log(double x) noexcept {
+template <class Real, std::size_t N>
+constexpr Real polynomial(const Real& x, const std::array<double, N>& coefficients) noexcept {
+    const Real xx = x * x;
+    return every_second_term<0>(xx, coefficients) +
+           unfused(x * every_second_term<1>(xx, coefficients));
+}
 
+template <class Real>
+struct log_argument {
+    Real exponent, m;
+};
+
+constexpr log_argument<double> reduce_for_log(double x) noexcept {
     constexpr std::uint64_t sqrt_half = 0x3FE6'A09E'667F'3BCD;
     constexpr std::uint64_t fraction_mask = 0x000F'FFFF'FFFF'FFFF;
     const auto bits = std::bit_cast<std::uint64_t>(x) - sqrt_half;
-    const auto exponent = static_cast<double>(static_cast<std::int64_t>(bits) >> 52);
-    const double m = std::bit_cast<double>((bits & fraction_mask) + sqrt_half);
+    return {static_cast<double>(static_cast<std::int64_t>(bits) >> 52),
+            std::bit_cast<double>((bits & fraction_mask) + sqrt_half)};
+}
 
-    const double s = (m - 1) / (m + 1);
-    const double z = s * s;
-    const double series = z * polynomial(z, artanh_series);
-    return unfused(exponent * ln2_high) +
-           (s + s + (unfused(2 * s * series) + unfused(exponent * ln2_low)));
+template <class Real>
+constexpr Real log_of_reduced(const log_argument<Real>& x) noexcept {
+
+    const Real s = (x.m - 1) / (x.m + 1);
+    const Real z = s * s;
+    const Real series = z * polynomial(z, artanh_series);
+    return unfused(x.exponent * ln2_high) +
+           (s + s + (unfused(2 * s * series) + unfused(x.exponent * ln2_low)));
+}
+
+constexpr double natural_log(double x) noexcept { return log_of_reduced(reduce_for_log(x)); }
+
+template <class Real>
+struct exponential_argument {
+    Real x, k, power;
+};
+
+constexpr exponential_argument<double> reduce_for_exponential(double x) noexcept {
+    if (x < -708) return {0, 0, 0};
+    x = unfused(x > 709 ? 709 : x);
+    const double scaled = unfused(x * 0x1.71547652b82fep+0);
+    const auto k = static_cast<std::int64_t>(scaled + (scaled < 0 ? -0.5 : 0.5));
+    return {x, static_cast<double>(k),
+            std::bit_cast<double>(static_cast<std::uint64_t>(k + 1023) << 52)};
+}
+
+template <class Real>
+constexpr Real exponential_of_reduced(const exponential_argument<Real>& a) noexcept {
+    const Real rest = (a.x - unfused(a.k * ln2_high)) - unfused(a.k * ln2_low);
+    const Real series = unfused(rest * polynomial(rest, exponential_series));
+    return unfused((1 + series) * a.power);
 }
 
 constexpr double exponential_of(double x) noexcept {
-    if (x < -708) return 0;
-    x = unfused(x > 709 ? 709 : x);
-
-    const double scaled = unfused(x * 0x1.71547652b82fep+0);
-    const auto k = static_cast<std::int64_t>(scaled + (scaled < 0 ? -0.5 : 0.5));
-    const double rest = (x - unfused(static_cast<double>(k) * ln2_high)) -
-                        unfused(static_cast<double>(k) * ln2_low);
-    const double series = unfused(rest * polynomial(rest, exponential_series));
-    return unfused((1 + series) *
-                   std::bit_cast<double>(static_cast<std::uint64_t>(k + 1023) << 52));
+    return exponential_of_reduced(reduce_for_exponential(x));
 }
 
 }
@@ -4296,8 +4588,11 @@ extern "C" __declspec(dllimport) unsigned char __stdcall SystemFunction036(void*
 // <coterie/core/chacha20.hpp>
 #if defined(__GNUC__)
 #define COTERIE_DETAIL_INLINE [[gnu::always_inline]] inline
+
+#define COTERIE_DETAIL_UNROLL _Pragma("GCC unroll 16")
 #else
 #define COTERIE_DETAIL_INLINE inline
+#define COTERIE_DETAIL_UNROLL
 #endif
 
 namespace coterie::inline v0::detail {
@@ -4373,6 +4668,7 @@ COTERIE_DETAIL_INLINE void chacha20_swap(Vector& a, Vector& b,
 template <std::size_t Lanes, std::size_t Step = 1, class Vector>
 COTERIE_DETAIL_INLINE void chacha20_transpose(Vector (&x)[16]) noexcept {
     if constexpr (Step < Lanes) {
+        COTERIE_DETAIL_UNROLL
         for (std::size_t i = 0; i < 16; ++i) {
             if ((i & Step) != 0) continue;
             chacha20_swap<Step>(x[i], x[i + Step], std::make_index_sequence<Lanes>());
@@ -4401,6 +4697,7 @@ COTERIE_DETAIL_INLINE void chacha20_blocks(
     for (std::uint32_t lane = 0; lane < Lanes; ++lane) start[12][lane] += lane;
 
     vector x[16];
+    COTERIE_DETAIL_UNROLL
     for (std::size_t i = 0; i < 16; ++i) x[i] = start[i];
 #define COTERIE_DETAIL_ADD_XOR_ROTATE(a, b, c, by) \
     x[a] += x[b];                                  \
@@ -4424,10 +4721,12 @@ COTERIE_DETAIL_INLINE void chacha20_blocks(
 #undef COTERIE_DETAIL_QUARTER_ROUND
 #undef COTERIE_DETAIL_ADD_XOR_ROTATE
 
+    COTERIE_DETAIL_UNROLL
     for (std::size_t i = 0; i < 16; ++i) x[i] += start[i];
     if constexpr (std::endian::native == std::endian::little && Lanes > 1) {
 
         chacha20_transpose<Lanes>(x);
+        COTERIE_DETAIL_UNROLL
         for (std::size_t i = 0; i < 16; ++i) {
             std::memcpy(out.data() + i % Lanes * chacha20_block + i / Lanes * sizeof(vector), &x[i],
                         sizeof(vector));
@@ -4498,6 +4797,7 @@ inline void chacha20_sixteen_blocks(const chacha20_input& input,
 }
 
 #undef COTERIE_DETAIL_INLINE
+#undef COTERIE_DETAIL_UNROLL
 
 // <coterie/core/os_entropy.hpp>
 namespace coterie::inline v0 {
@@ -5727,9 +6027,6 @@ template <class Result>
 concept is_optional_error =
     !std::is_void_v<Result> && std::convertible_to<Result, std::optional<crdt_errc>>;
 
-template <class Value>
-using change_result = std::expected<std::optional<Value>, crdt_errc>;
-
 template <class Result>
 inline constexpr bool is_expected = false;
 template <class T, class Error>
@@ -5739,8 +6036,8 @@ template <class F, class Result, class Value>
 concept takes_a_copy = requires { static_cast<Result (F::*)(Value) const>(&F::operator()); } ||
                        requires { static_cast<Result (F::*)(Value)>(&F::operator()); };
 
-template <class Value, class F>
-change_result<Value> call_change(F& f, Value& value) {
+template <class Value, class F, class Take>
+std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
     using result = std::invoke_result_t<F&, Value&>;
     using plain = std::remove_cvref_t<result>;
     constexpr bool returns_value = std::convertible_to<result, std::expected<Value, crdt_errc>>;
@@ -5748,18 +6045,17 @@ change_result<Value> call_change(F& f, Value& value) {
                   "the function of an update changes a copy of the value: take it by reference");
     if constexpr (returns_value) {
         std::expected<Value, crdt_errc> returned = f(value);
-        if (!returned.has_value()) return std::unexpected(returned.error());
-        return std::optional<Value>(std::move(*returned));
+        if (!returned.has_value()) return returned.error();
+        take(std::move(*returned));
+        return {};
     } else if constexpr (is_expected<plain>) {
         static_assert(std::same_as<typename plain::error_type, crdt_errc>,
                       "the function of an update reports a failure as a crdt_errc");
         const plain returned = f(value);
-        if (!returned.has_value()) return std::unexpected(returned.error());
+        if (!returned.has_value()) return returned.error();
         return {};
     } else if constexpr (is_optional_error<result>) {
-        const std::optional<crdt_errc> error = f(value);
-        if (error.has_value()) return std::unexpected(*error);
-        return {};
+        return f(value);
     } else {
         (void)f(value);
         return {};
@@ -5776,6 +6072,8 @@ struct journal {
     Value delta;
 
     std::optional<Value> before;
+
+    Value delta_before;
 };
 
 template <class Derived>
@@ -5798,6 +6096,8 @@ private:
     friend Derived;
     template <class Value>
     friend class journaling;
+    template <class Value>
+    friend class undoing;
 
     journaled() = default;
     journaled(const journaled&  ) noexcept {}
@@ -5811,11 +6111,62 @@ private:
         if (journal_ != nullptr) record(other.delta_since(static_cast<const Derived&>(*this)));
     }
     void keep_whole() {
-        if (journal_ != nullptr && !journal_->before.has_value())
-            journal_->before.emplace(static_cast<const Derived&>(*this));
+        if (journal_ == nullptr || journal_->before.has_value()) return;
+        journal_->delta_before = journal_->delta;
+        journal_->before.emplace(static_cast<const Derived&>(*this));
     }
 
     journal<Derived>* journal_ = nullptr;
+};
+
+template <class Value>
+concept has_journal = std::derived_from<Value, journaled<Value>>;
+
+struct container_access {
+
+    template <class Value>
+    [[nodiscard]] static Value share(const Value& value) {
+        if constexpr (has_journal<Value>) {
+            return value.share();
+        } else {
+            return value;
+        }
+    }
+
+    template <class Value>
+    static auto take_back(Value& value, const Value& delta) -> decltype(value.take_back(delta)) {
+        value.take_back(delta);
+    }
+};
+
+template <class Value>
+concept undoable = has_journal<Value> && requires(Value& x) { container_access::take_back(x, x); };
+
+template <class Value>
+class undoing {
+public:
+    explicit undoing(Value& value) : value_(&value) { value.journal_ = &journal_; }
+    undoing(const undoing&) = delete;
+    undoing& operator=(const undoing&) = delete;
+    ~undoing() {
+        if (value_ == nullptr) return;
+        value_->journal_ = nullptr;
+        const bool was_replaced = journal_.before.has_value();
+        if (was_replaced) *value_ = std::move(*journal_.before);
+        container_access::take_back(*value_, was_replaced ? journal_.delta_before : journal_.delta);
+    }
+
+    [[nodiscard]] Value result() const {
+        Value changed = container_access::share(*value_);
+        if (journal_.before.has_value()) changed.merge(*journal_.before);
+        return changed;
+    }
+
+    void keep() noexcept { std::exchange(value_, nullptr)->journal_ = nullptr; }
+
+private:
+    Value* value_;
+    journal<Value> journal_;
 };
 
 template <class Value>
@@ -5849,9 +6200,6 @@ private:
 namespace coterie::inline v0::crdt::detail {
 
 template <class Value>
-concept has_journal = std::derived_from<Value, journaled<Value>>;
-
-template <class Value>
 struct rollback {
     explicit rollback(Value& v) : value(&v), before(v) {}
     rollback(const rollback&) = delete;
@@ -5865,11 +6213,8 @@ struct rollback {
 
 template <delta_lattice Value, class F>
 std::expected<Value, crdt_errc> apply_change(Value& value, F& f) {
-    const auto call = [&]() -> std::expected<void, crdt_errc> {
-        const auto returned = call_change(f, value);
-        if (!returned.has_value()) return std::unexpected(returned.error());
-        if (returned->has_value()) value.merge(**returned);
-        return {};
+    const auto call = [&] {
+        return call_change(f, value, [&value](const Value& returned) { value.merge(returned); });
     };
     if constexpr (lendable<Value>) {
         lending<Value> work(value);
@@ -5878,11 +6223,11 @@ std::expected<Value, crdt_errc> apply_change(Value& value, F& f) {
         return delta;
     } else if constexpr (has_journal<Value>) {
         journaling<Value> work(value);
-        if (const auto done = call(); !done.has_value()) return std::unexpected(done.error());
+        if (const auto error = call()) return std::unexpected(*error);
         return work.finish();
     } else {
         rollback<Value> work(value);
-        if (const auto done = call(); !done.has_value()) return std::unexpected(done.error());
+        if (const auto error = call()) return std::unexpected(*error);
 
         if (!(work.before <= value)) value.merge(work.before);
         Value delta = value.delta_since(work.before);
@@ -6888,8 +7233,8 @@ private:
         return delta;
     }
 
-    causality::detail::counter_table<move_type> moved_;
-    causality::detail::counter_table<Replica> taken_;
+    causality::detail::counter_table<move_type, 1> moved_;
+    causality::detail::counter_table<Replica, 1> taken_;
 };
 
 }
@@ -7521,11 +7866,98 @@ struct codec<Register> {
 
 }
 
+// <coterie/crdt/detail/copy_on_write.hpp>
+#if !defined(__GNUC__) && !defined(__clang__)
+#include <atomic>
+#endif
+
+namespace coterie::inline v0::crdt::detail {
+
+class owner_count {
+public:
+#if defined(__GNUC__) || defined(__clang__)
+    void add() noexcept { __atomic_fetch_add(&n_, 1, __ATOMIC_RELAXED); }
+    [[nodiscard]] bool remove_last() noexcept {
+        return __atomic_sub_fetch(&n_, 1, __ATOMIC_ACQ_REL) == 0;
+    }
+    [[nodiscard]] bool is_one() const noexcept {
+        return __atomic_load_n(&n_, __ATOMIC_ACQUIRE) == 1;
+    }
+
+private:
+    std::size_t n_ = 1;
+#else
+    void add() noexcept { ++n_; }
+    [[nodiscard]] bool remove_last() noexcept { return --n_ == 0; }
+    [[nodiscard]] bool is_one() const noexcept { return n_ == 1; }
+
+private:
+    std::atomic<std::size_t> n_ = 1;
+#endif
+};
+
+template <class T>
+class copy_on_write {
+public:
+    copy_on_write() = default;
+    explicit copy_on_write(T&& x) : node_(new node{std::move(x), {}}) {}
+    copy_on_write(const copy_on_write& other)
+        : node_(other.has_value() ? new node{other.node_->value, {}} : nullptr) {}
+    copy_on_write(copy_on_write&& other) noexcept : node_(std::exchange(other.node_, nullptr)) {}
+    copy_on_write& operator=(const copy_on_write& other) {
+        if (this != &other) *this = copy_on_write(other);
+        return *this;
+    }
+
+    copy_on_write& operator=(copy_on_write&& other) noexcept {
+        release(std::exchange(node_, nullptr));
+        node_ = std::exchange(other.node_, nullptr);
+        return *this;
+    }
+    ~copy_on_write() { release(node_); }
+
+    [[nodiscard]] bool has_value() const noexcept { return node_ != nullptr; }
+
+    [[nodiscard]] copy_on_write share() const noexcept {
+        node_->owners.add();
+        copy_on_write other;
+        other.node_ = node_;
+        return other;
+    }
+
+    [[nodiscard]] const T& read() const noexcept { return node_->value; }
+
+    [[nodiscard]] T& edit() {
+        if (!node_->owners.is_one()) *this = copy_on_write(*this);
+        return node_->value;
+    }
+
+    friend bool operator==(const copy_on_write& a, const copy_on_write& b) {
+        return a.node_ == b.node_ || (a.has_value() && b.has_value() && a.read() == b.read());
+    }
+
+private:
+    struct node {
+        T value;
+        owner_count owners;
+    };
+
+    static void release(node* n) noexcept {
+        if (n != nullptr && n->owners.remove_last()) destroy(n);
+    }
+
+    [[gnu::noinline]] static void destroy(node* n) noexcept { delete n; }
+
+    node* node_ = nullptr;
+};
+
+}
+
 // <coterie/crdt/count_leading.hpp>
 namespace coterie::inline v0::crdt::detail {
 
-template <class T, class Property>
-std::size_t count_leading(const std::vector<T>& elements, Property has_it) {
+template <class Array, class Property>
+std::size_t count_leading(const Array& elements, Property has_it) {
     std::size_t first = 0;
     for (std::size_t size = elements.size(); size != 0;) {
         const std::size_t half = size / 2;
@@ -7545,7 +7977,9 @@ template <class T>
 class boxed {
 public:
     boxed() = default;
-    explicit boxed(T&& x) : at_(new T(std::move(x))) {}
+    template <class... Args>
+    explicit boxed(std::in_place_t  , Args&&... args)
+        : at_(new T(std::forward<Args>(args)...)) {}
     boxed(const boxed& other) : at_(other.has_value() ? new T(*other) : nullptr) {}
     boxed(boxed&& other) noexcept : at_(std::exchange(other.at_, nullptr)) {}
     boxed& operator=(const boxed& other) { return *this = boxed(other); }
@@ -7569,10 +8003,15 @@ private:
     T* at_ = nullptr;
 };
 
-template <class Row, class Predicate>
-void erase_rows(std::vector<Row>& rows, Predicate&& is_out) {
-    Row* kept = rows.data();
-    for (Row& x : rows) {
+template <class T>
+inline constexpr bool is_boxed = false;
+template <class T>
+inline constexpr bool is_boxed<boxed<T>> = true;
+
+template <class Rows, class Predicate>
+void erase_rows(Rows& rows, Predicate&& is_out) {
+    auto* kept = rows.data();
+    for (auto& x : rows) {
         if (is_out(x)) continue;
         if (kept != &x) *kept = std::move(x);
         ++kept;
@@ -7595,7 +8034,7 @@ public:
     using value_type = Row;
 
     [[nodiscard]] std::size_t size() const noexcept {
-        return more_.has_value() ? more_->size : first_.size();
+        return more_.has_value() ? more_.read().size : first_.size();
     }
     [[nodiscard]] bool empty() const noexcept { return first_.empty(); }
 
@@ -7642,7 +8081,7 @@ public:
             more().chunks.push_back(std::move(next));
         }
         chunk_at(chunks() - 1).push_back(std::move(x));
-        if (more_.has_value()) more_->size += 1;
+        if (more_.has_value()) more_.edit().size += 1;
     }
 
     void reserve(std::size_t size) {
@@ -7656,7 +8095,7 @@ public:
         chunk& c = chunk_at(at.chunk);
         std::optional<Row> taken(std::move(c[at.row]));
         c.erase(c.begin() + static_cast<std::ptrdiff_t>(at.row));
-        if (more_.has_value()) more_->size -= 1;
+        if (more_.has_value()) more_.edit().size -= 1;
         if (c.empty()) release(at.chunk);
         return taken;
     }
@@ -7674,8 +8113,8 @@ public:
             left += chunk_at(i).size();
         }
         if (more_.has_value()) {
-            more_->size = left;
-            erase_rows(more_->chunks, [](const chunk& c) { return c.empty(); });
+            more_.edit().size = left;
+            erase_rows(more_.edit().chunks, [](const chunk& c) { return c.empty(); });
         }
         if (first_.empty()) release(0);
     }
@@ -7710,6 +8149,15 @@ public:
     }
 
     template <class F>
+    void for_each_while(F&& f) const {
+        for (std::size_t i = 0; i < chunks(); ++i) {
+            for (const Row& x : chunk_at(i)) {
+                if (!f(x)) return;
+            }
+        }
+    }
+
+    template <class F>
     void for_each_beside(const sorted_rows& other, F&& f) const {
         if (size() < other.size() / 16) {
             for (const Row& x : *this) f(x, other.find(KeyOf()(x)));
@@ -7720,6 +8168,13 @@ public:
             while (at != other.end() && KeyOf()(*at) < KeyOf()(x)) ++at;
             f(x, at != other.end() && KeyOf()(*at) == KeyOf()(x) ? &*at : nullptr);
         }
+    }
+
+    [[nodiscard]] sorted_rows share() const {
+        sorted_rows same;
+        same.first_ = chunk(first_);
+        if (more_.has_value()) same.more_ = more_.share();
+        return same;
     }
 
     void clear() noexcept {
@@ -7737,7 +8192,9 @@ public:
     }
 
 private:
-    using chunk = std::vector<Row>;
+
+    using chunk =
+        std::conditional_t<is_boxed<Row>, coterie::detail::small_vector<Row, 1>, std::vector<Row>>;
     static constexpr std::size_t most_in_chunk = 128;
 
     struct place {
@@ -7751,22 +8208,27 @@ private:
     };
 
     [[nodiscard]] std::size_t chunks() const noexcept {
-        return more_.has_value() ? more_->chunks.size() + 1 : 1;
+        return more_.has_value() ? more_.read().chunks.size() + 1 : 1;
     }
     [[nodiscard]] const chunk& chunk_at(std::size_t i) const {
-        return i == 0 ? first_ : more_->chunks[i - 1];
+        return i == 0 ? first_ : more_.read().chunks[i - 1];
     }
-    [[nodiscard]] chunk& chunk_at(std::size_t i) { return i == 0 ? first_ : more_->chunks[i - 1]; }
+
+    [[nodiscard]] chunk& chunk_at(std::size_t i) {
+        if (!more_.has_value()) return first_;
+        tail& rest = more_.edit();
+        return i == 0 ? first_ : rest.chunks[i - 1];
+    }
     [[nodiscard]] tail& more() {
-        if (!more_.has_value()) more_ = boxed<tail>({{}, first_.size()});
-        return *more_;
+        if (!more_.has_value()) more_ = copy_on_write<tail>({{}, first_.size()});
+        return more_.edit();
     }
 
     template <class Key>
     [[nodiscard]] place place_of(const Key& key) const {
         const std::size_t i =
             more_.has_value()
-                ? count_leading(more_->chunks,
+                ? count_leading(more_.read().chunks,
                                 [&key](const chunk& c) { return !(key < KeyOf()(c.front())); })
                 : 0;
         return {i, count_leading(chunk_at(i), [&key](const Row& x) { return KeyOf()(x) < key; })};
@@ -7780,11 +8242,13 @@ private:
     void insert_at(const place& at, Row&& x) {
         chunk& c = chunk_at(at.chunk);
         c.insert(c.begin() + static_cast<std::ptrdiff_t>(at.row), std::move(x));
-        if (more_.has_value()) more_->size += 1;
+        if (more_.has_value()) more_.edit().size += 1;
         if (c.size() <= most_in_chunk) return;
         std::vector<chunk>& after = more().chunks;
         const auto middle = c.begin() + static_cast<std::ptrdiff_t>(c.size() / 2);
-        chunk upper(std::make_move_iterator(middle), std::make_move_iterator(c.end()));
+        chunk upper;
+        upper.reserve(c.size() - c.size() / 2);
+        for (auto row = middle; row != c.end(); ++row) upper.push_back(std::move(*row));
         c.erase(middle, c.end());
         after.insert(after.begin() + static_cast<std::ptrdiff_t>(at.chunk), std::move(upper));
     }
@@ -7795,10 +8259,10 @@ private:
                 more_ = {};
                 return;
             }
-            first_ = std::move(more_->chunks.front());
+            first_ = std::move(more().chunks.front());
             i = 1;
         }
-        more_->chunks.erase(more_->chunks.begin() + static_cast<std::ptrdiff_t>(i) - 1);
+        more().chunks.erase(more().chunks.begin() + static_cast<std::ptrdiff_t>(i) - 1);
     }
 
     template <class Same>
@@ -7826,7 +8290,7 @@ private:
     }
 
     chunk first_;
-    boxed<tail> more_;
+    copy_on_write<tail> more_;
 };
 
 template <class Row, class KeyOf>
@@ -7836,6 +8300,7 @@ public:
     using difference_type = std::ptrdiff_t;
     using reference = const Row&;
     using pointer = const Row*;
+
     using iterator_category = std::forward_iterator_tag;
 
     const_iterator() = default;
@@ -7913,6 +8378,54 @@ private:
     void (*call_)(const void*, const dot<Replica>&) = nullptr;
 };
 
+template <replica_name Replica>
+class known_events {
+public:
+
+    [[nodiscard]] bool find(const causal_context<Replica>& mine,
+                            const causal_context<Replica>& theirs) {
+        std::uint64_t count = 0;
+        for (const std::uint64_t n : theirs.contiguous().counters()) {
+            count += n;
+            if (count > most) return false;
+        }
+        for (const dot_range<Replica>& r : theirs.cloud()) {
+            count += r.last - r.first + 1;
+            if (count > most) return false;
+        }
+        theirs.for_each_range([&](const dot_range<Replica>& r) {
+            for (dot<Replica> d{r.replica, r.first}; d.counter <= r.last; ++d.counter) {
+                if (mine.contains(d)) dots_.push_back(d);
+            }
+        });
+        return true;
+    }
+
+    [[nodiscard]] auto begin() const noexcept { return dots_.begin(); }
+    [[nodiscard]] auto end() const noexcept { return dots_.end(); }
+    [[nodiscard]] bool contains(const dot<Replica>& d) const {
+        for (const dot<Replica>& known : dots_) {
+            if (known == d) return true;
+        }
+        return false;
+    }
+    template <class Store>
+    [[nodiscard]] bool are_alive_in(const Store& store) const {
+        for (const dot<Replica>& d : dots_) {
+            if (!store.is_alive(d)) return false;
+        }
+        return true;
+    }
+
+private:
+    static constexpr std::size_t most = 4;
+
+    coterie::detail::small_vector<dot<Replica>, most> dots_;
+};
+
+template <class Store>
+concept shared_by_maps = requires { requires Store::is_shared_by_maps; };
+
 template <class Rows, class From, replica_name Replica>
 void collect_rows(const Rows& rows, From&& from, const causal_context<Replica>& events,
                   std::vector<dot<Replica>>& dots) {
@@ -7931,8 +8444,13 @@ void collect_rows(const Rows& rows, From&& from, const causal_context<Replica>& 
 }
 
 template <class Row, class KeyOf>
-class few_rows : public std::vector<Row> {
+class few_rows : public coterie::detail::small_vector<Row, 1> {
+    using array = coterie::detail::small_vector<Row, 1>;
+
 public:
+
+    constexpr few_rows() noexcept {}
+
     template <class Key>
     [[nodiscard]] auto lower_bound(const Key& key) const {
         return std::lower_bound(this->begin(), this->end(), key,
@@ -7940,15 +8458,26 @@ public:
     }
     template <class Key>
     [[nodiscard]] const Row* find(const Key& key) const {
+        if (this->size() == 1) return KeyOf()(this->back()) == key ? this->begin() : nullptr;
         const auto at = lower_bound(key);
         return at != this->end() && KeyOf()(*at) == key ? &*at : nullptr;
     }
-    void insert(Row&& x) { std::vector<Row>::insert(lower_bound(KeyOf()(x)), std::move(x)); }
+    void insert(Row&& x) {
+        if (this->empty()) return append(std::move(x));
+        const Row* const at = lower_bound(KeyOf()(x));
+        array::insert(at, std::move(x));
+    }
+    template <class Key>
+    bool erase(const Key& key) {
+        const Row* const at = find(key);
+        if (at != nullptr) array::erase(at);
+        return at != nullptr;
+    }
     void append(Row&& x) { this->push_back(std::move(x)); }
 
     template <class Predicate>
     void erase_if(Predicate&& is_out) {
-        erase_rows(static_cast<std::vector<Row>&>(*this), is_out);
+        erase_rows(static_cast<array&>(*this), is_out);
     }
 
     void join(few_rows&& more) {
@@ -7958,7 +8487,7 @@ public:
         }
         more.erase_if([this](const Row& x) { return find(KeyOf()(x)) != nullptr; });
         if (more.size() == 1) {
-            insert(std::move(more.front()));
+            insert(std::move(more.back()));
         } else if (!more.empty()) {
             few_rows all;
             all.reserve(this->size() + more.size());
@@ -7984,6 +8513,8 @@ public:
         friend bool operator==(const entry&, const entry&) = default;
     };
 
+    constexpr dot_values() noexcept {}
+
     [[nodiscard]] const auto& entries() const noexcept { return entries_; }
     [[nodiscard]] bool is_empty() const noexcept { return entries_.empty(); }
 
@@ -8002,6 +8533,8 @@ public:
     }
     [[nodiscard]] bool is_alive(const dot<Replica>& d) const { return find(d) != nullptr; }
 
+    [[nodiscard]] V& only_value() { return entries_.back().value; }
+
     void insert(const dot<Replica>& d, V value) { entries_.insert(entry{d, std::move(value)}); }
 
     void clear() noexcept { entries_.clear(); }
@@ -8019,6 +8552,17 @@ public:
         absorb(std::move(news));
     }
 
+    bool merge_delta(const dot_values& other, const known_events<Replica>& known) {
+        if (!known.are_alive_in(*this)) return false;
+        for (const dot<Replica>& d : known) {
+            if (!other.is_alive(d)) entries_.erase(d);
+        }
+        for (const entry& e : other.entries_) {
+            if (!known.contains(e.at)) entries_.insert(entry(e));
+        }
+        return true;
+    }
+
     void absorb(dot_values&& more) { entries_.join(std::move(more.entries_)); }
 
     static void prepare_to_find_events() noexcept {}
@@ -8033,13 +8577,11 @@ public:
 
     void remove_lost(std::span<const dot<Replica>> seen, const dot_values& other,
                      const dot_function<Replica>& f) {
-        if constexpr (requires { entries_.erase(seen.front()); }) {
-            if (seen.size() < entries_.size() / 16) {
-                for (const dot<Replica>& d : seen) {
-                    if (!other.is_alive(d) && entries_.erase(d)) f(d);
-                }
-                return;
+        if (seen.size() < entries_.size() / 16) {
+            for (const dot<Replica>& d : seen) {
+                if (!other.is_alive(d) && entries_.erase(d)) f(d);
             }
+            return;
         }
         auto next = seen.begin();
         entries_.erase_if([&](const entry& e) {
@@ -8135,7 +8677,10 @@ public:
                              const Read& read_value) {
         dot_values values;
         const std::size_t size = r.count();
-        values.entries_.reserve(r.reservable(size, sizeof(entry)));
+        bool is_inline = false;
+        if constexpr (requires { values.entries_.capacity(); })
+            is_inline = size <= values.entries_.capacity();
+        if (!is_inline) values.entries_.reserve(r.reservable(size, sizeof(entry)));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto replica = r.value<Replica>();
             const dot<Replica> d{std::move(replica), r.varint()};
@@ -8156,15 +8701,37 @@ private:
 };
 
 template <class Store, replica_name Replica>
-struct causal_state {
+class causal_state {
+public:
     using context_type = causal_context<Replica>;
 
-    Store store;
+    constexpr causal_state() noexcept {}
+    causal_state(Store&& rows, context_type&& seen) noexcept
+        : context(std::move(seen)), own_(std::move(rows)) {}
+
+    [[nodiscard]] const Store& store() const noexcept {
+        if constexpr (shared_by_maps<Store>) {
+            if (shared_.has_value()) return shared_.read();
+        }
+        return own_;
+    }
+
+    [[nodiscard]] Store& store() {
+        if constexpr (shared_by_maps<Store>) {
+            if (shared_.has_value()) [[unlikely]]
+                unshare();
+        }
+        return own_;
+    }
+
+    void share(const copy_on_write<Store>& rows) noexcept { shared_ = rows.share(); }
+
     context_type context;
 
-    void merge(const causal_state& other) { merge(other.store, other.context); }
+    void merge(const causal_state& other) { merge(other.store(), other.context); }
 
     void merge(const Store& other, const context_type& theirs) {
+        (void)store();
         half_merged work{*this, theirs};
         join(other, theirs);
         work.is_complete = true;
@@ -8174,25 +8741,27 @@ struct causal_state {
     [[nodiscard]] Store::taken_type lost_to(const Store& other, const context_type& theirs) {
         if constexpr (looks_for_events) {
             if (is_small(other, theirs)) {
-                store.prepare_to_find_events();
-                return store.lost_among(alive_in(theirs), other);
+                store().prepare_to_find_events();
+                return store().lost_among(alive_in(theirs), other);
             }
         }
-        return store.lost_to(other, theirs);
+        return store().lost_to(other, theirs);
     }
 
     [[nodiscard]] causal_state since(const causal_state& other) const {
-        causal_state delta{store.since(other.context), context.without(other.context)};
+        causal_state delta{store().since(other.context), context.without(other.context)};
         delta.context.insert_all(gone_from(other));
         return delta;
     }
 
     friend bool operator<=(const causal_state& a, const causal_state& b) {
         if (!b.context.includes(a.context)) return false;
-        if (b.store.finds_events() && b.is_small(a)) return a.gone_from(b).empty();
-        return a.store.keeps_all_of(b.store, a.context);
+        if (b.store().finds_events() && b.is_small(a)) return a.gone_from(b).empty();
+        return a.store().keeps_all_of(b.store(), a.context);
     }
-    friend bool operator==(const causal_state&, const causal_state&) = default;
+    friend bool operator==(const causal_state& a, const causal_state& b) {
+        return a.store() == b.store() && a.context == b.context;
+    }
 
 private:
 
@@ -8202,47 +8771,57 @@ private:
         constexpr std::size_t times = 16, any = static_cast<std::size_t>(-1);
         const std::size_t size =
             theirs.contiguous().size() + theirs.cloud().size() + other.rows_up_to(any);
-        return size < store.rows_up_to(times * size + times) / times;
+        return size < store().rows_up_to(times * size + times) / times;
     }
     [[nodiscard]] bool is_small(const causal_state& other) const {
-        return is_small(other.store, other.context);
+        return is_small(other.store(), other.context);
+    }
+
+    [[gnu::noinline]] void unshare() {
+        own_ = std::move(shared_.edit());
+        shared_ = {};
     }
 
     void join(const Store& other, const context_type& theirs) {
         if constexpr (looks_for_events) {
-            if (is_small(other, theirs)) {
-                store.prepare_to_find_events();
+
+            if (!store().finds_events() && is_small(other, theirs))
+                store().prepare_to_find_events();
+        }
+        known_events<Replica> known;
+        if (known.find(context, theirs) && store().merge_delta(other, known)) return;
+        if constexpr (looks_for_events) {
+            if (store().finds_events() && is_small(other, theirs)) {
                 const auto seen = alive_in(theirs);
                 Store news = other.since(context);
-                store.remove_lost(seen, other, {});
-                store.absorb(std::move(news));
+                store().remove_lost(seen, other, {});
+                store().absorb(std::move(news));
                 return;
             }
         }
-        store.merge(context, other, theirs);
+        store().merge(context, other, theirs);
     }
 
     [[nodiscard]] std::vector<dot<Replica>> alive_in(const context_type& events) const {
         std::vector<dot<Replica>> alive;
-        store.collect_alive(events, alive);
+        store().collect_alive(events, alive);
         return alive;
     }
 
     [[nodiscard]] std::vector<dot<Replica>> gone_from(const causal_state& other) const {
         std::vector<dot<Replica>> known = other.alive_in(context);
-        if constexpr (requires(const dot<Replica>& d) { store.is_alive(d); }) {
-            std::erase_if(known, [&](const dot<Replica>& d) { return store.is_alive(d); });
-            return known;
+        if constexpr (requires(const dot<Replica>& d) { store().is_alive(d); }) {
+            std::erase_if(known, [&](const dot<Replica>& d) { return store().is_alive(d); });
         } else {
-            std::vector<dot<Replica>> alive, gone;
+            std::vector<dot<Replica>> alive;
             if (!known.empty())
-                store.for_each_dot([&](const dot<Replica>& d) { alive.push_back(d); });
-            std::sort(known.begin(), known.end());
+                store().for_each_dot([&](const dot<Replica>& d) { alive.push_back(d); });
             std::sort(alive.begin(), alive.end());
-            std::set_difference(known.begin(), known.end(), alive.begin(), alive.end(),
-                                std::back_inserter(gone));
-            return gone;
+            std::erase_if(known, [&alive](const dot<Replica>& d) {
+                return std::binary_search(alive.begin(), alive.end(), d);
+            });
         }
+        return known;
     }
 
     struct half_merged {
@@ -8250,12 +8829,15 @@ private:
         half_merged(const half_merged&) = delete;
         half_merged& operator=(const half_merged&) = delete;
         ~half_merged() {
-            if (!is_complete) state.store.put_back({}, theirs.without(state.context));
+            if (!is_complete) state.store().put_back({}, theirs.without(state.context));
         }
         causal_state& state;
         const context_type& theirs;
         bool is_complete = false;
     };
+
+    Store own_;
+    copy_on_write<Store> shared_;
 };
 
 }
@@ -8322,12 +8904,12 @@ public:
         if (whole_.has_value()) state = std::move(*whole_);
         whole_.reset();
         join_run();
-        state.store.put_back(std::exchange(taken_, {}), events_);
+        state.store().put_back(std::exchange(taken_, {}), events_);
         state.context = state.context.without(std::exchange(events_, {}));
     }
 
     [[nodiscard]] state_type delta_of(state_type& state) {
-        return {state.store.select(events()), effects()};
+        return {state.store().select(events()), effects()};
     }
 
     [[nodiscard]] taken_type& taken() noexcept { return taken_; }
@@ -8417,9 +8999,8 @@ public:
         return *this;
     }
     causal_value& operator=(causal_value&& other) noexcept {
-        if (this != &other) {
-            assign(other.loan_.is_lent() ? state_type(other.state_) : std::move(other.state_));
-        }
+        if (other.loan_.is_lent()) return *this = other;
+        if (this != &other) assign(std::move(other.state_));
         return *this;
     }
     ~causal_value() = default;
@@ -8435,13 +9016,13 @@ public:
         context_type theirs = other.state_.context;
         if (!keep_whole()) return;
         retired.restore_in(state_.context, theirs);
-        if (&other.state_ != &state_) state_.merge(other.state_.store, theirs);
+        if (&other.state_ != &state_) state_.merge(other.state_.store(), theirs);
         forget(retired);
     }
 
     [[nodiscard]] bool is_done_with(const Replica& r, std::uint64_t last) const {
         bool is_done = state_.context.has_just(r, last);
-        state_.store.for_each_dot(
+        state_.store().for_each_dot(
             [&](const dot<Replica>& d) { is_done = is_done && !(d.replica == r); });
         return is_done;
     }
@@ -8453,12 +9034,12 @@ public:
     [[nodiscard]] Derived delta_since(const Derived& other) const {
         Derived delta;
 
-        delta.state_ = other.is_foreign(state_.store) ? state_ : state_.since(other.state_);
+        delta.state_ = other.is_foreign(state_.store()) ? state_ : state_.since(other.state_);
         return delta;
     }
 
     [[nodiscard]] std::optional<dot<Replica>> find_reused_dot(const Derived& other) const {
-        return state_.store.find_conflict(other.state_.store);
+        return state_.store().find_conflict(other.state_.store());
     }
 
     [[nodiscard]] const context_type& context() const noexcept { return state_.context; }
@@ -8504,8 +9085,8 @@ protected:
     }
 
     void take_all() {
-        if (auto* const log = loan_.log()) log->keep_all(std::move(state_.store));
-        state_.store.clear();
+        if (auto* const log = loan_.log()) log->keep_all(std::move(state_.store()));
+        state_.store().clear();
     }
 
     [[nodiscard]] std::expected<dot<Replica>, crdt_errc> next_event(const Replica& r) const {
@@ -8516,10 +9097,14 @@ protected:
 
     template <class Part>
     [[nodiscard]] static context_type dots_of(const Part& store) {
-        std::vector<dot<Replica>> dots;
-        store.for_each_dot([&dots](const dot<Replica>& d) { dots.push_back(d); });
         context_type context;
-        context.insert_all(std::move(dots));
+        if (store.rows_up_to(5) < 5) {
+            store.for_each_dot([&context](const dot<Replica>& d) { context.insert(d); });
+        } else {
+            std::vector<dot<Replica>> dots;
+            store.for_each_dot([&dots](const dot<Replica>& d) { dots.push_back(d); });
+            context.insert_all(std::move(dots));
+        }
         return context;
     }
 
@@ -8553,7 +9138,7 @@ private:
 
     [[nodiscard]] context_type alive_of(const context_type& events) const {
         std::vector<dot<Replica>> dots;
-        state_.store.collect_alive(events, dots);
+        state_.store().collect_alive(events, dots);
         context_type alive;
         alive.insert_all(std::move(dots));
         return alive;
@@ -8563,14 +9148,15 @@ private:
         if (loan_.refuses_change()) return;
         auto* const log = loan_.log();
         if (other.is_away()) return log->refuse(crdt_errc::update_in_progress);
-        const auto& [rows, theirs] = other.state_;
+        const Store& rows = other.state_.store();
+        const context_type& theirs = other.state_.context;
         if (log->has_whole()) return state_.merge(rows, theirs);
-        if constexpr (requires { state_.store.prepare_to_find_events(); })
-            state_.store.prepare_to_find_events();
+        if constexpr (requires { state_.store().prepare_to_find_events(); })
+            state_.store().prepare_to_find_events();
         if (is_foreign(rows)) return log->refuse(crdt_errc::foreign_value);
         context_type events = dots_of(rows);
         const context_type shared = alive_of(events);
-        if (!(state_.store.select(shared) == rows.since(theirs.without(shared))))
+        if (!(state_.store().select(shared) == rows.since(theirs.without(shared))))
             return log->refuse(crdt_errc::reused_dot);
         if (log->writer() == nullptr) return merge_logged(rows, theirs);
 
@@ -8607,8 +9193,9 @@ template <class Value>
 class lending {
 public:
 
-    explicit lending(Value& value, const Value::replica_type* writer = nullptr) noexcept
+    explicit lending(Value& value, const Value::replica_type* writer = nullptr)
         : value_(&value), log_(writer) {
+        (void)causal_access::state(value).store();
         causal_access::set_log(value, &log_);
     }
     lending(const lending&) = delete;
@@ -8620,9 +9207,11 @@ public:
 
     template <class F>
     std::expected<Value, crdt_errc> call(F& f) {
-        const auto returned = call_change(f, *value_);
-        if (!returned.has_value()) return std::unexpected(returned.error());
-        return finish(*returned);
+        std::optional<Value> returned;
+        const auto error =
+            call_change(f, *value_, [&](Value&& x) { returned.emplace(std::move(x)); });
+        if (error.has_value()) return std::unexpected(*error);
+        return finish(returned);
     }
 
     void keep() noexcept { is_kept_ = true; }
@@ -8660,10 +9249,10 @@ template <class V, replica_name Replica, template <class, class> class Rows>
 inline constexpr bool is_store_encodable<dot_values<V, Replica, Rows>> =
     encodable_with_default<V> && encodable<Replica>;
 template <class Store>
-    requires requires { typename Store::entry::second_type; }
+    requires requires { typename Store::inner_type; }
 inline constexpr bool is_store_encodable<Store> =
     encodable_with_default<std::remove_const_t<typename Store::entry::first_type>> &&
-    is_store_encodable<typename Store::entry::second_type>;
+    is_store_encodable<typename Store::inner_type>;
 
 template <class V>
 concept causal = requires(V& v) {
@@ -8675,23 +9264,28 @@ template <causal Value>
 void encode_causal(writer& w, const Value& value) {
     const auto& state = causal_access::state(value);
     encode_to(w, state.context);
-    state.store.encode(w);
+    state.store().encode(w);
 }
 
 template <causal Value, class... How>
 std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
-    Value value;
-    auto& state = causal_access::state(value);
+    std::expected<Value, decode_error> value;
+    auto& state = causal_access::state(*value);
     state.context = r.value<typename Value::context_type>();
-    if (r.ok()) state.store = Value::store_type::decode(r, state.context, how...);
-    if constexpr (requires { state.store.has_dot_twice(); }) {
+    if constexpr (requires { state.store().decode_here(r, state.context); }) {
+        if (r.ok()) state.store().decode_here(r, state.context);
+    } else if (r.ok()) {
+        state.store() = Value::store_type::decode(r, state.context, how...);
+    }
+    if constexpr (requires { state.store().has_dot_twice(); }) {
         if (r.ok() &&
-            r.count_memory(state.store.rows(),
+            r.count_memory(state.store().rows(),
                            sizeof(causality::dot<typename Value::replica_type>)) &&
-            state.store.has_dot_twice())
+            state.store().has_dot_twice())
             r.fail(decode_errc::invalid_value);
     }
-    return r.result(std::move(value));
+    if (!r.ok()) value = std::unexpected(r.error());
+    return value;
 }
 
 }
@@ -8757,22 +9351,22 @@ namespace detail {
 template <class Derived, replica_name Replica>
 class marks : public causal_value<Derived, dot_values<nothing, Replica>, Replica> {
 protected:
-    [[nodiscard]] bool is_marked() const noexcept { return !this->state_.store.is_empty(); }
+    [[nodiscard]] bool is_marked() const noexcept { return !this->state_.store().is_empty(); }
 
     std::expected<Derived, crdt_errc> mark(const Replica& r) {
         const auto event = this->next_event(r);
         if (!event.has_value()) return std::unexpected(event.error());
         Derived delta = unmark();
-        delta.state_.store.insert(*event, {});
+        delta.state_.store().insert(*event, {});
         delta.state_.context.insert(*event);
-        this->state_.store.insert(*event, {});
+        this->state_.store().insert(*event, {});
         this->know(*event);
         return delta;
     }
 
     Derived unmark() {
         Derived delta;
-        delta.state_.context = this->dots_of(this->state_.store);
+        delta.state_.context = this->dots_of(this->state_.store());
         this->take_all();
         return delta;
     }
@@ -8804,12 +9398,12 @@ public:
     static constexpr bool is_cheap_to_copy = true;
 
     std::expected<g_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
-        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
-        const std::uint64_t n = amount.magnitude();
-        if (n > ~std::uint64_t{0} - value()) return std::unexpected(crdt_errc::counter_overflow);
-        g_counter delta;
-        delta.counts_.raise(r, counts_.at(r) + n);
-        counts_.raise(r, counts_.at(r) + n);
+        std::expected<g_counter, crdt_errc> delta;
+        if (!amount.is_count()) {
+            delta = std::unexpected(crdt_errc::invalid_amount);
+        } else if (!count(r, amount.magnitude(), *delta)) {
+            delta = std::unexpected(crdt_errc::counter_overflow);
+        }
         return delta;
     }
 
@@ -8839,7 +9433,14 @@ private:
         return detail::sum_of(counts_.counters());
     }
 
-    causality::detail::counter_table<Replica> counts_;
+    [[nodiscard, gnu::always_inline]] bool count(const Replica& r, std::uint64_t n,
+                                                 g_counter& delta) {
+        if (n > ~std::uint64_t{0} - value()) return false;
+        if (const std::uint64_t total = counts_.add(r, n)) delta.counts_.append(r, total);
+        return true;
+    }
+
+    causality::detail::counter_table<Replica, 2> counts_;
 };
 
 }
@@ -8850,7 +9451,7 @@ struct coterie::codec<coterie::crdt::g_counter<Replica>> {
 
     static void encode(writer& w, const counter& c) { c.counts_.encode(w); }
     static std::expected<counter, decode_error> decode(reader& r) {
-        auto table = causality::detail::counter_table<Replica>::decode(r, ~std::uint64_t{0});
+        auto table = decltype(counter::counts_)::decode(r, ~std::uint64_t{0});
         if (!table.has_value()) return std::unexpected(table.error());
         counter c;
         c.counts_ = std::move(*table);
@@ -8915,6 +9516,16 @@ public:
 
 private:
     friend struct codec<g_set>;
+    friend struct detail::container_access;
+
+    [[nodiscard]] g_set share() const {
+        g_set same;
+        same.elements_ = elements_.share();
+        return same;
+    }
+    void take_back(const g_set& delta) {
+        for (const T& x : delta) elements_.erase(x);
+    }
 
     [[nodiscard]] auto without(const g_set& other) const {
         detail::sorted_rows<T> rest;
@@ -8981,6 +9592,14 @@ public:
 
 private:
     friend struct codec<two_phase_set>;
+    friend struct detail::container_access;
+
+    [[nodiscard]] two_phase_set share() const {
+        two_phase_set same;
+        same.added_ = detail::container_access::share(added_);
+        same.removed_ = detail::container_access::share(removed_);
+        return same;
+    }
 
     g_set<T> added_;
     g_set<T> removed_;
@@ -9135,6 +9754,14 @@ public:
 
 private:
     friend struct codec<lww_map>;
+    friend struct detail::container_access;
+
+    [[nodiscard]] lww_map share() const {
+        lww_map same;
+        same.rows_ = rows_.share();
+        same.alive_ = alive_;
+        return same;
+    }
 
     struct key_of {
         const Key& operator()(const row& x) const noexcept { return x.key; }
@@ -9345,31 +9972,33 @@ public:
         const auto event = this->next_event(r);
         if (!event.has_value()) return std::unexpected(event.error());
         mv_register delta;
-        delta.state_.store.insert(*event, v);
-        delta.state_.context = this->dots_of(this->state_.store);
+        delta.state_.store().insert(*event, v);
+        delta.state_.context = this->dots_of(this->state_.store());
         delta.state_.context.insert(*event);
         this->take_all();
-        this->state_.store.insert(*event, std::move(v));
+        this->state_.store().insert(*event, std::move(v));
         this->know(*event);
         return delta;
     }
 
     mv_register clear(const Replica&  ) {
         mv_register delta;
-        delta.state_.context = this->dots_of(this->state_.store);
+        delta.state_.context = this->dots_of(this->state_.store());
         this->take_all();
         return delta;
     }
 
     [[nodiscard]] std::vector<T> values() const {
         std::vector<T> all;
-        for (const auto& e : this->state_.store.entries()) all.push_back(e.value);
+        for (const auto& e : this->state_.store().entries()) all.push_back(e.value);
         std::ranges::sort(all);
         all.erase(std::unique(all.begin(), all.end()), all.end());
         return all;
     }
 
-    [[nodiscard]] std::size_t size() const noexcept { return this->state_.store.entries().size(); }
+    [[nodiscard]] std::size_t size() const noexcept {
+        return this->state_.store().entries().size();
+    }
 };
 
 }
@@ -9385,6 +10014,8 @@ public:
     static constexpr wire_type type_on_wire = wire_type::pn_counter;
 
     static constexpr bool is_cheap_to_copy = true;
+
+    constexpr pn_counter() noexcept {}
 
     std::expected<pn_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
         return count(amount.is_negative() ? &pn_counter::down_ : &pn_counter::up_, r, amount);
@@ -9417,13 +10048,14 @@ private:
     friend struct codec<pn_counter>;
     friend struct detail::counter_access;
 
-    std::expected<pn_counter, crdt_errc> count(g_counter<Replica> pn_counter::* side,
-                                               const Replica& r, detail::amount amount) {
-        if (!amount.is_exact()) return std::unexpected(crdt_errc::invalid_amount);
-        auto change = (this->*side).increment(r, amount.magnitude());
-        if (!change.has_value()) return std::unexpected(change.error());
-        pn_counter delta;
-        delta.*side = std::move(*change);
+    [[gnu::always_inline]] std::expected<pn_counter, crdt_errc> count(
+        g_counter<Replica> pn_counter::* side, const Replica& r, detail::amount amount) {
+        std::expected<pn_counter, crdt_errc> delta;
+        if (!amount.is_exact()) {
+            delta = std::unexpected(crdt_errc::invalid_amount);
+        } else if (!(this->*side).count(r, amount.magnitude(), (*delta).*side)) {
+            delta = std::unexpected(crdt_errc::counter_overflow);
+        }
         return delta;
     }
 
@@ -9477,17 +10109,16 @@ template <shareable Value>
 struct count_share {
     std::array<std::uint64_t, counts_of<Value>> counts{};
 
-    std::vector<Value> carried;
+    copy_on_write<Value> carried;
 
     void carry(Value counter) {
-        if (!(counter == Value())) carried.push_back(std::move(counter));
+        if (!(counter == Value())) carried = copy_on_write<Value>(std::move(counter));
     }
 
     [[nodiscard]] bool carries_others(const typename Value::replica_type& r) const {
-        for (const Value& counter : carried) {
-            for (const auto* const table : counter_access::tables(counter)) {
-                if (table->size() > (table->at(r) == 0 ? 0U : 1U)) return true;
-            }
+        if (!carried.has_value()) return false;
+        for (const auto* const table : counter_access::tables(carried.read())) {
+            if (table->size() > (table->at(r) == 0 ? 0U : 1U)) return true;
         }
         return false;
     }
@@ -9502,13 +10133,13 @@ template <shareable Value, replica_name Replica>
 [[nodiscard]] Value carried_by(const count_shares<Value, Replica>& shares) {
     Value all;
     for (const auto& e : shares.entries()) {
-        for (const Value& counter : e.value.carried) all.merge(counter);
+        if (e.value.carried.has_value()) all.merge(e.value.carried.read());
     }
     return all;
 }
 
 template <shareable Value, replica_name Replica>
-[[nodiscard]] Value counter_of_shares(const count_shares<Value, Replica>& shares) {
+[[nodiscard, gnu::flatten]] Value counter_of_shares(const count_shares<Value, Replica>& shares) {
     Value counter = carried_by<Value, Replica>(shares);
     const auto tables = counter_access::tables(counter);
     const auto& entries = shares.entries();
@@ -9532,7 +10163,7 @@ template <shareable Value, replica_name Replica>
 }
 
 template <shareable Value, replica_name Replica>
-[[nodiscard]] count_shares<Value, Replica> shares_replaced_by(
+[[nodiscard, gnu::flatten]] count_shares<Value, Replica> shares_replaced_by(
     const count_shares<Value, Replica>& shares, const Replica& r) {
     count_shares<Value, Replica> own;
     for (const auto& e : shares.entries()) {
@@ -9542,22 +10173,22 @@ template <shareable Value, replica_name Replica>
 }
 
 template <shareable Value, replica_name Replica>
-[[nodiscard]] std::optional<count_share<Value>> share_after(
-    const count_shares<Value, Replica>& shares, const count_shares<Value, Replica>& replaced,
-    const Replica& r, const Value& after) {
-    count_share<Value> share;
+[[nodiscard, gnu::flatten]] bool share_after(const count_shares<Value, Replica>& shares,
+                                             const count_shares<Value, Replica>& replaced,
+                                             const Replica& r, const Value& after,
+                                             count_share<Value>& share) {
     const Value carried = carried_by<Value, Replica>(shares);
-    Value carried_on;
     const auto tables = counter_access::tables(after);
     const auto old_tables = counter_access::tables(carried);
     for (std::size_t i = 0; i < tables.size(); ++i) {
+        const bool carries = !old_tables[i]->empty();
         exact_sum own;
         auto e = shares.entries().begin();
         for (std::size_t k = 0; k < tables[i]->size(); ++k) {
             const Replica& name = tables[i]->replicas()[k];
             const std::uint64_t is = tables[i]->counters()[k];
             exact_sum was;
-            was.add(old_tables[i]->at(name));
+            if (carries) was.add(old_tables[i]->at(name));
             for (; e != shares.entries().end() && !(name < e->at.replica); ++e) {
                 if (e->at.replica == name) was.add(e->value.counts[i]);
             }
@@ -9565,12 +10196,14 @@ template <shareable Value, replica_name Replica>
         }
         for (const auto& old : replaced.entries()) own.add(old.value.counts[i]);
         share.counts[i] = own.saturated();
-        own.add(old_tables[i]->at(r));
-        if (!own.fits()) return std::nullopt;
-        counter_access::tables(carried_on)[i]->raise(r, old_tables[i]->at(r));
+        if (const std::uint64_t old = carries ? old_tables[i]->at(r) : 0) {
+            own.add(old);
+            if (!share.carried.has_value()) share.carried = copy_on_write<Value>(Value());
+            counter_access::tables(share.carried.edit())[i]->raise(r, old);
+        }
+        if (!own.fits()) return false;
     }
-    share.carry(std::move(carried_on));
-    return share;
+    return true;
 }
 
 }
@@ -9588,7 +10221,8 @@ count_share<Counter> decode_counts(reader& r) {
 template <shareable Counter>
 void decode_carried(reader& r, count_share<Counter>& share) {
     auto counter = codec<Counter>::decode(r);
-    if (counter.has_value() && r.count_memory(1, sizeof(Counter))) share.carry(*std::move(counter));
+    if (counter.has_value() && r.count_memory(1, sizeof(Counter) + sizeof(std::size_t)))
+        share.carry(*std::move(counter));
 }
 
 template <shareable Counter>
@@ -9597,9 +10231,9 @@ count_share<Counter> decode_old_share(reader& r, const typename Counter::replica
     if (search::layout(r) == wire_release::commit_ec43dc4) return decode_counts<Counter>(r);
     count_share<Counter> share;
     decode_carried(r, share);
-    if (share.carried.empty()) return share;
+    if (!share.carried.has_value()) return share;
 
-    const auto sides = counter_access::tables(share.carried.front());
+    const auto sides = counter_access::tables(share.carried.read());
     if (sides.front()->at(updater) == 0 && sides.back()->at(updater) == 0) search::mark_unlikely(r);
     return share;
 }
@@ -9640,14 +10274,14 @@ struct coterie::codec<coterie::crdt::detail::count_share<Counter>> {
 
     static void encode(writer& w, const share& s) {
         for (const std::uint64_t n : s.counts) w.varint(n);
-        w.boolean(!s.carried.empty());
-        for (const Counter& counter : s.carried) encode_to(w, counter);
+        w.boolean(s.carried.has_value());
+        if (s.carried.has_value()) encode_to(w, s.carried.read());
     }
     static std::expected<share, decode_error> decode(reader& r) {
         share s = crdt::detail::decode_counts<Counter>(r);
         if (r.boolean()) {
             crdt::detail::decode_carried(r, s);
-            if (s.carried.empty()) r.fail(decode_errc::invalid_value);
+            if (!s.carried.has_value()) r.fail(decode_errc::invalid_value);
         }
         return r.result(std::move(s));
     }
@@ -9756,19 +10390,41 @@ private:
 template <class Key, class Store, replica_name Replica>
 class keyed_stores {
 public:
-    using entry = std::pair<Key, Store>;
+    static constexpr bool is_shared_by_maps = true;
+
+    using inner_type = Store;
+    using entry =
+        std::pair<Key, std::conditional_t<shared_by_maps<Store>, copy_on_write<Store>, Store>>;
     using row = boxed<entry>;
 
     using place = entry*;
+
+    [[nodiscard]] static const Store& read(const entry& e) noexcept {
+        if constexpr (shared_by_maps<Store>) {
+            return e.second.read();
+        } else {
+            return e.second;
+        }
+    }
+
+    [[nodiscard]] static Store& edit(entry& e) {
+        if constexpr (shared_by_maps<Store>) {
+            return e.second.edit();
+        } else {
+            return e.second;
+        }
+    }
 
     [[nodiscard]] const auto& entries() const noexcept { return entries_; }
     [[nodiscard]] bool is_empty() const noexcept { return entries_.empty(); }
 
     [[nodiscard]] std::size_t rows_up_to(std::size_t most) const noexcept {
+        if (entries_.size() >= most) return most;
         std::size_t rows = 0;
-        for (auto e = entries_.begin(); e != entries_.end() && rows < most; ++e) {
-            rows += (*e)->second.rows_up_to(most - rows);
-        }
+        entries_.for_each_while([&](const row& e) {
+            rows += read(*e).rows_up_to(most - rows);
+            return rows < most;
+        });
         return rows;
     }
 
@@ -9778,25 +10434,33 @@ public:
 
     template <class F>
     void for_each_dot(F&& f) const {
-        for (const row& e : entries_) e->second.for_each_dot(f);
+        for (const row& e : entries_) read(*e).for_each_dot(f);
     }
 
-    [[nodiscard]] const Store* find(const Key& key) const {
+    [[nodiscard]] const entry* find_entry(const Key& key) const {
         const row* const e = entries_.find(key);
-        return e == nullptr ? nullptr : &(*e)->second;
+        return e == nullptr ? nullptr : &**e;
+    }
+    [[nodiscard]] place find_entry(const Key& key) {
+        row* const e = entries_.find(key);
+        return e == nullptr ? nullptr : &**e;
+    }
+    [[nodiscard]] const Store* find(const Key& key) const {
+        const entry* const e = find_entry(key);
+        return e == nullptr ? nullptr : &read(*e);
     }
 
     template <class K>
     [[nodiscard]] place place_for(K&& key) {
         if (row* const e = entries_.find(key)) return &**e;
-        row added(entry(std::forward<K>(key), Store()));
+        row added = make_row(std::forward<K>(key), Store());
         entry* const at = &*added;
         entries_.insert(std::move(added));
         return at;
     }
 
     void settle(place at) {
-        if (at->second.is_empty()) entries_.erase(at->first);
+        if (read(*at).is_empty()) entries_.erase(at->first);
     }
 
     void prepare(place at, const causal_context<Replica>& events, const Store& alive) {
@@ -9811,6 +10475,9 @@ public:
     public:
         new_place(keyed_stores& stores, const Key& key)
             : stores_(&stores), at_(stores.place_for(key)) {}
+
+        new_place(keyed_stores& stores, const Key& key, place found)
+            : stores_(&stores), at_(found != nullptr ? found : stores.place_for(key)) {}
         new_place(const new_place&) = delete;
         new_place& operator=(const new_place&) = delete;
         ~new_place() { stores_->settle(at_); }
@@ -9818,7 +10485,8 @@ public:
         void prepare(const causal_context<Replica>& events, const Store& alive) {
             stores_->prepare(at_, events, alive);
         }
-        [[nodiscard]] Store& store() const noexcept { return at_->second; }
+        [[nodiscard]] Store& store() const { return edit(*at_); }
+        [[nodiscard]] place get() const noexcept { return at_; }
 
     private:
         keyed_stores* stores_;
@@ -9826,9 +10494,12 @@ public:
     };
 
     [[nodiscard]] std::optional<row> take(const Key& key) {
+        if constexpr (shared_by_maps<Store>) {
+            if (row* const e = entries_.find(key)) unshare(**e);
+        }
         std::optional<row> taken = entries_.take(key);
         if (index_.is_built() && taken.has_value()) {
-            (*taken)->second.for_each_dot([&](const dot<Replica>& d) { index_.erase(d); });
+            read(**taken).for_each_dot([&](const dot<Replica>& d) { index_.erase(d); });
         }
         return taken;
     }
@@ -9839,21 +10510,32 @@ public:
                       [](row& own, row&& x) { own->second = std::move(x->second); });
     }
 
-    void add(Key key, Store store) {
+    template <class S>
+    void add(Key key, S&& store) {
         index_.forget();
-        entries_.insert(row(entry(std::move(key), std::move(store))));
+        entries_.insert(make_row(std::move(key), Store(std::forward<S>(store))));
+    }
+
+    [[nodiscard]] Store& start(const Key& key) {
+        row first = make_row(key, Store());
+        Store& store = edit(*first);
+        entries_.append(std::move(first));
+        return store;
     }
 
     void append(Key key, Store store) {
         index_.forget();
-        entries_.append(row(entry(std::move(key), std::move(store))));
+        entries_.append(make_row(std::move(key), std::move(store)));
     }
 
-    template <class Row>
-    void add_taken(std::optional<Row>&& taken) {
+    template <class From>
+    void add_taken(const From&  , std::optional<typename From::row>&& taken) {
         if (!taken.has_value()) return;
-        auto& [key, store] = **taken;
-        add(std::move(key), std::remove_reference_t<decltype(store)>::all_of(std::move(store)));
+        add(std::move((*taken)->first), From::inner_type::all_of(std::move(From::edit(**taken))));
+    }
+
+    void unshare() {
+        if constexpr (shared_by_maps<Store>) entries_.for_each_mutable([](row& e) { unshare(*e); });
     }
 
     void clear() noexcept {
@@ -9865,23 +10547,47 @@ public:
                const causal_context<Replica>& theirs) {
         index_.forget();
         sorted_rows<row, key_of> news;
-        other.entries_.for_each_beside(entries_, [&](const row& e, const row* own) {
-            if (own != nullptr) return;
-            Store added;
-            added.merge(mine, e->second, theirs);
-            if (!added.is_empty()) news.append(row(entry(e->first, std::move(added))));
-        });
+        auto at = other.entries_.begin();
+        const auto add_next = [&] {
+            Store added = read(**at).since(mine);
+            if (!added.is_empty()) news.append(make_row((*at)->first, std::move(added)));
+            ++at;
+        };
         {
             const Store none;
-            const no_empty_store clean(*this);
-            auto at = other.entries_.begin();
+            no_empty_store clean(*this);
+            bool is_any_empty = false;
             entries_.for_each_mutable([&](row& e) {
-                while (at != other.entries_.end() && (*at)->first < e->first) ++at;
-                const bool is_there = at != other.entries_.end() && (*at)->first == e->first;
-                e->second.merge(mine, is_there ? (*at)->second : none, theirs);
+                const Store* beside = &none;
+                while (at != other.entries_.end()) {
+                    if ((*at)->first == e->first) {
+                        beside = &read(**at++);
+                        break;
+                    }
+                    if (e->first < (*at)->first) break;
+                    add_next();
+                }
+                edit(*e).merge(mine, *beside, theirs);
+                is_any_empty = is_any_empty || read(*e).is_empty();
             });
+            clean.is_needed = is_any_empty;
         }
+        while (at != other.entries_.end()) add_next();
         entries_.join(std::move(news));
+    }
+
+    bool merge_delta(const keyed_stores& other, const known_events<Replica>& known) {
+        if (other.entries_.size() != 1) return false;
+        const entry& theirs = *other.entries_.front();
+        const new_place own(*this, theirs.first);
+        typename dot_index<Replica>::change change(index_);
+        const bool is_merged = own.store().merge_delta(read(theirs), known);
+        if (is_merged && index_.is_built()) {
+            for (const dot<Replica>& d : known) index_.erase(d);
+            read(theirs).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, own.get()); });
+        }
+        change.is_complete = true;
+        return is_merged;
     }
 
     void absorb(keyed_stores&& more) {
@@ -9891,15 +10597,15 @@ public:
         }
         more.index_.forget();
         typename dot_index<Replica>::change change(index_);
-        if (index_.is_built()) {
-            more.entries_.for_each_mutable([&](row& e) {
-                const row* const own = entries_.find(e->first);
+        more.entries_.for_each_mutable([&](row& e) {
+            row* const own = entries_.find(e->first);
+            if (index_.is_built()) {
                 const entry* const under = own == nullptr ? &*e : &**own;
-                e->second.for_each_dot([&](const dot<Replica>& d) { index_.insert(d, under); });
-            });
-        }
-        entries_.join(std::move(more.entries_),
-                      [](row& own, row&& x) { own->second.absorb(std::move(x->second)); });
+                read(*e).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, under); });
+            }
+            if (own != nullptr) edit(**own).absorb(std::move(edit(*e)));
+        });
+        entries_.join(std::move(more.entries_));
         change.is_complete = true;
     }
 
@@ -9914,7 +10620,7 @@ public:
         if (index_.is_built()) {
             index_.collect(events, alive);
         } else {
-            for (const row& e : entries_) e->second.collect_alive(events, alive);
+            for (const row& e : entries_) read(*e).collect_alive(events, alive);
         }
     }
 
@@ -9927,22 +10633,23 @@ public:
         for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
             const Store none;
             const Store* const beside = other.find(e.first);
-            e.second.remove_lost(dots, beside == nullptr ? none : *beside,
-                                 dot_function<Replica>(forget));
-            if (e.second.is_empty()) entries_.erase(e.first);
+            edit(e).remove_lost(dots, beside == nullptr ? none : *beside,
+                                dot_function<Replica>(forget));
+            if (read(e).is_empty()) entries_.erase(e.first);
         });
     }
 
     using taken_type = keyed_stores<Key, typename Store::taken_type, Replica>;
 
     static taken_type all_of(keyed_stores&& store) {
+        store.unshare();
         store.index_.forget();
         if constexpr (std::same_as<taken_type, keyed_stores>) {
             return std::move(store);
         } else {
             taken_type all;
             store.entries_.for_each_mutable([&all](row& e) {
-                all.append(std::move(e->first), Store::all_of(std::move(e->second)));
+                all.append(std::move(e->first), Store::all_of(std::move(edit(*e))));
             });
             store.clear();
             return all;
@@ -9954,11 +10661,11 @@ public:
         taken.for_each_mutable([&](auto& e) {
             entry* const at = place_for(std::move(e.first));
             if (index_.is_built()) {
-                e.second.for_each_dot([&](const dot<Replica>& d) {
+                taken_type::read(e).for_each_dot([&](const dot<Replica>& d) {
                     if (!events.contains(d)) index_.insert(d, at);
                 });
             }
-            at->second.put_back(std::move(e.second), events);
+            edit(*at).put_back(std::move(taken_type::edit(e)), events);
             settle(at);
         });
         taken.clear();
@@ -9969,7 +10676,7 @@ public:
         taken_type lost;
         const Store none;
         entries_.for_each_beside(other.entries_, [&](const row& e, const row* beside) {
-            auto rows = e->second.lost_to(beside == nullptr ? none : (*beside)->second, theirs);
+            auto rows = read(*e).lost_to(beside == nullptr ? none : read(**beside), theirs);
             if (!rows.is_empty()) lost.append(Key(e->first), std::move(rows));
         });
         return lost;
@@ -9981,7 +10688,7 @@ public:
         for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
             const Store none;
             const Store* const beside = other.find(e.first);
-            auto rows = e.second.lost_among(dots, beside == nullptr ? none : *beside);
+            auto rows = edit(e).lost_among(dots, beside == nullptr ? none : *beside);
             if (!rows.is_empty()) lost.add(e.first, std::move(rows));
         });
         return lost;
@@ -9996,7 +10703,7 @@ public:
     [[nodiscard]] keyed_stores since(const causal_context<Replica>& context) const {
         keyed_stores rest;
         for (const row& e : entries_) {
-            Store s = e->second.since(context);
+            Store s = read(*e).since(context);
             if (!s.is_empty()) rest.append(Key(e->first), std::move(s));
         }
         return rest;
@@ -10005,7 +10712,7 @@ public:
     [[nodiscard]] keyed_stores select(const causal_context<Replica>& events) {
         keyed_stores rows;
         const auto add_rows = [&rows](entry& e, const causal_context<Replica>& some) {
-            Store s = e.second.select(some);
+            Store s = edit(e).select(some);
             if (!s.is_empty()) rows.append(Key(e.first), std::move(s));
         };
         if (entries_.size() <= 16) {
@@ -10028,22 +10735,31 @@ public:
         const Store none;
         return std::ranges::all_of(other.entries_, [&](const row& e) {
             const Store* const own = find(e->first);
-            return (own == nullptr ? none : *own).keeps_all_of(e->second, mine);
+            return (own == nullptr ? none : *own).keeps_all_of(read(*e), mine);
         });
     }
 
     [[nodiscard]] std::optional<dot<Replica>> find_conflict(const keyed_stores& other) const {
         dot_index<Replica> built;
         if (!index_.is_built()) build(built);
-        const dot_index<Replica>& own = index_.is_built() ? index_ : built;
+        return find_conflict(other, index_.is_built() ? index_ : built);
+    }
+
+    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const keyed_stores& other,
+                                                            const dot_index<Replica>& all) const {
         std::optional<dot<Replica>> found;
+        const Store none;
         for (const row& e : other.entries_) {
-            const Store* const same = find(e->first);
-            if (same != nullptr) found = same->find_conflict(e->second);
-            e->second.for_each_dot([&](const dot<Replica>& d) {
-                const auto* const under = static_cast<const entry*>(own.find(d));
-                if (under != nullptr && !(under->first == e->first)) found = d;
-            });
+            const Store* const own = find(e->first);
+            const Store& same = own == nullptr ? none : *own;
+            if constexpr (is_nested) {
+                found = same.find_conflict(read(*e), all);
+            } else {
+                found = same.find_conflict(read(*e));
+                read(*e).for_each_dot([&](const dot<Replica>& d) {
+                    if (!same.is_alive(d) && all.find(d) != nullptr) found = d;
+                });
+            }
             if (found.has_value()) break;
         }
         return found;
@@ -10066,7 +10782,7 @@ public:
         w.varint(entries_.size());
         for (const row& e : entries_) {
             encode_to(w, e->first);
-            e->second.encode(w);
+            read(*e).encode(w);
         }
     }
 
@@ -10076,7 +10792,8 @@ public:
     {
         keyed_stores stores;
         const std::size_t size = r.count();
-        (void)r.count_memory(size, sizeof(entry) + 4 * sizeof(void*));
+        constexpr std::size_t shared = shared_by_maps<Store> ? sizeof(Store) + sizeof(void*) : 0;
+        (void)r.count_memory(size, sizeof(entry) + shared + 4 * sizeof(void*));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto key = r.value<Key>();
             Store store = Store::decode(r, context, how...);
@@ -10089,14 +10806,26 @@ public:
     }
 
 private:
+    static constexpr bool is_nested = requires { typename Store::inner_type; };
+
     struct key_of {
         const Key& operator()(const row& x) const noexcept { return x->first; }
     };
 
+    template <class K, class S>
+    [[nodiscard]] static row make_row(K&& key, S&& store) {
+        return row(std::in_place, std::forward<K>(key), std::forward<S>(store));
+    }
+
+    static void unshare(entry& e) {
+        [[maybe_unused]] Store& store = edit(e);
+        if constexpr (is_nested) store.unshare();
+    }
+
     void build(dot_index<Replica>& index) const {
         std::vector<dot_under_key<Replica>> all;
         for (const row& e : entries_) {
-            e->second.for_each_dot([&](const dot<Replica>& d) { all.push_back({d, &*e}); });
+            read(*e).for_each_dot([&](const dot<Replica>& d) { all.push_back({d, &*e}); });
         }
         index.build(std::move(all));
     }
@@ -10123,12 +10852,15 @@ private:
         explicit no_empty_store(keyed_stores& s) noexcept : stores(s) {}
         no_empty_store(const no_empty_store&) = delete;
         no_empty_store& operator=(const no_empty_store&) = delete;
-        ~no_empty_store() { stores.erase_empty(); }
+        ~no_empty_store() {
+            if (is_needed) stores.erase_empty();
+        }
         keyed_stores& stores;
+        bool is_needed = true;
     };
 
     void erase_empty() {
-        entries_.erase_if([](const row& e) { return e->second.is_empty(); });
+        entries_.erase_if([](const row& e) { return read(*e).is_empty(); });
     }
 
     void remove_all(const causal_context<Replica>& events) {
@@ -10137,7 +10869,13 @@ private:
             index_.collect(events, alive);
             remove_lost(alive, keyed_stores(), {});
         } else {
-            entries_.for_each_mutable([&](row& e) { e->second.put_back({}, events); });
+            std::vector<dot<Replica>> alive;
+            entries_.for_each_mutable([&](row& e) {
+
+                alive.clear();
+                read(*e).collect_alive(events, alive);
+                if (!alive.empty()) edit(*e).put_back({}, events);
+            });
             erase_empty();
         }
     }
@@ -10179,26 +10917,33 @@ public:
 
     static constexpr bool is_removable = detail::is_removable<Value>;
 
+    constexpr or_map() noexcept {}
+
     template <class F>
     std::expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
-        if (this->loan().refuses_change()) return std::unexpected(crdt_errc::update_in_progress);
-        if constexpr (detail::causal<Value>) {
-            return update_lent(r, key, f);
+        std::expected<or_map, crdt_errc> delta;
+        std::optional<crdt_errc> error;
+        if (this->loan().refuses_change()) {
+            error = crdt_errc::update_in_progress;
+        } else if constexpr (detail::causal<Value>) {
+            error = update_lent(r, key, f, *delta);
         } else {
-            return update_copy(r, key, f);
+            error = update_copy(r, key, f, *delta);
         }
+        if (error.has_value()) delta = std::unexpected(*error);
+        return delta;
     }
 
     or_map remove(const Replica&  , const Key& key) {
         or_map delta;
         if (!may_remove()) return delta;
-        if (const auto* const store = this->state_.store.find(key)) {
+        if (const auto* const store = this->state_.store().find(key)) {
             delta.state_.context = this->dots_of(*store);
         }
-        auto rows = this->state_.store.take(key);
+        auto rows = this->state_.store().take(key);
         if (auto* const log = this->log()) {
             typename rows_type::taken_type taken;
-            taken.add_taken(std::move(rows));
+            taken.add_taken(this->state_.store(), std::move(rows));
             log->keep(std::move(taken));
         }
         return delta;
@@ -10207,29 +10952,35 @@ public:
     or_map clear(const Replica&  ) {
         or_map delta;
         if (!may_remove()) return delta;
-        delta.state_.context = this->dots_of(this->state_.store);
+        delta.state_.context = this->dots_of(this->state_.store());
         this->take_all();
         return delta;
     }
 
     [[nodiscard]] std::optional<Value> find(const Key& key) const {
-        const auto* const store = this->state_.store.find(key);
-        if (store == nullptr) return std::nullopt;
-        return value_of(*store);
+        const auto* const entry = this->state_.store().find_entry(key);
+        if (entry == nullptr) return std::nullopt;
+        if constexpr (detail::causal<Value>) {
+            return causal_value_of(*entry);
+        } else {
+            return value_of(rows_type::read(*entry));
+        }
     }
 
     [[nodiscard]] bool contains(const Key& key) const {
-        return this->state_.store.find(key) != nullptr;
+        return this->state_.store().find(key) != nullptr;
     }
 
     [[nodiscard]] std::vector<Key> keys() const {
         std::vector<Key> all;
-        for (const auto& e : this->state_.store.entries()) all.push_back(e->first);
+        for (const auto& e : this->state_.store().entries()) all.push_back(e->first);
         return all;
     }
 
-    [[nodiscard]] std::size_t size() const noexcept { return this->state_.store.entries().size(); }
-    [[nodiscard]] bool empty() const noexcept { return this->state_.store.is_empty(); }
+    [[nodiscard]] std::size_t size() const noexcept {
+        return this->state_.store().entries().size();
+    }
+    [[nodiscard]] bool empty() const noexcept { return this->state_.store().is_empty(); }
 
 private:
     [[nodiscard]] bool may_remove() {
@@ -10243,17 +10994,29 @@ private:
     using value_store = detail::store_for<Value, Replica>::type;
     using rows_type = detail::keyed_stores<Key, value_store, Replica>;
 
-    [[nodiscard]] Value value_of(const value_store& store) const {
-        if constexpr (detail::causal<Value>) {
-            Value value;
-            auto& state = detail::causal_access::state(value);
-            state.store = store;
+    [[nodiscard]] std::optional<Value> causal_value_of(const rows_type::entry& entry) const {
+        std::optional<Value> found(std::in_place);
+        auto& state = detail::causal_access::state(*found);
+        const value_store& store = rows_type::read(entry);
+        if constexpr (detail::shared_by_maps<value_store>) {
+            state.share(entry.second);
+        } else {
+            state.store() = store;
+        }
 
-            state.context = this->is_away() ? this->dots_of(store) : this->state_.context;
-            return value;
-        } else if constexpr (detail::shareable<Value>) {
+        using context = causality::causal_context<Replica>;
+        state.context = this->is_away() ? this->dots_of(store) : context(this->state_.context);
+        return found;
+    }
+
+    [[nodiscard]] Value value_of(const value_store& store) const {
+        if constexpr (detail::shareable<Value>) {
             return detail::counter_of_shares<Value, Replica>(store);
         } else {
+            if constexpr (detail::has_journal<Value>) {
+                if (store.entries().size() == 1)
+                    return detail::container_access::share(store.entries().back().value);
+            }
             Value value;
             for (const auto& e : store.entries()) value.merge(e.value);
             return value;
@@ -10261,12 +11024,38 @@ private:
     }
 
     template <class F>
-    std::expected<or_map, crdt_errc> update_lent(const Replica& r, const Key& key, F& f);
+    std::optional<crdt_errc> update_lent(const Replica& r, const Key& key, F& f, or_map& delta);
     template <class F>
-    std::expected<or_map, crdt_errc> update_copy(const Replica& r, const Key& key, F& f);
+    std::optional<crdt_errc> update_copy(const Replica& r, const Key& key, F& f, or_map& delta);
 
-    or_map replace(const Key& key, const value_store& old, const causality::dot<Replica>& event,
-                   value_store mark);
+    template <class F>
+    std::optional<crdt_errc> update_in_place(rows_type::place at,
+                                             const causality::dot<Replica>& event, F& f,
+                                             or_map& delta);
+
+    template <class F>
+    std::optional<crdt_errc> call(F& f, Value& value) {
+        const busy guard(*this);
+        const auto error = detail::call_change(f, value, [&value](const Value& returned) {
+
+            if (detail::shareable<Value> || !(returned <= value)) value.merge(returned);
+        });
+        return this->loan().has_refused() ? crdt_errc::update_in_progress : error;
+    }
+
+    template <class V>
+    [[gnu::flatten]] static void describe(const Key& key, const value_store& old,
+                                          const causality::dot<Replica>& event, const V& value,
+                                          or_map& delta) {
+        auto& events = delta.state_.context;
+        old.for_each_dot([&events](const causality::dot<Replica>& d) { events.insert(d); });
+        events.insert(event);
+        delta.state_.store().start(key).insert(event, detail::container_access::share(value));
+    }
+
+    template <class V>
+    void replace(const Key& key, rows_type::place found, const value_store& old,
+                 const causality::dot<Replica>& event, V&& value, const or_map& delta);
 
     class lent_value;
 
@@ -10313,22 +11102,22 @@ struct innermost<or_map<Key, Value, Replica>> : innermost<Value> {};
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
 class or_map<Key, Value, Replica>::lent_value {
 public:
-    lent_value(or_map& map, const Key& key) : map_(&map), at_(map.state_.store.place_for(key)) {
+    lent_value(or_map& map, const Key& key) : map_(&map), at_(map.state_.store().place_for(key)) {
         auto& lent = detail::causal_access::state(value);
-        lent.store = std::move(at_->second);
+        lent.store() = std::move(rows_type::edit(*at_));
         lent.context = std::move(map.state_.context);
     }
     lent_value(const lent_value&) = delete;
     lent_value& operator=(const lent_value&) = delete;
     ~lent_value() {
         auto& lent = detail::causal_access::state(value);
-        at_->second = std::move(lent.store);
-        map_->state_.store.settle(at_);
+        rows_type::edit(*at_) = std::move(lent.store());
+        map_->state_.store().settle(at_);
         map_->state_.context = std::move(lent.context);
     }
 
     void prepare(const or_map& delta, const value_store& changed) {
-        map_->state_.store.prepare(at_, delta.state_.context, changed);
+        map_->state_.store().prepare(at_, delta.state_.context, changed);
     }
 
     Value value;
@@ -10340,88 +11129,100 @@ private:
 
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
 template <class F>
-std::expected<or_map<Key, Value, Replica>, crdt_errc> or_map<Key, Value, Replica>::update_lent(
-    const Replica& r, const Key& key, F& f) {
-    or_map delta;
+std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica& r, const Key& key,
+                                                                  F& f, or_map& delta) {
     typename rows_type::taken_type taken;
-    const auto told = delta.state_.store.place_for(key);
+    const auto told = delta.state_.store().place_for(key);
     if (this->log() != nullptr) (void)taken.place_for(key);
     {
         const busy guard(*this);
         lent_value lent(*this, key);
         detail::lending<Value> work(lent.value, &r);
         auto change = work.call(f);
-        if (this->loan().has_refused()) return std::unexpected(crdt_errc::update_in_progress);
-        if (!change.has_value()) return std::unexpected(change.error());
+        if (this->loan().has_refused()) return crdt_errc::update_in_progress;
+        if (!change.has_value()) return change.error();
         auto& changed = detail::causal_access::state(*change);
-        told->second = std::move(changed.store);
+        rows_type::edit(*told) = std::move(changed.store());
         delta.state_.context = std::move(changed.context);
-        lent.prepare(delta, told->second);
-        delta.state_.store.settle(told);
+        lent.prepare(delta, rows_type::read(*told));
+        delta.state_.store().settle(told);
         if (auto* const log = this->log()) {
             const auto out = taken.place_for(key);
-            out->second = std::move(work.log().taken());
+            rows_type::taken_type::edit(*out) = std::move(work.log().taken());
             taken.settle(out);
             log->note_all_of(work.log());
             log->keep(std::move(taken));
         }
         work.keep();
     }
-    return delta;
+    return std::nullopt;
 }
 
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
 template <class F>
-std::expected<or_map<Key, Value, Replica>, crdt_errc> or_map<Key, Value, Replica>::update_copy(
-    const Replica& r, const Key& key, F& f) {
+std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica& r, const Key& key,
+                                                                  F& f, or_map& delta) {
     const auto event = this->next_event(r);
-    if (!event.has_value()) return std::unexpected(event.error());
-    const auto* const found = this->state_.store.find(key);
+    if (!event.has_value()) return event.error();
+    const auto found = this->state_.store().find_entry(key);
     const value_store none;
-    const value_store& rows = found == nullptr ? none : *found;
+    const value_store& rows = found == nullptr ? none : rows_type::read(*found);
+    if constexpr (detail::undoable<Value>) {
+
+        if (this->log() == nullptr && rows.entries().size() == 1)
+            return update_in_place(found, *event, f, delta);
+    }
     Value value = value_of(rows);
-    const busy guard(*this);
-    const auto returned = detail::call_change(f, value);
-    if (this->loan().has_refused()) return std::unexpected(crdt_errc::update_in_progress);
-    if (!returned.has_value()) return std::unexpected(returned.error());
-    if (returned->has_value() && !(**returned <= value)) value.merge(**returned);
-    value_store mark;
+    if (const auto error = call(f, value)) return error;
     if constexpr (detail::shareable<Value>) {
         const value_store own = detail::shares_replaced_by<Value, Replica>(rows, r);
-        auto share = detail::share_after<Value, Replica>(rows, own, r, value);
-        if (!share.has_value()) return std::unexpected(crdt_errc::counter_overflow);
-        mark.insert(*event, *std::move(share));
-        return replace(key, own, *event, std::move(mark));
+        detail::count_share<Value> share;
+        if (!detail::share_after<Value, Replica>(rows, own, r, value, share))
+            return crdt_errc::counter_overflow;
+        describe(key, own, *event, share, delta);
+        replace(key, found, own, *event, std::move(share), delta);
     } else {
 
         for (const auto& e : rows.entries()) {
             if (!(e.value <= value)) value.merge(e.value);
         }
-        mark.insert(*event, std::move(value));
-        return replace(key, rows, *event, std::move(mark));
+        describe(key, rows, *event, value, delta);
+        replace(key, found, rows, *event, std::move(value), delta);
     }
+    return std::nullopt;
 }
 
 template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
-or_map<Key, Value, Replica> or_map<Key, Value, Replica>::replace(
-    const Key& key, const value_store& old, const causality::dot<Replica>& event,
-    value_store mark) {
+template <class F>
+std::optional<crdt_errc> or_map<Key, Value, Replica>::update_in_place(
+    rows_type::place at, const causality::dot<Replica>& event, F& f, or_map& delta) {
+    value_store& rows = rows_type::edit(*at);
+    detail::undoing<Value> work(rows.only_value());
+    if (const auto error = call(f, rows.only_value())) return error;
+    Value value = work.result();
+    describe(at->first, rows, event, value, delta);
+    work.keep();
+    replace(at->first, at, rows, event, std::move(value), delta);
+    return std::nullopt;
+}
 
-    or_map delta;
-    delta.state_.context = this->dots_of(old);
+template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
+template <class V>
+void or_map<Key, Value, Replica>::replace(const Key& key, rows_type::place found,
+                                          const value_store& old,
+                                          const causality::dot<Replica>& event, V&& value,
+                                          const or_map& delta) {
+
+    const auto& events = delta.state_.context;
     typename rows_type::taken_type taken;
     if (this->log() != nullptr && !old.is_empty()) taken.add(key, old);
-    delta.state_.store.add(key, mark);
-    typename rows_type::new_place own(this->state_.store, key);
-    delta.state_.context.insert(event);
-    own.prepare(delta.state_.context, mark);
+    typename rows_type::new_place own(this->state_.store(), key, found);
+    own.prepare(events, rows_type::read(*delta.state_.store().entries().front()));
 
     if (auto* const log = this->log()) log->keep(std::move(taken));
-    auto& store = own.store();
-    store.erase_all(delta.state_.context);
-    store.absorb(std::move(mark));
+    own.store().erase_all(events);
+    own.store().insert(event, std::forward<V>(value));
     this->know(event);
-    return delta;
 }
 
 }
@@ -10546,6 +11347,7 @@ class block_mask {
 public:
     [[nodiscard]] constexpr bool any() const noexcept {
         std::uint64_t all = 0;
+#pragma GCC unroll 8
         for (const auto w : words_) all |= w;
         return all != 0;
     }
@@ -10568,8 +11370,9 @@ public:
     }
 
     [[nodiscard]] constexpr std::size_t count() const noexcept {
+        if (!any_from(64)) return popcount(words_[0]);
         std::size_t n = 0;
-        for (const auto w : words_) n += popcount(w);
+        for (const auto w : words_) n += w == 0 ? 0 : popcount(w);
         return n;
     }
 
@@ -10582,6 +11385,22 @@ public:
         return n + popcount(words_[slot / 64] & below);
     }
 
+    [[nodiscard]] constexpr bool any_from(std::size_t slot) const noexcept {
+        std::uint64_t all = 0;
+#pragma GCC unroll 8
+        for (std::size_t w = word_count - 1; w > 0; --w) {
+            if (w == slot / 64) break;
+            all |= words_[w];
+        }
+        all |= words_[slot / 64] >> slot % 64;
+        return all != 0;
+    }
+
+    constexpr void reset_before(std::size_t slot) noexcept {
+        for (std::size_t w = 0; w < slot / 64; ++w) words_[w] = 0;
+        words_[slot / 64] &= ~std::uint64_t{0} << slot % 64;
+    }
+
     [[nodiscard]] constexpr std::size_t last() const noexcept {
         std::size_t w = word_count - 1;
         while (words_[w] == 0) --w;
@@ -10590,7 +11409,9 @@ public:
 
     template <class F>
     constexpr void for_each(F&& f) const {
-        for (std::size_t w = 0; w < word_count; ++w) {
+
+        const std::size_t words = any_from(64) ? word_count : 1;
+        for (std::size_t w = 0; w < words; ++w) {
             for (std::uint64_t rest = words_[w]; rest != 0; rest &= rest - 1) {
                 f(w * 64 + static_cast<std::size_t>(std::countr_zero(rest)));
             }
@@ -10598,19 +11419,23 @@ public:
     }
 
     friend constexpr block_mask operator&(block_mask a, const block_mask& b) noexcept {
+#pragma GCC unroll 8
         for (std::size_t w = 0; w < word_count; ++w) a.words_[w] &= b.words_[w];
         return a;
     }
     friend constexpr block_mask operator|(block_mask a, const block_mask& b) noexcept {
+#pragma GCC unroll 8
         for (std::size_t w = 0; w < word_count; ++w) a.words_[w] |= b.words_[w];
         return a;
     }
     friend constexpr block_mask operator~(block_mask a) noexcept {
+#pragma GCC unroll 8
         for (auto& w : a.words_) w = ~w;
         return a;
     }
     friend constexpr bool operator==(const block_mask& a, const block_mask& b) noexcept {
         std::uint64_t differs = 0;
+#pragma GCC unroll 8
         for (std::size_t w = 0; w < word_count; ++w) differs |= a.words_[w] ^ b.words_[w];
         return differs == 0;
     }
@@ -10651,14 +11476,17 @@ namespace coterie::inline v0::crdt::detail {
 template <class T>
 class dot_block {
 public:
+    using value_array = coterie::detail::small_vector<T, 1>;
+
+    constexpr dot_block() noexcept {}
 
     [[nodiscard]] const block_mask& alive() const noexcept { return alive_; }
 
-    [[nodiscard]] const std::vector<T>& values() const noexcept { return values_; }
+    [[nodiscard]] const value_array& values() const noexcept { return values_; }
 
-    [[nodiscard]] const T& at(std::size_t slot) const { return values_[alive_.rank(slot)]; }
+    [[nodiscard]] const T& at(std::size_t slot) const { return values_[place_of(slot)]; }
 
-    [[nodiscard]] T& at(std::size_t slot) { return values_[alive_.rank(slot)]; }
+    [[nodiscard]] T& at(std::size_t slot) { return values_[place_of(slot)]; }
 
     template <class F>
     void for_each(F&& f) const {
@@ -10667,8 +11495,29 @@ public:
     }
 
     void insert(std::size_t slot, T&& x) {
-        values_.insert(place_of(slot), std::move(x));
+        if (!alive_.any_from(slot)) return append(slot, std::move(x));
+        values_.insert(values_.begin() + place_of(slot), std::move(x));
         alive_.set(slot);
+    }
+
+    void append(std::size_t slot, T&& x) {
+        values_.push_back(std::move(x));
+        alive_.set(slot);
+    }
+
+    template <class F>
+    std::size_t fill(const block_mask& mask, F&& next) {
+        const std::size_t count = mask.count();
+        values_.reserve(count);
+        for (std::size_t i = 0; i < count; ++i) values_.push_back(next());
+        alive_ = mask;
+        return count;
+    }
+
+    void erase(std::size_t slot) {
+        values_.erase(values_.begin() + place_of(slot));
+        alive_.reset(slot);
+        trim();
     }
 
     std::size_t remove(const block_mask& removed);
@@ -10680,203 +11529,69 @@ public:
     }
 
 private:
-    [[nodiscard]] auto place_of(std::size_t slot) {
-        return values_.begin() + static_cast<std::ptrdiff_t>(alive_.rank(slot));
+    [[nodiscard]] std::size_t place_of(std::size_t slot) const noexcept {
+        return values_.size() == block_dots ? slot : alive_.rank(slot);
+    }
+
+    void trim() {
+        if (2 * values_.size() < values_.capacity()) values_.shrink_to_fit();
     }
 
     block_mask alive_;
-    std::vector<T> values_;
+    value_array values_;
 };
 
 template <class T>
 std::size_t dot_block<T>::remove(const block_mask& removed) {
     const std::size_t count = removed.count();
-    if (count == values_.size()) {
-        values_.clear();
-    } else if (count < 8) {
-
-        auto rest = removed;
-        for (std::size_t n = 0; n < count; ++n) {
-            const std::size_t slot = rest.last();
-            rest.reset(slot);
-            values_.erase(place_of(slot));
-        }
-    } else {
-        std::size_t from = 0, to = 0;
-        alive_.for_each([&](std::size_t slot) {
-            if (!removed.test(slot)) {
-                if (from != to) values_[to] = std::move(values_[from]);
-                ++to;
-            }
-            ++from;
-        });
-        values_.erase(values_.begin() + static_cast<std::ptrdiff_t>(to), values_.end());
+    if (count < 8) {
+        removed.for_each([this](std::size_t slot) { erase(slot); });
+        return count;
     }
+    std::size_t from = 0, to = 0;
+    alive_.for_each([&](std::size_t slot) {
+        if (!removed.test(slot)) {
+            if (from != to) values_[to] = std::move(values_[from]);
+            ++to;
+        }
+        ++from;
+    });
+    values_.erase(values_.begin() + to, values_.end());
     alive_ = alive_ & ~removed;
+    trim();
     return count;
 }
 
 template <class T>
 std::size_t dot_block<T>::add(const block_mask& added, const dot_block& from) {
+    if (values_.empty() && added == from.alive_) {
+        values_ = from.values_;
+        alive_ = added;
+        return values_.size();
+    }
     const std::size_t count = added.count();
-    if (!alive_.any() && added == from.alive_) {
-        std::vector<T> values = from.values_;
-        values_ = std::move(values);
-    } else if constexpr (!std::is_nothrow_copy_constructible_v<T>) {
+    if (count < 4) {
+        added.for_each([&](std::size_t slot) { insert(slot, T(from.at(slot))); });
+        return count;
+    }
 
-        std::vector<T> news;
-        news.reserve(count);
-        std::size_t theirs = 0;
-        from.alive_.for_each([&](std::size_t slot) {
-            if (added.test(slot)) news.push_back(from.values_[theirs]);
-            ++theirs;
-        });
-        std::vector<T> values;
-        values.reserve(values_.size() + count);
+    value_array news;
+    news.reserve(count);
+    from.for_each([&](std::size_t slot, const T& x) {
+        if (added.test(slot)) news.push_back(x);
+    });
+    if (!values_.empty()) {
+        value_array all;
+        all.reserve(values_.size() + count);
         std::size_t mine = 0, next = 0;
         (alive_ | added).for_each([&](std::size_t slot) {
-            values.push_back(std::move(added.test(slot) ? news[next++] : values_[mine++]));
+            all.push_back(std::move(added.test(slot) ? news[next++] : values_[mine++]));
         });
-        values_ = std::move(values);
-    } else {
-        std::vector<T> values;
-        values.reserve(values_.size() + count);
-        std::size_t mine = 0, theirs = 0;
-        (alive_ | from.alive_).for_each([&](std::size_t slot) {
-            if (added.test(slot)) values.push_back(from.values_[theirs]);
-            if (from.alive_.test(slot)) ++theirs;
-            if (alive_.test(slot)) values.push_back(std::move(values_[mine++]));
-        });
-        values_ = std::move(values);
+        news = std::move(all);
     }
+    values_ = std::move(news);
     alive_ = alive_ | added;
     return count;
-}
-
-}
-
-// <coterie/crdt/run_codec.hpp>
-namespace coterie::inline v0::crdt::detail {
-
-struct counter_run {
-    std::uint64_t first;
-    std::uint64_t last;
-};
-
-void encode_runs(writer& w, const std::vector<counter_run>& runs);
-
-std::vector<counter_run> decode_runs(reader& r);
-
-inline bool is_shorter_as_bitmap(const std::vector<counter_run>& runs) {
-    const auto bytes_of = [](std::uint64_t number) {
-        std::uint64_t bytes = 1;
-        for (; number >= 0x80; number >>= 7) ++bytes;
-        return bytes;
-    };
-    std::uint64_t as_list = bytes_of(runs.size()), before = 0;
-    for (const counter_run& run : runs) {
-        as_list += bytes_of(run.first - before - 1) + bytes_of(run.last - run.first);
-        before = run.last;
-    }
-    const std::uint64_t span = runs.back().last - runs.front().first + 1;
-    const std::uint64_t as_bitmap =
-        bytes_of(runs.front().first - 1) + bytes_of(span - 1) + (span - 1) / 8 + 1;
-    return as_bitmap < as_list;
-}
-
-inline void encode_runs(writer& w, const std::vector<counter_run>& runs) {
-    const bool is_bitmap = is_shorter_as_bitmap(runs);
-    w.boolean(is_bitmap);
-    if (!is_bitmap) {
-        w.varint(runs.size());
-        std::uint64_t before = 0;
-        for (const counter_run& run : runs) {
-            w.varint(run.first - before - 1);
-            w.varint(run.last - run.first);
-            before = run.last;
-        }
-        return;
-    }
-    const std::uint64_t first = runs.front().first;
-    const std::uint64_t span = runs.back().last - first + 1;
-    w.varint(first - 1);
-    w.varint(span - 1);
-    std::vector<std::byte> bits(static_cast<std::size_t>((span - 1) / 8 + 1));
-    for (const counter_run& run : runs) {
-        for (std::uint64_t c = run.first - first; c <= run.last - first; ++c) {
-            bits[static_cast<std::size_t>(c / 8)] |= static_cast<std::byte>(1U << c % 8);
-        }
-    }
-    w.raw(bits);
-}
-
-inline void append_run(reader& r, std::vector<counter_run>& runs, std::uint64_t first,
-                       std::uint64_t more) {
-
-    const std::uint64_t before = runs.empty() ? 0 : runs.back().last;
-    if (first <= before || more > causality::max_counter || first > causality::max_counter - more) {
-        r.fail(decode_errc::limit_exceeded);
-        return;
-    }
-    runs.push_back({first, first + more});
-}
-
-inline std::vector<counter_run> decode_bitmap(reader& r) {
-    const std::uint64_t first = r.varint(), span = r.varint();
-    if (r.ok() && (first > causality::max_counter || span > causality::max_counter)) {
-        r.fail(decode_errc::limit_exceeded);
-    }
-    if (!r.ok()) return {};
-    const auto bits = r.raw(static_cast<std::size_t>(span / 8 + 1));
-    if (!r.ok()) return {};
-    const auto bit = [&bits](std::uint64_t i) {
-        return (std::to_integer<unsigned>(bits[static_cast<std::size_t>(i / 8)]) >> i % 8 & 1) != 0;
-    };
-    const bool has_more =
-        span % 8 != 7 && std::to_integer<unsigned>(bits.back()) >> (span % 8 + 1) != 0;
-    if (!bit(0) || !bit(span) || has_more) r.fail(decode_errc::invalid_value);
-
-    std::size_t count = 0;
-    unsigned before = 0;
-    for (const std::byte eight : bits) {
-        const auto here = std::to_integer<unsigned>(eight);
-        count += static_cast<std::size_t>(std::popcount(here & ~(here << 1 | before)));
-        before = here >> 7;
-    }
-    std::vector<counter_run> runs;
-    runs.reserve(r.reservable(count, sizeof(counter_run)));
-    for (std::uint64_t i = 0; i <= span && r.ok(); ++i) {
-        if (!bit(i)) continue;
-        if (!runs.empty() && runs.back().last == first + i) {
-            ++runs.back().last;
-        } else {
-            append_run(r, runs, first + 1 + i, 0);
-        }
-    }
-    return runs;
-}
-
-inline std::vector<counter_run> decode_list(reader& r) {
-    std::vector<counter_run> runs;
-    const std::size_t count = r.count(2);
-    if (r.ok() && count == 0) r.fail(decode_errc::invalid_value);
-    runs.reserve(r.reservable(count, sizeof(counter_run)));
-    for (std::size_t i = 0; i < count && r.ok(); ++i) {
-        const std::uint64_t distance = r.varint(), more = r.varint();
-        if (!r.ok()) break;
-        if (i > 0 && distance == 0) r.fail(decode_errc::invalid_value);
-        if (distance > causality::max_counter) r.fail(decode_errc::limit_exceeded);
-        if (r.ok()) append_run(r, runs, (runs.empty() ? 0 : runs.back().last) + distance + 1, more);
-    }
-    return runs;
-}
-
-inline std::vector<counter_run> decode_runs(reader& r) {
-    const bool is_bitmap = r.boolean();
-    std::vector<counter_run> runs = is_bitmap ? decode_bitmap(r) : decode_list(r);
-    if (r.ok() && is_shorter_as_bitmap(runs) != is_bitmap) r.fail(decode_errc::invalid_value);
-    if (!r.ok()) runs.clear();
-    return runs;
 }
 
 }
@@ -10904,6 +11619,24 @@ public:
         }
         return mask;
     }
+
+    void remove_from(std::uint64_t number, block_mask& mask) const noexcept {
+        if (number < first_gap() || !cloud_.empty()) {
+            mask = mask & ~block(number);
+        } else if (number == first_gap()) {
+            mask.reset_before(static_cast<std::size_t>(contiguous_ % block_dots));
+        }
+    }
+
+    [[nodiscard]] bool is_nothing() const noexcept { return contiguous_ == 0 && cloud_.empty(); }
+
+    [[nodiscard]] bool includes(std::uint64_t first, std::uint64_t last) const noexcept {
+        if (last <= contiguous_) return true;
+        const auto range = first_from(last);
+        return range != cloud_.end() && range->first <= first;
+    }
+
+    [[nodiscard]] std::uint64_t first_gap() const noexcept { return contiguous_ / block_dots; }
 
     [[nodiscard]] std::uint64_t next_block(std::uint64_t number) const noexcept {
         const std::uint64_t begin = counter_of(number, 0);
@@ -10942,33 +11675,91 @@ public:
 
     using row = std::uint64_t;
 
+    struct block {
+        block(const Replica& r, std::uint64_t n) : number(n), replica(r) {}
+
+        [[nodiscard]] dot<Replica> dot_at(std::size_t slot) const {
+            return {replica, counter_of(number, slot)};
+        }
+
+        std::uint64_t number;
+        dot_block<T> dots;
+        Replica replica;
+    };
+
+    using column = std::span<const std::uint32_t>;
+
     [[nodiscard]] std::size_t rows() const noexcept { return rows_; }
 
     [[nodiscard]] std::optional<row> find(const dot<Replica>& d) const {
-        const column* const c = column_of(d.replica);
-        if (c == nullptr) return std::nullopt;
-        const std::uint64_t number = block_number(d.counter);
-        const auto at = place_of(*c, number);
-        if (at == c->parts.end() || at->number != number) return std::nullopt;
+        const std::uint32_t* const ordinal = find_block(d.replica, block_number(d.counter));
         const std::size_t slot = slot_of(d.counter);
-        if (!blocks_[at->ordinal].dots.alive().test(slot)) return std::nullopt;
-        return row_at(at->ordinal, slot);
+        if (ordinal == nullptr || !blocks_[*ordinal].dots.alive().test(slot)) return std::nullopt;
+        return row_at(*ordinal, slot);
     }
 
-    [[nodiscard]] const T& value_of(row r) const { return block_of(r).dots.at(slot_in(r)); }
+    [[nodiscard]] const T& value_of(row r) const {
+        return blocks_[ordinal_of(r)].dots.at(slot_in(r));
+    }
 
     [[nodiscard]] dot<Replica> dot_of(row r) const {
-        const block& b = block_of(r);
-        return {columns_[b.column].replica, counter_of(b.number, slot_in(r))};
+        return blocks_[ordinal_of(r)].dot_at(slot_in(r));
+    }
+
+    [[nodiscard]] bool contains(const T& x) const { return contains_before(x, nullptr); }
+
+    [[nodiscard]] std::size_t count(const T& x) const {
+        std::size_t n = 0;
+        for (const block& b : blocks_) {
+            for (const T& y : b.dots.values()) n += x == y ? 1U : 0U;
+        }
+        return n;
+    }
+
+    [[nodiscard]] std::optional<row> find_value(const T& x) const {
+        std::optional<row> found;
+        if (!contains(x)) return found;
+        for_each_row_in_memory([&](row r, const T& y) {
+            if (x == y) found = r;
+        });
+        return found;
+    }
+
+    [[nodiscard]] bool has_equal_values() const {
+        for (const block& b : blocks_) {
+            for (const T& x : b.dots.values()) {
+                if (contains_before(x, &b)) return true;
+            }
+        }
+        return false;
     }
 
     row insert(const dot<Replica>& d, T&& x) {
+        const std::uint64_t number = block_number(d.counter);
         const std::size_t slot = slot_of(d.counter);
-        const std::uint32_t ordinal =
-            acquire_block(acquire_column(d.replica), block_number(d.counter));
-        blocks_[ordinal].dots.insert(slot, std::move(x));
+        if (const std::uint32_t* const ordinal = find_block(d.replica, number)) {
+            blocks_[*ordinal].dots.insert(slot, std::move(x));
+            rows_ += 1;
+            return row_at(*ordinal, slot);
+        }
+        block first(d.replica, number);
+        first.dots.insert(slot, std::move(x));
+        return row_at(link(std::move(first)), slot);
+    }
+
+    void insert_first(const dot<Replica>& d, const T& x) {
+        T copy = x;
+        blocks_.emplace_back(d.replica, block_number(d.counter))
+            .dots.append(slot_of(d.counter), std::move(copy));
+        order_.push_back(0);
         rows_ += 1;
-        return row_at(ordinal, slot);
+    }
+
+    template <class F>
+    void append(const Replica& r, std::uint64_t number, const block_mask& alive, F&& next) {
+        order_.push_back(static_cast<std::uint32_t>(blocks_.size()));
+        reserve_block();
+        rows_ += blocks_.emplace_back(r, number).dots.fill(alive, next);
     }
 
     T take(row r) {
@@ -10979,96 +11770,158 @@ public:
 
     template <class F>
     void drain(F&& f) {
-        for (const std::uint32_t c : order_) {
-            for (const part& p : columns_[c].parts) {
-                dot_block<T>& dots = blocks_[p.ordinal].dots;
-                dots.alive().for_each([&](std::size_t slot) {
-                    f(dot<Replica>{columns_[c].replica, counter_of(p.number, slot)},
-                      std::move(dots.at(slot)));
-                });
-            }
+        for (const std::uint32_t ordinal : order_) {
+            block& b = blocks_[ordinal];
+            b.dots.alive().for_each(
+                [&](std::size_t slot) { f(b.dot_at(slot), std::move(b.dots.at(slot))); });
         }
     }
 
     void erase(row r) {
-        block_mask removed;
-        removed.set(slot_in(r));
         block& b = blocks_[ordinal_of(r)];
-        rows_ -= b.dots.remove(removed);
-        if (b.dots.alive().any()) return;
-        std::vector<part>& parts = columns_[b.column].parts;
-        const auto at = std::lower_bound(parts.begin(), parts.end(), b.number, is_before);
-        release_block(at->ordinal);
-        parts.erase(at);
+        b.dots.erase(slot_in(r));
+        rows_ -= 1;
+        if (!b.dots.values().empty()) return;
+        order_.erase(place_of(b.replica, b.number));
+        release(ordinal_of(r));
     }
 
-    template <class BeforeRemoval, class AfterAddition>
-    bool merge(const causal_context<Replica>& mine, const dot_columns& other,
-               const causal_context<Replica>& theirs, BeforeRemoval&& before_removal,
-               AfterAddition&& after_addition);
+    template <class F>
+    void remove_lost(const dot_columns& other, const causal_context<Replica>& theirs,
+                     F&& before_removal) {
+        bool is_any_empty = false;
+        for_each_lost_block(other, theirs, [&](std::uint32_t ordinal, const block_mask& lost) {
+            lost.for_each([&](std::size_t slot) { before_removal(row_at(ordinal, slot)); });
+            rows_ -= blocks_[ordinal].dots.remove(lost);
+            is_any_empty = is_any_empty || blocks_[ordinal].dots.values().empty();
+        });
+        if (!is_any_empty) return;
+        std::uint32_t* kept = order_.begin();
+        for (const std::uint32_t ordinal : order_) {
+            if (blocks_[ordinal].dots.values().empty()) {
+                release(ordinal);
+            } else {
+                *kept++ = ordinal;
+            }
+        }
+        order_.erase(kept, order_.end());
+    }
+
+    std::size_t add_since(const causal_context<Replica>& mine, const dot_columns& other) {
+        const std::size_t before = rows_;
+        block_array fresh;
+        other.for_each_block_since(mine, [&](std::uint32_t theirs, const block_mask& unseen) {
+            const block& from = other.blocks_[theirs];
+            if (const std::uint32_t* const own = find_block(from.replica, from.number)) {
+                dot_block<T>& dots = blocks_[*own].dots;
+                const row_counter counted(dots, rows_);
+                dots.add(unseen & ~dots.alive(), from.dots);
+            } else {
+                fresh.emplace_back(from.replica, from.number).dots.add(unseen, from.dots);
+            }
+        });
+        if (!fresh.empty()) link_all(std::move(fresh));
+        return rows_ - before;
+    }
+
+    void compact() {
+        block_array used;
+        used.reserve(order_.size());
+        for (std::uint32_t& ordinal : order_) {
+            used.push_back(std::move(blocks_[ordinal]));
+            ordinal = static_cast<std::uint32_t>(used.size() - 1);
+        }
+        blocks_ = std::move(used);
+        order_.shrink_to_fit();
+        free_ = 0;
+    }
+
+    template <class F>
+    void for_each_column(F&& f) const {
+        for (column rest = all(); !rest.empty();) {
+            const column first = leading(rest, blocks_[rest.front()].replica);
+            rest = rest.subspan(first.size());
+            f(first);
+        }
+    }
+    [[nodiscard]] const block& block_at(std::uint32_t ordinal) const { return blocks_[ordinal]; }
 
     template <class F>
     void for_each(F&& f) const {
-        for_each_block([&](const column& c, const part& p, const block& b) {
-            b.dots.for_each([&](std::size_t slot, const T& x) {
-                f(dot<Replica>{c.replica, counter_of(p.number, slot)}, x);
-            });
-        });
-    }
-
-    template <class F>
-    void for_each_row(F&& f) const {
-        for_each_block([&](const column&, const part& p, const block& b) {
-            b.dots.for_each([&](std::size_t slot, const T& x) { f(row_at(p.ordinal, slot), x); });
-        });
-    }
-
-    template <class F>
-    void for_each_block_in_memory(F&& f) const {
-        std::vector<row> rows;
-        for (std::uint32_t o = 0; o < blocks_.size(); ++o) {
-            rows.clear();
-            blocks_[o].dots.alive().for_each(
-                [&](std::size_t slot) { rows.push_back(row_at(o, slot)); });
-            f(rows);
+        for (const std::uint32_t ordinal : order_) {
+            const block& b = blocks_[ordinal];
+            b.dots.for_each([&](std::size_t slot, const T& x) { f(b.dot_at(slot), x); });
         }
     }
 
     template <class F>
-    void for_each_since(const causal_context<Replica>& context, F&& f) const;
+    void for_each_row_in_memory(F&& f) const {
+        for (std::uint32_t o = 0; o < blocks_.size(); ++o) {
+            blocks_[o].dots.for_each([&](std::size_t slot, const T& x) { f(row_at(o, slot), x); });
+        }
+    }
 
     template <class F>
-    void for_each_seen(const causal_context<Replica>& context, F&& f) const;
+    void for_each_row_since(const causal_context<Replica>& context, F&& f) const {
+        for_each_block_since(context, [&](std::uint32_t ordinal, const block_mask& unseen) {
+            const dot_block<T>& dots = blocks_[ordinal].dots;
+            if (unseen == dots.alive()) {
+                dots.for_each([&](std::size_t slot, const T& x) { f(row_at(ordinal, slot), x); });
+            } else {
+                unseen.for_each([&](std::size_t slot) { f(row_at(ordinal, slot), dots.at(slot)); });
+            }
+        });
+    }
+
+    template <class F>
+    void for_each_lost(const dot_columns& other, const causal_context<Replica>& theirs,
+                       F&& f) const {
+        for_each_lost_block(other, theirs, [&](std::uint32_t ordinal, const block_mask& lost) {
+            const block& b = blocks_[ordinal];
+            lost.for_each([&](std::size_t slot) { f(b.dot_at(slot), b.dots.at(slot)); });
+        });
+    }
+
+    template <class F>
+    void for_each_seen(const causal_context<Replica>& context, F&& f) const {
+        for_each_lost(dot_columns(), context, f);
+    }
 
     [[nodiscard]] bool keeps_all_of(const dot_columns& other,
-                                    const causal_context<Replica>& mine) const;
+                                    const causal_context<Replica>& mine) const {
+        bool keeps_all = true;
+        other.for_each_lost_block(*this, mine,
+                                  [&](std::uint32_t, const block_mask&) { keeps_all = false; });
+        return keeps_all;
+    }
 
-    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const dot_columns& other) const;
+    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const dot_columns& other) const {
+        std::optional<dot<Replica>> found;
+        for (const std::uint32_t ordinal : other.order_) {
+            const block& theirs = other.blocks_[ordinal];
+            const std::uint32_t* const own = find_block(theirs.replica, theirs.number);
+            if (own == nullptr) continue;
+            const dot_block<T>& mine = blocks_[*own].dots;
+            (mine.alive() & theirs.dots.alive()).for_each([&](std::size_t slot) {
+                if (!(mine.at(slot) == theirs.dots.at(slot))) found = theirs.dot_at(slot);
+            });
+            if (found.has_value()) break;
+        }
+        return found;
+    }
 
     friend bool operator==(const dot_columns& a, const dot_columns& b) {
-        if (a.rows_ != b.rows_) return false;
-
-        for (const column& c : a.columns_) {
-            const column* const other = c.parts.empty() ? nullptr : b.column_of(c.replica);
-            for (const part& p : c.parts) {
-                const block* const x = other == nullptr ? nullptr : b.block_of(*other, p.number);
-                if (x == nullptr || !(x->dots == a.blocks_[p.ordinal].dots)) return false;
-            }
+        if (a.rows_ != b.rows_ || a.order_.size() != b.order_.size()) return false;
+        for (std::size_t i = 0; i < a.order_.size(); ++i) {
+            const block &x = a.blocks_[a.order_[i]], &y = b.blocks_[b.order_[i]];
+            if (!is_block(x, y.replica, y.number) || !(x.dots == y.dots)) return false;
         }
         return true;
     }
 
-    void encode(writer& w) const
-        requires encodable<Replica> && encodable<T>;
-
-    template <class F>
-    static void decode(reader& r, const causal_context<Replica>& context, F&& add)
-        requires encodable<Replica> && encodable<T>;
-
     [[nodiscard]] std::size_t bytes() const noexcept {
-        std::size_t sum = blocks_.capacity() * sizeof(block);
-        for (const block& b : blocks_) sum += b.dots.values().capacity() * sizeof(T);
-        for (const column& c : columns_) sum += sizeof(column) + c.parts.capacity() * sizeof(part);
+        std::size_t sum = blocks_.heap_bytes() + order_.heap_bytes();
+        for (const block& b : blocks_) sum += b.dots.values().heap_bytes();
         return sum;
     }
 
@@ -11077,211 +11930,219 @@ public:
     [[nodiscard]] cursor end() const { return cursor(*this, order_.size()); }
 
 private:
+    using block_array = coterie::detail::small_vector<block, 1>;
 
-    template <class BeforeRemoval, class AfterAddition>
-    bool merge_column(const Replica& r, const causal_context<Replica>& mine,
-                      const dot_columns& other, const causal_context<Replica>& theirs,
-                      BeforeRemoval& before_removal, AfterAddition& after_addition);
+    static constexpr std::size_t few_blocks = 4;
 
-    struct block {
-        dot_block<T> dots;
-        std::uint64_t number = 0;
-        std::uint32_t column = 0;
-    };
-    struct part {
-        std::uint64_t number;
-        std::uint32_t ordinal;
-    };
-    struct column {
-        Replica replica;
-        std::vector<part> parts;
+    struct row_counter {
+        row_counter(const dot_block<T>& d, coterie::detail::content_count& r) noexcept
+            : dots(d), rows(r -= d.values().size()) {}
+        row_counter(const row_counter&) = delete;
+        row_counter& operator=(const row_counter&) = delete;
+        ~row_counter() { rows += dots.values().size(); }
+        const dot_block<T>& dots;
+        coterie::detail::content_count& rows;
     };
 
     static constexpr row row_at(std::uint32_t ordinal, std::size_t slot) noexcept {
         return ordinal * block_dots + slot;
     }
-    static constexpr std::size_t ordinal_of(row r) noexcept {
-        return static_cast<std::size_t>(r / block_dots);
+    static constexpr std::uint32_t ordinal_of(row r) noexcept {
+        return static_cast<std::uint32_t>(r / block_dots);
     }
     static constexpr std::size_t slot_in(row r) noexcept {
         return static_cast<std::size_t>(r % block_dots);
     }
-    [[nodiscard]] const block& block_of(row r) const { return blocks_[ordinal_of(r)]; }
+
+    static bool is_block(const block& b, const Replica& r, std::uint64_t number) {
+        return b.number == number && b.replica == r;
+    }
+    static bool is_before(const block& b, const Replica& r, std::uint64_t number) {
+        return b.replica == r ? b.number < number : b.replica < r;
+    }
+
+    [[nodiscard]] bool contains_before(const T& x, const block* own) const {
+        for (const block& b : blocks_) {
+            const T* const end = &b == own ? &x : b.dots.values().end();
+#pragma GCC unroll 2
+            for (const T* y = b.dots.values().begin(); y != end; ++y) {
+                if (*y == x) return true;
+            }
+            if (&b == own) break;
+        }
+        return false;
+    }
+
+    [[nodiscard]] column all() const noexcept { return {order_.data(), order_.size()}; }
+
+    [[nodiscard, gnu::noinline]] const std::uint32_t* place_of(const Replica& r,
+                                                               std::uint64_t number) const {
+        return std::partition_point(order_.begin(), order_.end(), [&](std::uint32_t ordinal) {
+            return is_before(blocks_[ordinal], r, number);
+        });
+    }
+
+    [[nodiscard]] const std::uint32_t* find_block(const Replica& r, std::uint64_t number) const {
+
+        const std::uint32_t* at = order_.end();
+        for (std::size_t i = 0; i < few_blocks; ++i) {
+            if (at == order_.begin()) return nullptr;
+            if (is_block(blocks_[*--at], r, number)) return at;
+        }
+        at = place_of(r, number);
+        return at != order_.end() && is_block(blocks_[*at], r, number) ? at : nullptr;
+    }
+
+    [[nodiscard]] column leading(column blocks, const Replica& r) const {
+        return {blocks.begin(),
+                std::partition_point(blocks.begin(), blocks.end(), [&](std::uint32_t ordinal) {
+                    return blocks_[ordinal].replica == r;
+                })};
+    }
+    [[nodiscard]] column column_of(const Replica& r) const {
+        return leading({place_of(r, 0), order_.end()}, r);
+    }
+
+    [[nodiscard]] column from(column c, std::uint64_t number) const {
+        if (c.empty() || blocks_[c.front()].number >= number) return c;
+        return {std::partition_point(
+                    c.begin() + 1, c.end(),
+                    [&](std::uint32_t ordinal) { return blocks_[ordinal].number < number; }),
+                c.end()};
+    }
 
     template <class F>
-    void for_each_block(F&& f) const {
-        for (const std::uint32_t c : order_) {
-            for (const part& p : columns_[c].parts) f(columns_[c], p, blocks_[p.ordinal]);
+    void for_each_block_since(const causal_context<Replica>& context, F&& f) const {
+        for (column rest = all(); !rest.empty();) {
+            const block& b = blocks_[rest.front()];
+            const seen_of<Replica> seen(context, b.replica);
+            if (b.number < seen.first_gap()) {
+                rest = {place_of(b.replica, seen.first_gap()), order_.end()};
+                continue;
+            }
+            block_mask unseen = b.dots.alive();
+            seen.remove_from(b.number, unseen);
+            if (unseen.any()) f(rest.front(), unseen);
+            rest = rest.subspan(1);
         }
     }
 
-    [[nodiscard]] auto order_of(const Replica& r) const {
-        return std::lower_bound(
-            order_.begin(), order_.end(), r,
-            [this](std::uint32_t c, const Replica& x) { return columns_[c].replica < x; });
+    template <class F>
+    void for_each_lost_block(const dot_columns& other, const causal_context<Replica>& theirs,
+                             F&& f) const {
+        if (order_.size() <= few_blocks) {
+            for (const std::uint32_t ordinal : order_) {
+                const block& b = blocks_[ordinal];
+                const std::uint32_t* const beside = other.find_block(b.replica, b.number);
+                const block* const kept = beside == nullptr ? nullptr : &other.blocks_[*beside];
+                if (kept != nullptr && kept->dots.alive() == b.dots.alive()) continue;
+                const seen_of<Replica> seen(theirs, b.replica);
+                if (!seen.is_nothing()) report_lost(ordinal, kept, seen, f);
+            }
+            return;
+        }
+        const auto visit = [&](column own) { for_each_lost_in(own, other, theirs, f); };
+
+        if (theirs.contiguous().size() + theirs.cloud().size() >= order_.size() / 4)
+            return for_each_column(visit);
+        std::optional<Replica> before;
+        theirs.for_each_range([&](const dot_range<Replica>& range) {
+            if (before == range.replica) return;
+            before = range.replica;
+            if (const column own = column_of(range.replica); !own.empty()) visit(own);
+        });
     }
-    [[nodiscard]] const column* column_of(const Replica& r) const {
-        const auto at = order_of(r);
-        return at != order_.end() && columns_[*at].replica == r ? &columns_[*at] : nullptr;
-    }
-    std::uint32_t acquire_column(const Replica& r) {
-        const auto at = order_of(r);
-        if (at != order_.end() && columns_[*at].replica == r) return *at;
-        const auto c = static_cast<std::uint32_t>(columns_.size());
-        columns_.push_back({r, {}});
-        order_.insert(at, c);
-        return c;
+    template <class F>
+    void for_each_lost_in(column own, const dot_columns& other,
+                          const causal_context<Replica>& theirs, F& f) const {
+        const Replica& r = blocks_[own.front()].replica;
+        const seen_of<Replica> seen(theirs, r);
+        if (seen.is_nothing()) return;
+        for (column beside = other.column_of(r);;) {
+
+            std::size_t same = 0;
+            for (const std::size_t most = std::min(own.size(), beside.size()); same < most;
+                 ++same) {
+                const block &a = blocks_[own[same]], &b = other.blocks_[beside[same]];
+                if (a.number != b.number || !(a.dots.alive() == b.dots.alive())) break;
+            }
+            own = own.subspan(same);
+            if (own.empty()) return;
+            const block& b = blocks_[own.front()];
+            const std::uint64_t next = seen.next_block(b.number);
+            if (next == seen.no_block) return;
+            beside = other.from(beside.subspan(same), next);
+            if (next != b.number) {
+                own = from(own, next);
+                continue;
+            }
+            const bool is_beside =
+                !beside.empty() && other.blocks_[beside.front()].number == b.number;
+            report_lost(own.front(), is_beside ? &other.blocks_[beside.front()] : nullptr, seen, f);
+            own = own.subspan(1);
+            beside = beside.subspan(is_beside ? 1 : 0);
+        }
     }
 
-    void acquire_columns_of(const dot_columns& other) {
-        if (other.order_.size() < order_.size() / 16 || other.order_.size() < 16) return;
-        std::vector<std::uint32_t> order;
-        order.reserve(order_.size() + other.order_.size());
-        auto own = order_.begin();
-        for (const std::uint32_t theirs : other.order_) {
-            const Replica& r = other.columns_[theirs].replica;
-            while (own != order_.end() && columns_[*own].replica < r) order.push_back(*own++);
-            if (own != order_.end() && columns_[*own].replica == r) continue;
-            order.push_back(static_cast<std::uint32_t>(columns_.size()));
-            columns_.push_back({r, {}});
+    template <class F>
+    void report_lost(std::uint32_t ordinal, const block* kept, const seen_of<Replica>& seen,
+                     F& f) const {
+        const block& b = blocks_[ordinal];
+        block_mask lost = kept == nullptr ? b.dots.alive() : b.dots.alive() & ~kept->dots.alive();
+        if (!lost.any()) return;
+        lost = lost & seen.block(b.number);
+        if (lost.any()) f(ordinal, lost);
+    }
+
+    void reserve_block() {
+        if (blocks_.size() == 2) blocks_.reserve(3);
+    }
+
+    std::uint32_t acquire(block&& b) {
+        rows_ += b.dots.values().size();
+        if (free_ == 0) {
+            reserve_block();
+            blocks_.push_back(std::move(b));
+            return static_cast<std::uint32_t>(blocks_.size() - 1);
         }
-        order.insert(order.end(), own, order_.end());
+        const auto ordinal = static_cast<std::uint32_t>(free_ - 1);
+        free_ = static_cast<std::size_t>(blocks_[ordinal].number);
+        blocks_[ordinal] = std::move(b);
+        return ordinal;
+    }
+
+    void release(std::uint32_t ordinal) noexcept {
+        blocks_[ordinal].number = free_;
+        free_ = ordinal + 1;
+    }
+
+    [[gnu::noinline]] std::uint32_t link(block&& b) {
+        const std::uint32_t* const at = place_of(b.replica, b.number);
+        const std::uint32_t ordinal = acquire(std::move(b));
+        order_.insert(at, ordinal);
+        return ordinal;
+    }
+
+    void link_all(block_array&& fresh) {
+        if (fresh.size() <= 4) {
+            for (block& b : fresh) link(std::move(b));
+            return;
+        }
+        decltype(order_) order;
+        order.reserve(order_.size() + fresh.size());
+        const std::uint32_t* own = order_.begin();
+        for (block& b : fresh) {
+            while (own != order_.end() && is_before(blocks_[*own], b.replica, b.number))
+                order.push_back(*own++);
+            order.push_back(acquire(std::move(b)));
+        }
+        while (own != order_.end()) order.push_back(*own++);
         order_ = std::move(order);
     }
 
-    static bool is_before(const part& p, std::uint64_t number) noexcept {
-        return p.number < number;
-    }
-    [[nodiscard]] static auto place_of(const column& c, std::uint64_t number) {
-
-        if (c.parts.empty() || c.parts.back().number < number) return c.parts.end();
-        return std::lower_bound(c.parts.begin(), c.parts.end(), number, is_before);
-    }
-
-    template <class F>
-    void for_each_column_in(const causal_context<Replica>& events, F&& f) const {
-        if (events.contiguous().size() + events.cloud().size() > order_.size()) {
-            for (const std::uint32_t c : order_) f(columns_[c]);
-            return;
-        }
-        std::optional<Replica> before;
-        events.for_each_range([&](const dot_range<Replica>& range) {
-            if (before == range.replica) return;
-            before = range.replica;
-            if (const column* const c = column_of(range.replica)) f(*c);
-        });
-    }
-
-    template <class F>
-    static void for_each_part_in(const seen_of<Replica>& seen, const column& c, F&& f) {
-        for (std::size_t i = 0; i < c.parts.size(); ++i) {
-            const std::uint64_t next = seen.next_block(c.parts[i].number);
-            if (next == seen.no_block) return;
-            i = place_from(c.parts, i, next);
-            if (i == c.parts.size()) return;
-            f(c.parts[i], seen.block(c.parts[i].number));
-        }
-    }
-
-    [[nodiscard]] static std::size_t place_from(const std::vector<part>& parts, std::size_t i,
-                                                std::uint64_t number) {
-        const auto from = parts.begin() + static_cast<std::ptrdiff_t>(i);
-        return static_cast<std::size_t>(std::lower_bound(from, parts.end(), number, is_before) -
-                                        parts.begin());
-    }
-    [[nodiscard]] const block* block_of(const column& c, std::uint64_t number) const {
-        const auto at = place_of(c, number);
-        return at != c.parts.end() && at->number == number ? &blocks_[at->ordinal] : nullptr;
-    }
-
-    std::uint32_t new_block(std::uint32_t c, std::uint64_t number) {
-        if (free_.empty()) {
-            blocks_.emplace_back();
-            free_.push_back(static_cast<std::uint32_t>(blocks_.size() - 1));
-        }
-        const std::uint32_t ordinal = free_.back();
-        free_.pop_back();
-        blocks_[ordinal].number = number;
-        blocks_[ordinal].column = c;
-        return ordinal;
-    }
-    std::uint32_t acquire_block(std::uint32_t c, std::uint64_t number) {
-        const auto at = place_of(columns_[c], number);
-        if (at != columns_[c].parts.end() && at->number == number) return at->ordinal;
-        const std::uint32_t ordinal = new_block(c, number);
-        columns_[c].parts.insert(at, part{number, ordinal});
-        return ordinal;
-    }
-
-    static void add_parts(column& c, const std::vector<part>& more) {
-        std::vector<part> all;
-        all.reserve(c.parts.size() + more.size());
-        std::merge(c.parts.begin(), c.parts.end(), more.begin(), more.end(),
-                   std::back_inserter(all),
-                   [](const part& a, const part& b) { return a.number < b.number; });
-        c.parts = std::move(all);
-    }
-
-    struct new_parts_of {
-        new_parts_of(dot_columns& t, std::uint32_t c) noexcept : table(t), column_number(c) {}
-        new_parts_of(const new_parts_of&) = delete;
-        new_parts_of& operator=(const new_parts_of&) = delete;
-        ~new_parts_of() {
-            if (is_settled) return;
-            settle();
-            table.release_empty_blocks(table.columns_[column_number]);
-        }
-        void settle() {
-            if (!parts.empty()) add_parts(table.columns_[column_number], parts);
-            is_settled = true;
-        }
-
-        dot_columns& table;
-        std::uint32_t column_number;
-        std::vector<part> parts{};
-        bool is_settled = false;
-    };
-
-    void release_block(std::uint32_t ordinal) {
-        blocks_[ordinal] = block();
-        free_.push_back(ordinal);
-    }
-
-    void release_empty_blocks(column& c) {
-        std::erase_if(c.parts, [this](const part& p) {
-            if (blocks_[p.ordinal].dots.alive().any()) return false;
-            release_block(p.ordinal);
-            return true;
-        });
-    }
-
-    static bool count_memory(reader& r, std::uint64_t rows, std::uint64_t blocks) {
-        constexpr std::size_t a_block = sizeof(block) + sizeof(part) + sizeof(column);
-        const auto growing = static_cast<std::size_t>(std::min<std::uint64_t>(rows, block_dots));
-        return r.count_memory(static_cast<std::size_t>(rows), 2 * sizeof(T) + 28) &&
-               r.count_memory(static_cast<std::size_t>(blocks), 3 * a_block) &&
-               r.count_memory(growing, sizeof(T) + sizeof(row));
-    }
-
-    [[nodiscard]] std::vector<counter_run> runs_of(const column& c) const {
-        std::vector<counter_run> runs;
-        for (const part& p : c.parts) {
-            blocks_[p.ordinal].dots.alive().for_each([&](std::size_t slot) {
-                const std::uint64_t counter = counter_of(p.number, slot);
-                if (!runs.empty() && runs.back().last + 1 == counter) {
-                    ++runs.back().last;
-                } else {
-                    runs.push_back({counter, counter});
-                }
-            });
-        }
-        return runs;
-    }
-
-    std::vector<column> columns_;
-    std::vector<std::uint32_t> order_;
-    std::vector<block> blocks_;
-    std::vector<std::uint32_t> free_;
+    block_array blocks_;
+    coterie::detail::small_vector<std::uint32_t, 4> order_;
+    coterie::detail::content_count free_;
     coterie::detail::content_count rows_;
 };
 
@@ -11290,231 +12151,191 @@ class dot_columns<T, Replica>::cursor {
 public:
     cursor() = default;
     cursor(const dot_columns& columns, std::size_t place) : columns_(&columns), place_(place) {
-        settle();
+        enter();
     }
 
-    [[nodiscard]] bool is_at_end() const { return place_ == columns_->order_.size(); }
+    [[nodiscard]] bool is_at_end() const { return at_ == nullptr; }
 
-    [[nodiscard]] const T& value() const { return block_here().dots.values()[value_]; }
+    [[nodiscard]] const T& value() const { return *at_; }
 
     void next() {
-        ++value_;
-        settle();
+        if (++at_ != end_) return;
+        ++place_;
+        enter();
     }
 
-    friend bool operator==(const cursor& a, const cursor& b) {
-        return a.place_ == b.place_ && a.part_ == b.part_ && a.value_ == b.value_;
-    }
+    friend bool operator==(const cursor& a, const cursor& b) { return a.at_ == b.at_; }
 
 private:
-    [[nodiscard]] const column& column_here() const {
-        return columns_->columns_[columns_->order_[place_]];
-    }
-    [[nodiscard]] const block& block_here() const {
-        return columns_->blocks_[column_here().parts[part_].ordinal];
-    }
-
-    void settle() {
-        while (place_ < columns_->order_.size()) {
-            if (part_ == column_here().parts.size()) {
-                ++place_;
-                part_ = value_ = 0;
-            } else if (value_ == block_here().dots.values().size()) {
-                ++part_;
-                value_ = 0;
-            } else {
-                return;
-            }
-        }
+    void enter() {
+        at_ = nullptr;
+        if (place_ == columns_->order_.size()) return;
+        const auto& values = columns_->blocks_[columns_->order_[place_]].dots.values();
+        at_ = values.begin();
+        end_ = values.end();
     }
 
     const dot_columns* columns_ = nullptr;
     std::size_t place_ = 0;
-    std::size_t part_ = 0;
-    std::size_t value_ = 0;
+    const T* at_ = nullptr;
+    const T* end_ = nullptr;
 };
 
-template <class T, replica_name Replica>
-template <class BeforeRemoval, class AfterAddition>
-bool dot_columns<T, Replica>::merge(const causal_context<Replica>& mine, const dot_columns& other,
-                                    const causal_context<Replica>& theirs,
-                                    BeforeRemoval&& before_removal,
-                                    AfterAddition&& after_addition) {
-    acquire_columns_of(other);
-    bool is_changed = false;
-    const auto merge_one = [&](const Replica& r) {
-        if (merge_column(r, mine, other, theirs, before_removal, after_addition)) is_changed = true;
+}
+
+// <coterie/crdt/run_codec.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+struct counter_run {
+    std::uint64_t first;
+    std::uint64_t last;
+};
+
+using counter_runs = coterie::detail::small_vector<counter_run, 2>;
+
+void encode_runs(writer& w, std::span<const counter_run> runs);
+
+counter_runs decode_runs(reader& r);
+
+inline bool is_shorter_as_bitmap(std::span<const counter_run> runs) {
+    const auto bytes_of = [](std::uint64_t number) {
+        std::uint64_t bytes = 1;
+        for (; number >= 0x80; number >>= 7) ++bytes;
+        return bytes;
     };
-
-    if (theirs.contiguous().size() + theirs.cloud().size() <= order_.size() + other.order_.size()) {
-        std::optional<Replica> before;
-        theirs.for_each_range([&](const dot_range<Replica>& range) {
-            if (before == range.replica) return;
-            before = range.replica;
-            merge_one(range.replica);
-        });
-    } else {
-        for (const std::uint32_t c : order_) merge_one(columns_[c].replica);
-        for (const std::uint32_t c : other.order_) {
-            const Replica& r = other.columns_[c].replica;
-            if (column_of(r) == nullptr) merge_one(r);
-        }
+    std::uint64_t as_list = bytes_of(runs.size()), before = 0;
+    for (const counter_run& run : runs) {
+        as_list += bytes_of(run.first - before - 1) + bytes_of(run.last - run.first);
+        before = run.last;
     }
-    return is_changed;
+    const std::uint64_t span = runs.back().last - runs.front().first + 1;
+    const std::uint64_t as_bitmap =
+        bytes_of(runs.front().first - 1) + bytes_of(span - 1) + (span - 1) / 8 + 1;
+    return as_bitmap < as_list;
 }
 
-template <class T, replica_name Replica>
-template <class BeforeRemoval, class AfterAddition>
-bool dot_columns<T, Replica>::merge_column(const Replica& r, const causal_context<Replica>& mine,
-                                           const dot_columns& other,
-                                           const causal_context<Replica>& theirs,
-                                           BeforeRemoval& before_removal,
-                                           AfterAddition& after_addition) {
-    const column* const their_column = other.column_of(r);
-    if (their_column == nullptr && column_of(r) == nullptr) return false;
-    const seen_of<Replica> here(mine, r), there(theirs, r);
-    const std::uint32_t c = acquire_column(r);
-
-    new_parts_of fresh(*this, c);
-    bool is_changed = false, is_any_empty = false;
-    const std::vector<part> no_parts;
-    const std::vector<part>& their_parts = their_column == nullptr ? no_parts : their_column->parts;
-    const std::vector<part>& own_parts = columns_[c].parts;
-    std::size_t i = 0, j = 0;
-    for (;;) {
-
-        while (i < own_parts.size() && j < their_parts.size() &&
-               own_parts[i].number == their_parts[j].number &&
-               blocks_[own_parts[i].ordinal].dots.alive() ==
-                   other.blocks_[their_parts[j].ordinal].dots.alive()) {
-            ++i;
-            ++j;
+inline void encode_runs(writer& w, std::span<const counter_run> runs) {
+    const bool is_bitmap = is_shorter_as_bitmap(runs);
+    w.boolean(is_bitmap);
+    if (!is_bitmap) {
+        w.varint(runs.size());
+        std::uint64_t before = 0;
+        for (const counter_run& run : runs) {
+            w.varint(run.first - before - 1);
+            w.varint(run.last - run.first);
+            before = run.last;
         }
-        const bool has_own = i < own_parts.size();
-        const bool has_theirs = j < their_parts.size();
-        if (!has_own && !has_theirs) break;
-        const bool own_here =
-            has_own && (!has_theirs || own_parts[i].number <= their_parts[j].number);
-        const bool theirs_here =
-            has_theirs && (!has_own || their_parts[j].number <= own_parts[i].number);
-        const std::uint64_t number = own_here ? own_parts[i].number : their_parts[j].number;
-        if (const std::uint64_t next = there.next_block(number); next != number) {
-            if (next == there.no_block) break;
-            i = place_from(own_parts, i, next);
-            j = place_from(their_parts, j, next);
-            continue;
-        }
-        const block* const from = theirs_here ? &other.blocks_[their_parts[j].ordinal] : nullptr;
-        std::uint32_t ordinal = own_here ? own_parts[i].ordinal : 0;
-        i += own_here ? 1 : 0;
-        j += theirs_here ? 1 : 0;
-        const block_mask alive = own_here ? blocks_[ordinal].dots.alive() : block_mask{};
-        const block_mask their_alive = from == nullptr ? block_mask{} : from->dots.alive();
-
-        const block_mask in_context = there.block(number);
-        const block_mask removed = alive & in_context & ~their_alive;
-        const block_mask added = their_alive & in_context & ~alive & ~here.block(number);
-        if (removed.any()) {
-            removed.for_each([&](std::size_t slot) { before_removal(row_at(ordinal, slot)); });
-            rows_ -= blocks_[ordinal].dots.remove(removed);
-            is_any_empty = is_any_empty || !blocks_[ordinal].dots.alive().any();
-            is_changed = true;
-        }
-        if (added.any()) {
-            if (!own_here) {
-                ordinal = new_block(c, number);
-                fresh.parts.push_back({number, ordinal});
-            }
-            rows_ += blocks_[ordinal].dots.add(added, from->dots);
-            added.for_each([&](std::size_t slot) { after_addition(row_at(ordinal, slot)); });
-            is_changed = true;
+        return;
+    }
+    const std::uint64_t first = runs.front().first;
+    const std::uint64_t span = runs.back().last - first + 1;
+    w.varint(first - 1);
+    w.varint(span - 1);
+    std::vector<std::byte> bits(static_cast<std::size_t>((span - 1) / 8 + 1));
+    for (const counter_run& run : runs) {
+        for (std::uint64_t c = run.first - first; c <= run.last - first; ++c) {
+            bits[static_cast<std::size_t>(c / 8)] |= static_cast<std::byte>(1U << c % 8);
         }
     }
-    fresh.settle();
-    if (is_any_empty) release_empty_blocks(columns_[c]);
-    return is_changed;
+    w.raw(bits);
 }
 
+inline void append_run(reader& r, counter_runs& runs, std::uint64_t first, std::uint64_t more) {
+
+    const std::uint64_t before = runs.empty() ? 0 : runs.back().last;
+    if (first <= before || more > causality::max_counter || first > causality::max_counter - more) {
+        r.fail(decode_errc::limit_exceeded);
+        return;
+    }
+    runs.push_back({first, first + more});
+}
+
+inline counter_runs decode_bitmap(reader& r) {
+    const std::uint64_t first = r.varint(), span = r.varint();
+    if (r.ok() && (first > causality::max_counter || span > causality::max_counter)) {
+        r.fail(decode_errc::limit_exceeded);
+    }
+    if (!r.ok()) return {};
+    const auto bits = r.raw(static_cast<std::size_t>(span / 8 + 1));
+    if (!r.ok()) return {};
+    const auto bit = [&bits](std::uint64_t i) {
+        return (std::to_integer<unsigned>(bits[static_cast<std::size_t>(i / 8)]) >> i % 8 & 1) != 0;
+    };
+    const bool has_more =
+        span % 8 != 7 && std::to_integer<unsigned>(bits.back()) >> (span % 8 + 1) != 0;
+    if (!bit(0) || !bit(span) || has_more) r.fail(decode_errc::invalid_value);
+
+    std::size_t count = 0;
+    unsigned before = 0;
+    for (const std::byte eight : bits) {
+        const auto here = std::to_integer<unsigned>(eight);
+        count += static_cast<std::size_t>(std::popcount(here & ~(here << 1 | before)));
+        before = here >> 7;
+    }
+    counter_runs runs;
+    runs.reserve(r.reservable(count, sizeof(counter_run)));
+    for (std::uint64_t i = 0; i <= span && r.ok(); ++i) {
+        if (!bit(i)) continue;
+        if (!runs.empty() && runs.back().last == first + i) {
+            ++runs.back().last;
+        } else {
+            append_run(r, runs, first + 1 + i, 0);
+        }
+    }
+    return runs;
+}
+
+inline counter_runs decode_list(reader& r) {
+    counter_runs runs;
+    const std::size_t count = r.count(2);
+    if (r.ok() && count == 0) r.fail(decode_errc::invalid_value);
+    if (count > runs.capacity()) runs.reserve(r.reservable(count, sizeof(counter_run)));
+    for (std::size_t i = 0; i < count && r.ok(); ++i) {
+        const std::uint64_t distance = r.varint(), more = r.varint();
+        if (!r.ok()) break;
+        if (i > 0 && distance == 0) r.fail(decode_errc::invalid_value);
+        if (distance > causality::max_counter) r.fail(decode_errc::limit_exceeded);
+        if (r.ok()) append_run(r, runs, (runs.empty() ? 0 : runs.back().last) + distance + 1, more);
+    }
+    return runs;
+}
+
+inline counter_runs decode_runs(reader& r) {
+    const bool is_bitmap = r.boolean();
+    counter_runs runs = is_bitmap ? decode_bitmap(r) : decode_list(r);
+    if (r.ok() && is_shorter_as_bitmap(runs) != is_bitmap) r.fail(decode_errc::invalid_value);
+    if (!r.ok()) runs.clear();
+    return runs;
+}
+
+}
+
+// <coterie/crdt/detail/dot_columns_wire.hpp>
+namespace coterie::inline v0::crdt::detail {
+
 template <class T, replica_name Replica>
-template <class F>
-void dot_columns<T, Replica>::for_each_since(const causal_context<Replica>& context, F&& f) const {
-    for (const std::uint32_t c : order_) {
-        const seen_of<Replica> seen(context, columns_[c].replica);
-        for (const part& p : columns_[c].parts) {
-            const dot_block<T>& dots = blocks_[p.ordinal].dots;
-            (dots.alive() & ~seen.block(p.number)).for_each([&](std::size_t slot) {
-                f(dot<Replica>{columns_[c].replica, counter_of(p.number, slot)}, dots.at(slot));
+void encode_columns(writer& w, const dot_columns<T, Replica>& columns) {
+    std::uint64_t count = 0;
+    columns.for_each_column([&count](std::span<const std::uint32_t>) { ++count; });
+    w.varint(count);
+    counter_runs runs;
+    columns.for_each_column([&](std::span<const std::uint32_t> column) {
+        runs.clear();
+        for (const std::uint32_t ordinal : column) {
+            const auto& b = columns.block_at(ordinal);
+            b.dots.alive().for_each([&](std::size_t slot) {
+                const std::uint64_t counter = counter_of(b.number, slot);
+                if (!runs.empty() && runs.back().last + 1 == counter) {
+                    ++runs.back().last;
+                } else {
+                    runs.push_back({counter, counter});
+                }
             });
         }
-    }
-}
-
-template <class T, replica_name Replica>
-template <class F>
-void dot_columns<T, Replica>::for_each_seen(const causal_context<Replica>& context, F&& f) const {
-    for_each_column_in(context, [&](const column& c) {
-        for_each_part_in(
-            seen_of<Replica>(context, c.replica), c, [&](const part& p, const block_mask& seen) {
-                const dot_block<T>& dots = blocks_[p.ordinal].dots;
-                (dots.alive() & seen).for_each([&](std::size_t slot) {
-                    f(dot<Replica>{c.replica, counter_of(p.number, slot)}, dots.at(slot));
-                });
-            });
-    });
-}
-
-template <class T, replica_name Replica>
-bool dot_columns<T, Replica>::keeps_all_of(const dot_columns& other,
-                                           const causal_context<Replica>& mine) const {
-    bool keeps_all = true;
-    other.for_each_column_in(mine, [&](const column& theirs) {
-        const column* const own = column_of(theirs.replica);
-        for_each_part_in(seen_of<Replica>(mine, theirs.replica), theirs,
-                         [&](const part& p, const block_mask& seen) {
-                             const block* const b =
-                                 own == nullptr ? nullptr : block_of(*own, p.number);
-                             const block_mask alive = b == nullptr ? block_mask{} : b->dots.alive();
-                             const block_mask kept = other.blocks_[p.ordinal].dots.alive() & seen;
-                             if ((kept & ~alive).any()) keeps_all = false;
-                         });
-    });
-    return keeps_all;
-}
-
-template <class T, replica_name Replica>
-std::optional<dot<Replica>> dot_columns<T, Replica>::find_conflict(const dot_columns& other) const {
-    for (const column& theirs : other.columns_) {
-        const column* const own = column_of(theirs.replica);
-        if (own == nullptr) continue;
-        for (const part& p : theirs.parts) {
-            const block* const b = block_of(*own, p.number);
-            if (b == nullptr) continue;
-            const dot_block<T>& mine = b->dots;
-            const dot_block<T>& their = other.blocks_[p.ordinal].dots;
-            std::optional<std::size_t> found;
-            (mine.alive() & their.alive()).for_each([&](std::size_t slot) {
-                if (!(mine.at(slot) == their.at(slot))) found = slot;
-            });
-            if (found.has_value()) {
-                return dot<Replica>{theirs.replica, counter_of(p.number, *found)};
-            }
-        }
-    }
-    return std::nullopt;
-}
-
-template <class T, replica_name Replica>
-void dot_columns<T, Replica>::encode(writer& w) const
-    requires encodable<Replica> && encodable<T>
-{
-    const auto is_used = [this](std::uint32_t c) { return !columns_[c].parts.empty(); };
-    w.varint(static_cast<std::uint64_t>(std::count_if(order_.begin(), order_.end(), is_used)));
-    for (const std::uint32_t c : order_) {
-        if (!is_used(c)) continue;
-        encode_to(w, columns_[c].replica);
-        encode_runs(w, runs_of(columns_[c]));
-        for (const part& p : columns_[c].parts) {
-            for (const T& x : blocks_[p.ordinal].dots.values()) {
+        encode_to(w, columns.block_at(column.front()).replica);
+        encode_runs(w, runs);
+        for (const std::uint32_t ordinal : column) {
+            for (const T& x : columns.block_at(ordinal).dots.values()) {
                 if constexpr (coterie::detail::wire_word<T>) {
                     w.fixed(x);
                 } else {
@@ -11522,52 +12343,73 @@ void dot_columns<T, Replica>::encode(writer& w) const
                 }
             }
         }
+    });
+}
+
+template <class T, replica_name Replica>
+bool admit_column(reader& r, const counter_runs& runs, const seen_of<Replica>& seen,
+                  bool is_first) {
+    std::uint64_t rows = 0, blocks = 0, next_block = 0;
+    for (const counter_run& run : runs) {
+        if (!seen.includes(run.first, run.last)) r.fail(decode_errc::invalid_value);
+        rows += run.last - run.first + 1;
+        if (rows > r.remaining() && !coterie::detail::is_named_6e15778(r)) {
+            r.fail(decode_errc::truncated);
+        }
+        if (rows > r.limits().max_elements) r.fail(decode_errc::limit_exceeded);
+        if (!r.ok()) return false;
+        const std::uint64_t last_block = block_number(run.last);
+        blocks += last_block + 1 - std::max(block_number(run.first), next_block);
+        next_block = last_block + 1;
+    }
+    if (is_first && blocks != 0) blocks -= 1;
+
+    constexpr std::size_t a_block =
+        3 * (sizeof(typename dot_columns<T, Replica>::block) + sizeof(std::uint32_t));
+    return r.count_memory(static_cast<std::size_t>(rows), 2 * sizeof(T) + 28) &&
+           r.count_memory(static_cast<std::size_t>(blocks), a_block);
+}
+
+template <class T>
+[[gnu::always_inline]] inline T decode_value(reader& r) {
+    if constexpr (coterie::detail::wire_word<T>) {
+        return r.fixed<T>();
+    } else {
+        const std::size_t begin = r.offset();
+        T x = r.value<T>();
+        if (r.offset() == begin) (void)coterie::detail::decode_no_bytes(r);
+        return x;
     }
 }
 
 template <class T, replica_name Replica>
-template <class F>
-void dot_columns<T, Replica>::decode(reader& r, const causal_context<Replica>& context, F&& add)
-    requires encodable<Replica> && encodable<T>
-{
+bool decode_columns(reader& r, const causal_context<Replica>& context,
+                    dot_columns<T, Replica>& columns) {
     std::optional<Replica> before;
-    const std::size_t columns = r.count(3);
-    for (std::size_t i = 0; i < columns && r.ok(); ++i) {
+    const std::size_t count = r.count(3);
+    for (std::size_t i = 0; i < count && r.ok(); ++i) {
         auto replica = r.value<Replica>();
         if (r.ok() && before.has_value() && !(*before < replica)) {
             r.fail(decode_errc::invalid_value);
         }
-        std::uint64_t rows = 0, blocks = 0, next_block = 0;
-        const auto runs = decode_runs(r);
-        for (const counter_run& run : runs) {
-            causal_context<Replica> one;
-            one.insert_range({replica, run.first, run.last});
-            if (!context.includes(one)) r.fail(decode_errc::invalid_value);
-            rows += run.last - run.first + 1;
-            if (rows > r.remaining() && !coterie::detail::is_named_6e15778(r)) {
-                r.fail(decode_errc::truncated);
-            }
-            if (rows > r.limits().max_elements) r.fail(decode_errc::limit_exceeded);
-            if (!r.ok()) break;
-            const std::uint64_t last_block = block_number(run.last);
-            blocks += last_block + 1 - std::max(block_number(run.first), next_block);
-            next_block = last_block + 1;
-        }
-        if (!r.ok() || !count_memory(r, rows, blocks)) break;
-        for (const counter_run& run : runs) {
-            for (std::uint64_t c = run.first; c <= run.last && r.ok(); ++c) {
-                if constexpr (coterie::detail::wire_word<T>) {
-                    add(dot<Replica>{replica, c}, r.fixed<T>());
-                } else {
-                    const std::size_t begin = r.offset();
-                    auto x = r.value<T>();
-                    if (r.offset() == begin) (void)coterie::detail::decode_no_bytes(r);
-                    add(dot<Replica>{replica, c}, std::move(x));
+        counter_runs runs = decode_runs(r);
+        if (!admit_column<T>(r, runs, seen_of<Replica>(context, replica), i == 0)) break;
+        for (auto* run = runs.begin(); run != runs.end() && r.ok();) {
+            const std::uint64_t number = block_number(run->first);
+            const std::uint64_t last = counter_of(number, block_dots - 1);
+            block_mask alive;
+            for (; run != runs.end() && run->first <= last; ++run) {
+                alive.set_range(slot_of(run->first), slot_of(std::min(run->last, last)));
+                if (run->last > last) {
+                    run->first = last + 1;
+                    break;
                 }
             }
+            columns.append(replica, number, alive, [&r] { return decode_value<T>(r); });
         }
         before = std::move(replica);
     }
+    return r.ok();
 }
 
 }
@@ -11582,6 +12424,9 @@ using causality::replica_name;
 template <class T, replica_name Replica>
 class dot_table {
 public:
+    static constexpr bool is_shared_by_maps = true;
+
+    constexpr dot_table() noexcept {}
 
     [[nodiscard]] std::size_t rows() const noexcept { return columns_.rows(); }
 
@@ -11594,13 +12439,19 @@ public:
     }
 
     [[nodiscard]] bool contains(const T& x) const {
-        return index_.is_built() ? index_.find(hash(x), has(x)).has_value()
-                                 : first_of(x) != nullptr;
+        return index_.is_built() ? index_.find(hash(x), has(x)).has_value() : columns_.contains(x);
     }
 
     template <class F>
     void for_each_dot_of(const T& x, F&& f) const {
-        for_each_row_of(x, [&](row r) { f(columns_.dot_of(r)); });
+        const std::uint64_t code = hash(x);
+        const std::optional<row> first = first_row(x, code);
+        if (!first.has_value()) return;
+        f(columns_.dot_of(*first));
+        for_each_double(code, *first, [&](row r) {
+            f(columns_.dot_of(r));
+            return true;
+        });
     }
 
     [[nodiscard]] bool is_alive(const dot<Replica>& d) const {
@@ -11621,17 +12472,28 @@ public:
     }
 
     void insert(const dot<Replica>& d, T x) {
-        const bool is_double = !index_.is_built() && rows() != 0 && contains(x);
-        const row r = columns_.insert(d, std::move(x));
-        unindexed_row added(columns_, r);
-        if (!index_.is_built() && rows() <= most_without_index) {
-            duplicates_ += is_double ? 1 : 0;
-        } else if (!index_.is_built() || !index_.has_room(1)) {
-            build_index();
+        if (index_.is_built() || columns_.contains(x)) {
+            const std::uint64_t code = hash(x);
+            insert_indexed(d, std::move(x), code);
         } else {
-            insert_rows(&r, &r + 1);
+            insert_scanned(d, std::move(x));
         }
-        added.is_indexed = true;
+    }
+
+    void insert_first(const dot<Replica>& d, const T& x) { columns_.insert_first(d, x); }
+
+    template <class F>
+    void replace(const dot<Replica>& d, T&& x, F&& take_out) {
+        std::uint64_t code = hash(x);
+        while (const std::optional<row> r = first_row(x, code)) {
+            take_out(columns_.dot_of(*r));
+            code = hash(x);
+        }
+        if (index_.is_built()) {
+            insert_indexed(d, std::move(x), code);
+        } else {
+            insert_scanned(d, std::move(x));
+        }
     }
 
     bool erase(const dot<Replica>& d) {
@@ -11639,7 +12501,7 @@ public:
         if (!r.has_value()) return false;
         remove_from_index(*r);
         columns_.erase(*r);
-        if (!index_.is_built() && duplicates_ != 0) recount_duplicates();
+        trim();
         return true;
     }
 
@@ -11648,7 +12510,7 @@ public:
         if (!r.has_value()) return std::nullopt;
         remove_from_index(*r);
         std::optional<T> x(columns_.take(*r));
-        if (!index_.is_built() && duplicates_ != 0) recount_duplicates();
+        trim();
         return x;
     }
 
@@ -11668,12 +12530,21 @@ public:
 
     void merge(const causal_context<Replica>& mine, const dot_table& other,
                const causal_context<Replica>& theirs) {
-        added_rows added(*this);
-        const bool is_changed = columns_.merge(
-            mine, other.columns_, theirs, [this](row r) { remove_from_index(r); },
-            [&added](row r) { added.rows.push_back(r); });
-        if (is_changed) index_rows(added.rows);
-        added.is_complete = true;
+        columns_.remove_lost(other.columns_, theirs, [this](row r) { remove_from_index(r); });
+        const std::size_t added = columns_.add_since(mine, other.columns_);
+        if (added != 0) index_since(mine, added);
+        trim();
+    }
+
+    bool merge_delta(const dot_table& other, const known_events<Replica>& known) {
+        if (!known.are_alive_in(*this)) return false;
+        for (const dot<Replica>& d : known) {
+            if (!other.is_alive(d)) erase(d);
+        }
+        other.for_each([&](const dot<Replica>& d, const T& x) {
+            if (!known.contains(d)) insert(d, x);
+        });
+        return true;
     }
 
     class taken_rows {
@@ -11721,9 +12592,8 @@ public:
     [[nodiscard]] taken_type lost_to(const dot_table& other,
                                      const causal_context<Replica>& theirs) const {
         taken_type lost;
-        columns_.for_each_seen(theirs, [&](const dot<Replica>& d, const T& x) {
-            if (!other.is_alive(d)) lost.add(d, T(x));
-        });
+        columns_.for_each_lost(other.columns_, theirs,
+                               [&lost](const dot<Replica>& d, const T& x) { lost.add(d, T(x)); });
         return lost;
     }
 
@@ -11748,8 +12618,8 @@ public:
 
     [[nodiscard]] dot_table since(const causal_context<Replica>& context) const {
         dot_table rest;
-        columns_.for_each_since(context,
-                                [&rest](const dot<Replica>& d, const T& x) { rest.insert(d, x); });
+        rest.columns_.add_since(context, columns_);
+        rest.index_all();
         return rest;
     }
 
@@ -11778,16 +12648,20 @@ public:
     void encode(writer& w) const
         requires encodable<Replica> && encodable<T>
     {
-        columns_.encode(w);
+        encode_columns(w, columns_);
     }
 
     static dot_table decode(reader& r, const causal_context<Replica>& context)
         requires encodable<Replica> && encodable<T>
     {
         dot_table table;
-        dot_columns<T, Replica>::decode(
-            r, context, [&table](const dot<Replica>& d, T&& x) { table.insert(d, std::move(x)); });
+        table.decode_here(r, context);
         return table;
+    }
+
+    void decode_here(reader& r, const causal_context<Replica>& context) {
+        if (!decode_columns(r, context, columns_)) clear();
+        index_all();
     }
 
     [[nodiscard]] std::size_t bytes() const noexcept {
@@ -11821,60 +12695,34 @@ private:
         bool is_indexed = false;
     };
 
-    struct added_rows {
-        explicit added_rows(dot_table& t) noexcept : table(t) {}
-        added_rows(const added_rows&) = delete;
-        added_rows& operator=(const added_rows&) = delete;
-        ~added_rows() {
-            if (is_complete) return;
-            for (const row r : rows) {
-                table.remove_from_index(r);
-                table.columns_.erase(r);
-            }
-            if (!table.index_.is_built()) table.recount_duplicates();
-        }
+    static constexpr std::size_t most_without_index =
+        std::is_trivially_copyable_v<T> && sizeof(T) <= 8 ? 64 : 16;
 
-        dot_table& table;
-        std::vector<row> rows{};
-        bool is_complete = false;
-    };
-
-    static constexpr std::size_t most_without_index = 64;
-
-    [[nodiscard]] std::uint64_t hash(const T& x) const { return hash_of(index_.key(), x); }
+    [[nodiscard]] std::uint64_t hash(const T& x) const {
+        return index_.is_built() ? hash_of(index_.key(), x) : 0;
+    }
 
     [[nodiscard]] auto has(const T& x) const {
         return [&](row r) { return columns_.value_of(r) == x; };
     }
 
-    [[nodiscard]] const T* first_of(const T& x) const {
-        const T* first = nullptr;
-        if (index_.is_built()) {
-            const std::optional<row> r = index_.find(hash(x), has(x));
-            if (r.has_value()) first = &columns_.value_of(*r);
-        } else {
-            columns_.for_each_row([&](row, const T& y) {
-                if (first == nullptr && y == x) first = &y;
-            });
-        }
-        return first;
+    [[nodiscard]] std::optional<row> first_row(const T& x, std::uint64_t code) const {
+        return index_.is_built() ? index_.find(code, has(x)) : columns_.find_value(x);
     }
 
-    template <class F>
-    void for_each_row_of(const T& x, F&& f) const {
-        if (!index_.is_built()) {
-            columns_.for_each_row([&](row r, const T& y) {
-                if (y == x) f(r);
-            });
-            return;
+    void insert_scanned(const dot<Replica>& d, T&& x) {
+        if (rows() >= most_without_index) return insert_indexed(d, std::move(x), 0);
+        columns_.insert(d, std::move(x));
+    }
+    void insert_indexed(const dot<Replica>& d, T&& x, std::uint64_t code) {
+        const row r = columns_.insert(d, std::move(x));
+        unindexed_row added(columns_, r);
+        if (index_.has_room(1)) {
+            add_to_index(*this, r, code);
+        } else {
+            build_index();
         }
-        const std::optional<row> first = index_.find(hash(x), has(x));
-        if (!first.has_value()) return;
-        f(*first);
-        for_each_double(hash(x), *first, [&f](row r) {
-            f(r);
-            return true;
-        });
+        added.is_indexed = true;
     }
 
     template <class F>
@@ -11915,56 +12763,69 @@ private:
         duplicates_ -= 1;
     }
 
-    void index_rows(const std::vector<row>& added) {
-        if (!index_.is_built() && rows() <= most_without_index) {
-            recount_duplicates();
-        } else if (!index_.is_built() || !index_.has_room(added.size())) {
-            build_index();
-        } else {
-            insert_rows(added.data(), added.data() + added.size());
+    void index_since(const causal_context<Replica>& context, std::size_t count) {
+        if (index_.has_room(count)) {
+            return add_to_index(*this, [&](auto&& f) { columns_.for_each_row_since(context, f); });
         }
+        bool needs_index = index_.is_built() || rows() > most_without_index;
+        if (!needs_index) {
+            columns_.for_each_row_since(
+                context, [&](row, const T& x) { needs_index |= columns_.count(x) > 1; });
+        }
+        if (needs_index) build_index();
     }
 
-    void recount_duplicates() {
+    void index_all() {
+        if (rows() > most_without_index || columns_.has_equal_values()) build_index();
+    }
+
+    void trim() {
+        if (index_.bytes() / (4 * sizeof(row)) <= rows() + 8) return;
+        columns_.compact();
+        index_ = {};
+        doubles_ = {};
         duplicates_ = 0;
-        columns_.for_each_row(
-            [this](row, const T& x) { duplicates_ += first_of(x) == &x ? 0 : 1; });
+        index_all();
     }
 
-    void build_index() {
+    [[gnu::noinline]] void build_index() {
         dot_table built;
-        built.index_.reset(rows());
-        columns_.for_each_block_in_memory([&](const std::vector<row>& rows) {
-            insert_rows(rows.data(), rows.data() + rows.size(), built);
-        });
+        built.index_.reset(std::max<std::size_t>(rows(), 4));
+        add_to_index(built, [this](auto&& f) { columns_.for_each_row_in_memory(f); });
         index_ = std::move(built.index_);
         doubles_ = std::move(built.doubles_);
         duplicates_ = std::move(built.duplicates_);
     }
 
-    void insert_rows(const row* from, const row* end) { insert_rows(from, end, *this); }
-
-    void insert_rows(const row* from, const row* end, dot_table& to) const {
-
-        constexpr std::size_t batch = 32;
-        std::array<std::uint64_t, batch> hashes{};
-        std::array<const T*, batch> values{};
-        while (from != end) {
-            const auto size = std::min(static_cast<std::size_t>(end - from), batch);
-            for (std::size_t i = 0; i < size; ++i) {
-                values[i] = &columns_.value_of(from[i]);
-                hashes[i] = to.hash(*values[i]);
-                to.index_.prefetch(hashes[i]);
-            }
-            for (std::size_t i = 0; i < size; ++i) {
-                const auto first = to.index_.insert(hashes[i], from[i], has(*values[i]));
-                if (first.has_value()) insert_double(hashes[i], *first, from[i], to);
-            }
-            from += size;
-        }
+    void add_to_index(dot_table& to, row r, std::uint64_t code) const {
+        const auto first = to.index_.insert(code, r, [this, r](row other) {
+            return columns_.value_of(other) == columns_.value_of(r);
+        });
+        if (first.has_value()) insert_double(code, *first, r, to);
     }
 
-    void insert_double(std::uint64_t code, row first, row r, dot_table& to) const {
+    template <class Rows>
+    void add_to_index(dot_table& to, const Rows& for_each_row) const {
+
+        constexpr std::size_t batch = 32;
+        std::array<std::uint64_t, batch> codes;
+        std::array<row, batch> rows;
+        std::size_t size = 0;
+        const auto flush = [&] {
+            for (std::size_t i = 0; i < size; ++i) add_to_index(to, rows[i], codes[i]);
+            size = 0;
+        };
+        for_each_row([&](row r, const T& x) {
+            codes[size] = hash_of(to.index_.key(), x);
+            rows[size] = r;
+            to.index_.prefetch(codes[size]);
+            if (++size == batch) flush();
+        });
+        flush();
+    }
+
+    [[gnu::noinline]] void insert_double(std::uint64_t code, row first, row r,
+                                         dot_table& to) const {
         const row later = columns_.dot_of(first) < columns_.dot_of(r) ? r : first;
         to.doubles_.insert({{code, columns_.dot_of(later)}, later});
         if (later == first) to.index_.replace(code, first, r);
@@ -11984,6 +12845,7 @@ public:
     using difference_type = std::ptrdiff_t;
     using reference = const T&;
     using pointer = const T*;
+
     using iterator_category = std::forward_iterator_tag;
 
     iterator() = default;
@@ -12009,7 +12871,8 @@ private:
 
     void settle() {
         while (table_->duplicates_ != 0 && !at_.is_at_end() &&
-               table_->first_of(**this) != &**this) {
+               &table_->columns_.value_of(*table_->first_row(**this, table_->hash(**this))) !=
+                   &**this) {
             at_.next();
         }
     }
@@ -12036,18 +12899,12 @@ public:
     using const_iterator = detail::dot_table<T, Replica>::iterator;
     using iterator = const_iterator;
 
+    constexpr or_set() noexcept {}
+
     std::expected<or_set, crdt_errc> add(const Replica& r, T x) {
         const auto event = this->next_event(r);
         if (!event.has_value()) return std::unexpected(event.error());
-        context_type additions = observed(x);
-        or_set delta;
-        delta.state_.store.insert(*event, x);
-        take_out(additions);
-        delta.state_.context = std::move(additions);
-        delta.state_.context.insert(*event);
-        this->state_.store.insert(*event, std::move(x));
-        this->know(*event);
-        return delta;
+        return add_as(*event, std::move(x));
     }
 
     or_set remove(const Replica&  , const T& x) {
@@ -12066,41 +12923,55 @@ public:
 
     or_set clear(const Replica&  ) {
         or_set delta;
-        delta.state_.context = this->dots_of(this->state_.store);
+        delta.state_.context = this->dots_of(this->state_.store());
         this->take_all();
         return delta;
     }
 
-    [[nodiscard]] bool contains(const T& x) const { return this->state_.store.contains(x); }
+    [[nodiscard]] bool contains(const T& x) const { return this->state_.store().contains(x); }
 
-    [[nodiscard]] std::size_t size() const noexcept { return this->state_.store.size(); }
+    [[nodiscard]] std::size_t size() const noexcept { return this->state_.store().size(); }
     [[nodiscard]] bool empty() const noexcept { return size() == 0; }
 
-    [[nodiscard]] const_iterator begin() const { return this->state_.store.begin(); }
+    [[nodiscard]] const_iterator begin() const { return this->state_.store().begin(); }
 
-    [[nodiscard]] const_iterator end() const { return this->state_.store.end(); }
+    [[nodiscard]] const_iterator end() const { return this->state_.store().end(); }
 
     [[nodiscard]] context_type observed(const T& x) const {
         context_type additions;
-        this->state_.store.for_each_dot_of(
+        this->state_.store().for_each_dot_of(
             x, [&](const causality::dot<Replica>& d) { additions.insert(d); });
         return additions;
     }
 
-    [[nodiscard]] std::size_t heap_bytes() const noexcept { return this->state_.store.bytes(); }
+    [[nodiscard]] std::size_t heap_bytes() const noexcept { return this->state_.store().bytes(); }
 
 private:
+
+    [[gnu::flatten]] std::expected<or_set, crdt_errc> add_as(const causality::dot<Replica>& event,
+                                                             T&& x) {
+        std::expected<or_set, crdt_errc> delta;
+        auto& change = delta->state_;
+        change.store().insert_first(event, x);
+        change.context.insert(event);
+        this->state_.store().replace(event, std::move(x), [&](const causality::dot<Replica>& d) {
+            change.context.insert(d);
+            take_out(d);
+        });
+        this->know(event);
+        return delta;
+    }
 
     void take_out(const context_type& additions) {
         additions.for_each_range([this](const causality::dot_range<Replica>& r) {
             for (std::uint64_t c = r.first; c <= r.last; ++c) take_out({r.replica, c});
         });
     }
-    void take_out(const causality::dot<Replica>& addition) {
+    [[gnu::noinline]] void take_out(const causality::dot<Replica>& addition) {
         auto* const log = this->log();
         if (log == nullptr) {
-            this->state_.store.erase(addition);
-        } else if (auto x = this->state_.store.take(addition)) {
+            this->state_.store().erase(addition);
+        } else if (auto x = this->state_.store().take(addition)) {
             typename detail::dot_table<T, Replica>::taken_type taken;
             taken.add(addition, std::move(*x));
             log->keep(std::move(taken));
@@ -12131,7 +13002,7 @@ public:
 
     std::expected<rw_set, crdt_errc> clear(const Replica& r) {
         rw_set delta;
-        const auto& entries = this->state_.store.entries();
+        const auto& entries = this->state_.store().entries();
         const auto in = static_cast<std::uint64_t>(
             std::ranges::count_if(entries, [](const auto& e) { return is_in(e->second); }));
         if (in == 0) return delta;
@@ -12152,7 +13023,7 @@ public:
             event.counter += 1;
         }
         delta.state_.context.insert_all(std::move(dots));
-        delta.state_.store = marked;
+        delta.state_.store() = marked;
         commit(std::move(marked), std::move(taken), {r, first->counter, event.counter - 1});
         return delta;
     }
@@ -12161,7 +13032,7 @@ public:
         rw_set delta;
         std::vector<T> forgotten;
         std::vector<causality::dot<Replica>> dots;
-        for (const auto& e : this->state_.store.entries()) {
+        for (const auto& e : this->state_.store().entries()) {
             const auto& [x, marks] = *e;
             if (is_in(marks) || !are_removes_in(stable, marks)) continue;
             marks.for_each_dot([&](const auto& d) { dots.push_back(d); });
@@ -12169,19 +13040,20 @@ public:
         }
         delta.state_.context.insert_all(std::move(dots));
         typename rows_type::taken_type taken;
-        for (const T& x : forgotten) taken.add_taken(this->state_.store.take(x));
+        for (const T& x : forgotten)
+            taken.add_taken(this->state_.store(), this->state_.store().take(x));
         if (auto* const log = this->log()) log->keep(std::move(taken));
         return delta;
     }
 
     [[nodiscard]] bool contains(const T& x) const {
-        const auto* const marks = this->state_.store.find(x);
+        const auto* const marks = this->state_.store().find(x);
         return marks != nullptr && is_in(*marks);
     }
 
     [[nodiscard]] std::vector<T> elements() const {
         std::vector<T> all;
-        for (const auto& e : this->state_.store.entries()) {
+        for (const auto& e : this->state_.store().entries()) {
             if (is_in(e->second)) all.push_back(e->first);
         }
         return all;
@@ -12213,19 +13085,19 @@ private:
         prepare(marked, taken, dots, x, *event, is_added);
         delta.state_.context.insert_all(std::move(dots));
         auto mark = marked.entries().front()->second;
-        typename rows_type::new_place own(this->state_.store, x);
+        typename rows_type::new_place own(this->state_.store(), x);
         own.prepare(delta.state_.context, mark);
         if (auto* const log = this->log()) log->keep(std::move(taken));
         own.store() = std::move(mark);
         this->know(*event);
-        delta.state_.store = std::move(marked);
+        delta.state_.store() = std::move(marked);
         return delta;
     }
 
     void prepare(rows_type& marked, typename rows_type::taken_type& taken,
                  std::vector<causality::dot<Replica>>& dots, const T& x,
                  const causality::dot<Replica>& event, bool is_added) const {
-        if (const auto* const marks = this->state_.store.find(x)) {
+        if (const auto* const marks = this->state_.store().find(x)) {
             marks->for_each_dot([&](const auto& d) { dots.push_back(d); });
             if (this->log() != nullptr) taken.add(x, *marks);
         }
@@ -12238,7 +13110,7 @@ private:
     void commit(rows_type&& marked, typename rows_type::taken_type&& taken,
                 const causality::dot_range<Replica>& events) {
         if (auto* const log = this->log()) log->keep(std::move(taken));
-        this->state_.store.replace(std::move(marked));
+        this->state_.store().replace(std::move(marked));
         this->know(events);
     }
 };
@@ -12711,10 +13583,11 @@ enum class text_level : std::uint8_t {
 namespace coterie::inline v0::id::detail {
 
 [[nodiscard]] inline text_level best_text_level() noexcept {
-    if (__builtin_cpu_supports("avx512vbmi") && __builtin_cpu_supports("avx512vl")) {
-        return text_level::avx512_vbmi;
-    }
-    return __builtin_cpu_supports("avx2") ? text_level::avx2 : text_level::portable;
+
+    if (!__builtin_cpu_supports("avx2")) return text_level::portable;
+    return __builtin_cpu_supports("avx512vbmi") && __builtin_cpu_supports("avx512vl")
+               ? text_level::avx512_vbmi
+               : text_level::avx2;
 }
 
 namespace x86 {
@@ -12723,6 +13596,7 @@ template <class Element, std::size_t Bytes>
 struct vector {
     using type [[gnu::vector_size(Bytes)]] = Element;
 };
+using u8x16 = vector<std::uint8_t, 16>::type;
 using u8x32 = vector<std::uint8_t, 32>::type;
 using u8x64 = vector<std::uint8_t, 64>::type;
 using u16x16 = vector<std::uint16_t, 32>::type;
@@ -12930,37 +13804,56 @@ inline constexpr auto crockford_16_values = make_table<std::uint8_t>(
     return true;
 }
 
-inline constexpr std::size_t uuid_half = 18;
-inline constexpr std::size_t uuid_cut = 16;
+inline constexpr std::size_t uuid_middle = 16;
+inline constexpr std::size_t uuid_last = 20;
 
-constexpr std::size_t uuid_character(std::size_t i) { return i < 16 ? i : i - 16 + uuid_half; }
-
-inline constexpr auto uuid_bytes =
-    make_table<std::uint8_t>([](std::size_t i) { return i % 2 == 0 ? 7 - i % 16 / 2 : zero_byte; });
-inline constexpr auto hex_0_to_15 =
-    make_table<std::uint8_t>([](std::size_t i) { return hex_alphabet[i % 16]; });
-
+template <std::size_t From>
 inline constexpr auto uuid_spread = make_table<std::uint8_t>([](std::size_t i) {
     for (std::size_t digit = 0; digit < 32; ++digit) {
-        if (uuid_position(digit) == uuid_character(i)) return digit % 16;
+        if (uuid_position(digit) == From + i) return 15 - digit % 16;
     }
     return zero_byte;
 });
+template <std::size_t From>
 inline constexpr auto uuid_hyphens =
-    make_table<std::uint8_t>([](std::size_t i) { return uuid_spread[i] == zero_byte ? '-' : 0; });
+    make_table<std::uint8_t>([](std::size_t i) { return is_uuid_hyphen(From + i) ? '-' : 0; });
+inline constexpr auto hex_0_to_15 =
+    make_table<std::uint8_t>([](std::size_t i) { return hex_alphabet[i % 16]; });
 
-[[gnu::target("avx2")]] inline void write_uuid_avx2(bits128 bits, char* out) noexcept {
-    const auto words = reinterpret_cast<u8x32>(u64x4{bits.high, 0, bits.low, 0});
-    const auto bytes = reinterpret_cast<u16x16>(vpshufb(words, read<u8x32>(uuid_bytes.data())));
-    const auto index = reinterpret_cast<u8x32>((bytes >> 4 | bytes << 8) & 0x0F0F);
-    const u8x32 digits = vpshufb(read<u8x32>(hex_0_to_15.data()), index);
-    const u8x32 text =
-        vpshufb(digits, read<u8x32>(uuid_spread.data())) | read<u8x32>(uuid_hyphens.data());
-    write_halves(text, out, out + uuid_half);
-    const auto pairs = reinterpret_cast<u16x16>(digits);
-    const std::uint16_t last_of_high = pairs[7], last_of_low = pairs[15];
-    std::memcpy(out + uuid_cut, &last_of_high, 2);
-    std::memcpy(out + uuid_half + uuid_cut, &last_of_low, 2);
+[[gnu::always_inline]] inline u8x16 shuffle(u8x16 table, u8x16 index) noexcept {
+    u8x16 out;
+    __asm__ __volatile__("vpshufb {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(table), "xm"(index));
+    return out;
+}
+
+[[gnu::always_inline]] inline u8x16 first_half(const std::array<std::uint8_t, 32>& table) noexcept {
+    u8x16 out;
+    std::memcpy(&out, table.data(), sizeof(out));
+    return out;
+}
+
+template <std::size_t From, std::size_t Count>
+[[gnu::always_inline]] inline void write_uuid_part(u8x16 digits, char* out) noexcept {
+    const u8x16 text =
+        shuffle(digits, first_half(uuid_spread<From>)) | first_half(uuid_hyphens<From>);
+    std::memcpy(out + From, &text, Count);
+}
+
+[[gnu::always_inline]] inline void write_uuid_inline(bits128 bits, char* out) noexcept {
+    __asm__("" : "+r"(bits.low));
+    const u64x2 words{bits.high, bits.low};
+    const u8x16 alphabet = first_half(hex_0_to_15);
+    const u8x16 even = shuffle(alphabet, reinterpret_cast<u8x16>(words) & 0x0F);
+    const u8x16 odd = shuffle(alphabet, reinterpret_cast<u8x16>(words >> 4) & 0x0F);
+    const u8x16 high =
+        __builtin_shufflevector(even, odd, 0, 16, 1, 17, 2, 18, 3, 19, 4, 20, 5, 21, 6, 22, 7, 23);
+    const u8x16 low = __builtin_shufflevector(even, odd, 8, 24, 9, 25, 10, 26, 11, 27, 12, 28, 13,
+                                              29, 14, 30, 15, 31);
+    const auto both = reinterpret_cast<u8x16>(
+        __builtin_shufflevector(reinterpret_cast<u64x2>(high), reinterpret_cast<u64x2>(low), 0, 3));
+    write_uuid_part<0, 16>(high, out);
+    write_uuid_part<uuid_middle, uuid_last - uuid_middle>(both, out);
+    write_uuid_part<uuid_last, 16>(low, out);
 }
 
 inline constexpr std::size_t uuid_second = 4;
@@ -13037,7 +13930,7 @@ inline bool read_ulid_text(std::string_view text, bits128& out,
 inline bool write_uuid_text(bits128 bits, std::span<char, uuid_size> out,
                             text_level level = best_text_level()) noexcept {
     if (level == text_level::portable) return false;
-    x86::write_uuid_avx2(bits, out.data());
+    x86::write_uuid_inline(bits, out.data());
     return true;
 }
 
@@ -13093,11 +13986,17 @@ constexpr std::expected<Id, parse_error> parse_id(std::string_view text) noexcep
 }
 
 template <class Text>
+[[gnu::noinline]] void write_portably(bits128 bits, std::span<char, Text::size> out) noexcept {
+    Text::encode(bits, out);
+}
+
+template <class Text>
 constexpr char* write_id(const bits128& bits, std::span<char, Text::size> out) noexcept {
     if consteval {
         Text::encode(bits, out);
     } else {
-        if (!Text::write(bits, out, best_text_level())) Text::encode(bits, out);
+        if (!Text::write(bits, out, best_text_level())) [[unlikely]]
+            write_portably<Text>(bits, out);
     }
     return out.data() + out.size();
 }
@@ -13313,8 +14212,8 @@ public:
 
     template <class Shape>
     std::expected<typename Shape::id, id_error> try_next() noexcept {
-        state* const s = state_.get();
         const auto now = clock_.now();
+        state* const s = state_.get();
         if (s != nullptr && in_window(*s, now)) [[likely]] {
             if (bump<Shape>(*s) == step::done) [[likely]]
                 return last<Shape>(*s);
@@ -13325,8 +14224,8 @@ public:
     template <class Shape>
     std::expected<typename Shape::id, id_error> next() {
 
-        state* const s = state_.get();
         const auto now = clock_.now();
+        state* const s = state_.get();
         if (s != nullptr && in_window(*s, now)) [[likely]] {
             if (bump<Shape>(*s) == step::done) [[likely]]
                 return last<Shape>(*s);
@@ -13363,11 +14262,15 @@ private:
         std::array<std::uint32_t, 64> chance;
     };
 
+    [[gnu::noinline]] bool refill(state& s) noexcept {
+        if (!entropy_.fill(std::as_writable_bytes(std::span(s.chance))).has_value()) return false;
+        s.left = s.chance.size();
+        return true;
+    }
+
     bool draw(state& s, std::uint32_t& word) noexcept {
         if (s.left == 0) [[unlikely]] {
-            if (!entropy_.fill(std::as_writable_bytes(std::span(s.chance))).has_value())
-                return false;
-            s.left = s.chance.size();
+            if (!refill(s)) return false;
         }
         word = std::exchange(s.chance[--s.left], 0);
         return true;
@@ -13443,8 +14346,9 @@ private:
             ++high;
         } else {
             std::uint32_t extra = 0;
-            if (options_.increment == tail_increment::random && !draw(s, extra))
-                return step::no_entropy;
+            if (options_.increment == tail_increment::random) [[likely]] {
+                if (!draw(s, extra)) return step::no_entropy;
+            }
             const std::uint64_t by = std::uint64_t{1} + extra;
             low = (low + by) & Shape::low_mask;
             high += low < by ? 1 : 0;
@@ -13506,7 +14410,7 @@ private:
     std::expected<typename Shape::id, id_error> try_next_slowly(Time now) noexcept;
 
     template <class Shape, class Time>
-    std::expected<typename Shape::id, id_error> next_slowly(Time now) {
+    [[gnu::noinline]] std::expected<typename Shape::id, id_error> next_slowly(Time now) {
         auto id = try_next_slowly<Shape>(now);
         if (id.has_value() || !waits_for(options_.clock, id.error().code)) return id;
         return with_waiting(options_.clock, sleeper_, [this] { return try_next<Shape>(); });
@@ -13951,40 +14855,50 @@ struct thread_generators {
     os_entropy entropy;
 };
 
-COTERIE_DETAIL_PROCESS_WIDE inline thread_generators* of_this_thread() {
-    struct owner {
-        thread_generators object;
-        thread_generators*& mine;
-        bool& is_over;
-        ~owner() {
-            mine = nullptr;
-            is_over = true;
-        }
-    };
+COTERIE_DETAIL_PROCESS_WIDE inline thread_generators*& of_this_thread() noexcept {
 
     thread_local thread_generators* mine = nullptr;
-    thread_local bool is_over = false;
-    if (mine == nullptr && !is_over) [[unlikely]] {
-        thread_local owner o{thread_generators(), mine, is_over};
-        mine = &o.object;
-    }
     return mine;
 }
 
+COTERIE_DETAIL_PROCESS_WIDE inline thread_generators* make_for_this_thread() {
+    thread_local bool is_over = false;
+    struct owner {
+        thread_generators object;
+        ~owner() {
+            of_this_thread() = nullptr;
+            is_over = true;
+        }
+    };
+    if (is_over) return nullptr;
+    thread_local owner o{thread_generators()};
+    return of_this_thread() = &o.object;
+}
+
 template <class T, class Call>
-auto with_this_threads(T thread_generators::* which, Call&& call) {
-    if (thread_generators* const mine = of_this_thread()) [[likely]]
-        return call(mine->*which);
+[[gnu::noinline]] auto with_new(T thread_generators::* which, Call call) {
+    if (thread_generators* const mine = make_for_this_thread()) return call(mine->*which);
     T another;
     return call(another);
 }
 
+template <class T, class Call>
+[[gnu::always_inline]] inline auto with_this_threads(T thread_generators::* which, Call call) {
+    if (thread_generators* const mine = of_this_thread()) [[likely]]
+        return call(mine->*which);
+    return with_new(which, call);
+}
+
+template <class Generator>
+[[gnu::noinline]] auto restart(Generator& ids) {
+    ids.reseed();
+    return ids.next();
+}
+
 inline constexpr auto next_or_restart = [](auto& ids) {
     auto made = ids.next();
-    if (!made.has_value() && made.error().code == id_errc::clock_regressed) [[unlikely]] {
-        ids.reseed();
-        made = ids.next();
-    }
+    if (!made.has_value() && made.error().code == id_errc::clock_regressed) [[unlikely]]
+        made = restart(ids);
     return made;
 };
 
@@ -14005,7 +14919,9 @@ inline std::expected<uuid, id_error> generate_uuid_v7() {
 }
 
 inline std::expected<uuid, id_error> generate_uuid_v4() {
-    return detail::with_this_threads(&detail::thread_generators::entropy, detail::make_uuid_v4);
+    return detail::with_this_threads(&detail::thread_generators::entropy, [](os_entropy& entropy) {
+        return detail::make_uuid_v4(entropy);
+    });
 }
 
 inline void reseed_this_thread() noexcept {
@@ -16320,21 +17236,55 @@ constexpr bool is_delay(delay d) noexcept {
     return d >= delay::zero() && d <= delay::max();
 }
 
-constexpr void sort_delays(std::vector<delay>& delays) {
-    constexpr unsigned digit_bits = 8;
-    constexpr std::uint64_t digits = std::uint64_t{1} << digit_bits;
-    std::vector<delay> other(delays.size(), delay::zero());
-    for (unsigned shift = 0; shift < 64; shift += digit_bits) {
-        const auto digit = [shift](delay d) {
+constexpr std::uint64_t sort_key(delay d) noexcept {
+    return std::bit_cast<std::uint64_t>(d.count() + 0.0);
+}
 
-            return static_cast<std::size_t>(std::bit_cast<std::uint64_t>(d.count() + 0.0) >> shift &
-                                            (digits - 1));
-        };
-        std::array<std::size_t, digits + 1> start{};
-        for (const delay d : delays) ++start[digit(d) + 1];
+constexpr void insertion_sort(std::span<delay> delays) noexcept {
+    for (std::size_t i = 1; i < delays.size(); ++i) {
+        const delay d = delays[i];
+        std::size_t at = i;
+        for (; at > 0 && sort_key(d) < sort_key(delays[at - 1]); --at) delays[at] = delays[at - 1];
+        delays[at] = d;
+    }
+}
+
+template <unsigned Low>
+constexpr void radix_sort(std::span<delay> delays, std::span<delay> scratch) noexcept {
+    const auto digit = [](delay d, unsigned pass) {
+        return static_cast<std::size_t>(sort_key(d) >> (Low + 8 * pass) & 0xFF);
+    };
+    std::array<std::array<std::size_t, 257>, 4> starts{};
+    for (const delay d : delays) {
+        ++starts[0][digit(d, 0) + 1];
+        ++starts[1][digit(d, 1) + 1];
+        ++starts[2][digit(d, 2) + 1];
+        ++starts[3][digit(d, 3) + 1];
+    }
+    for (unsigned pass = 0; pass < starts.size(); ++pass) {
+        auto& start = starts[pass];
         for (std::size_t i = 1; i < start.size(); ++i) start[i] += start[i - 1];
-        for (const delay d : delays) other[start[digit(d)]++] = d;
-        delays.swap(other);
+        for (const delay d : delays) scratch[start[digit(d, pass)]++] = d;
+        std::swap(delays, scratch);
+    }
+}
+
+constexpr void sort_delays(std::vector<delay>& delays) {
+    constexpr std::size_t short_run = 64;
+    std::vector<delay> scratch(delays.size(), delay::zero());
+    radix_sort<32>(delays, scratch);
+    for (std::size_t from = 0, to = 0; from < delays.size(); from = to) {
+        const std::uint64_t first = sort_key(delays[from]);
+        std::uint64_t differing = 0;
+        for (++to; to < delays.size() && (sort_key(delays[to]) ^ first) >> 32 == 0; ++to)
+            differing |= sort_key(delays[to]) ^ first;
+        if (differing == 0) continue;
+        const auto ties = std::span(delays).subspan(from, to - from);
+        if (ties.size() <= short_run) {
+            insertion_sort(ties);
+        } else {
+            radix_sort<0>(ties, std::span(scratch).first(ties.size()));
+        }
     }
 }
 
@@ -19534,6 +20484,186 @@ constexpr std::expected<expression, syntax_error> parse(std::string_view text,
 
 }
 
+// <coterie/quorum/detail/lanes.hpp>
+namespace coterie::inline v0::quorum::detail {
+
+#if defined(__GNUC__) && (defined(__SSE2_MATH__) || defined(__aarch64__))
+
+struct lanes {
+    using two [[gnu::vector_size(16)]] = double;
+    two a, b, c, d;
+
+    lanes(two first, two second, two third, two fourth) noexcept
+        : a(first), b(second), c(third), d(fourth) {}
+
+    lanes(double x) noexcept : a{x, x}, b(a), c(a), d(a) {}
+
+    friend lanes operator+(const lanes& x, const lanes& y) noexcept {
+        return {x.a + y.a, x.b + y.b, x.c + y.c, x.d + y.d};
+    }
+    friend lanes operator-(const lanes& x, const lanes& y) noexcept {
+        return {x.a - y.a, x.b - y.b, x.c - y.c, x.d - y.d};
+    }
+    friend lanes operator*(const lanes& x, const lanes& y) noexcept {
+        return {x.a * y.a, x.b * y.b, x.c * y.c, x.d * y.d};
+    }
+    friend lanes operator/(const lanes& x, const lanes& y) noexcept {
+        return {x.a / y.a, x.b / y.b, x.c / y.c, x.d / y.d};
+    }
+    friend lanes operator-(const lanes& x) noexcept { return {-x.a, -x.b, -x.c, -x.d}; }
+
+    friend lanes unfused(lanes x) noexcept {
+#ifdef __aarch64__
+        __asm__("" : "+w"(x.a), "+w"(x.b), "+w"(x.c), "+w"(x.d));
+#else
+        __asm__("" : "+x"(x.a), "+x"(x.b), "+x"(x.c), "+x"(x.d));
+#endif
+        return x;
+    }
+};
+
+#else
+
+using lanes = double;
+
+#endif
+
+template <class Real>
+inline constexpr std::size_t lane_count = 8;
+template <>
+inline constexpr std::size_t lane_count<double> = 1;
+
+template <class Real>
+constexpr Real load_lanes(const double* from) noexcept {
+    if constexpr (lane_count<Real> == 1) {
+        return *from;
+    } else {
+        using two = typename Real::two;
+        return {two{from[0], from[1]}, two{from[2], from[3]}, two{from[4], from[5]},
+                two{from[6], from[7]}};
+    }
+}
+
+template <class Real>
+constexpr void store_lanes(const Real& x, double* to) noexcept {
+    if constexpr (lane_count<Real> == 1) {
+        *to = x;
+    } else {
+        std::memcpy(to, &x, sizeof(x));
+    }
+}
+
+}
+
+// <coterie/quorum/detail/delay_batch.hpp>
+namespace coterie::inline v0::quorum::detail {
+
+class delay_batch {
+public:
+
+    template <class D, class G>
+    constexpr void draw(const D& distribution, G& random, delay& target) {
+        target = distribution(random);
+    }
+
+    template <class First, class Second, class G>
+    constexpr void draw(const mixture<First, Second>& distribution, G& random, delay& target) {
+        if (bernoulli(random, distribution.weight)) {
+            draw(distribution.first, random, target);
+        } else {
+            draw(distribution.second, random, target);
+        }
+    }
+
+    template <class G>
+    constexpr void draw(const exponential& distribution, G& random, delay& target) {
+        add(uniform_real(random), distribution.rate, target);
+    }
+
+    template <class G>
+    constexpr void draw(const pareto& distribution, G& random, delay& target) {
+        paretos_[pareto_count_++] = {&target, distribution.minimum.count()};
+        add(uniform_real(random), distribution.alpha, target);
+    }
+
+    constexpr void finish() noexcept;
+
+private:
+    static constexpr unsigned capacity = 256;
+    static_assert(capacity % lane_count<lanes> == 0);
+    using column = std::array<double, capacity>;
+
+    struct pending_pareto {
+        delay* target;
+        double minimum;
+    };
+
+    constexpr void add(double uniform, double rate, delay& target) noexcept {
+        const auto [exponent, m] = coterie::detail::reduce_for_log(1 - uniform);
+        exponents_[count_] = exponent;
+        values_[count_] = m;
+        rates_[count_] = rate;
+        targets_[count_] = &target;
+        if (++count_ == capacity) finish();
+    }
+
+    template <class Real>
+    [[gnu::flatten]] constexpr void take_logarithms() noexcept {
+        for (std::size_t i = count_; i % lane_count<Real> != 0; ++i)
+            exponents_[i] = values_[i] = rates_[i] = 1;
+        for (std::size_t i = 0; i < count_; i += lane_count<Real>) {
+            const Real logarithm = coterie::detail::log_of_reduced<Real>(
+                {load_lanes<Real>(&exponents_[i]), load_lanes<Real>(&values_[i])});
+            store_lanes(-logarithm / load_lanes<Real>(&rates_[i]), &values_[i]);
+        }
+        for (std::size_t i = 0; i < count_; ++i) *targets_[i] = delay(values_[i]);
+    }
+
+    template <class Real>
+    [[gnu::flatten]] constexpr void take_powers() noexcept {
+        column& powers = rates_;
+        for (std::size_t i = 0; i < pareto_count_; ++i) {
+            const auto reduced =
+                coterie::detail::reduce_for_exponential(paretos_[i].target->count());
+            values_[i] = reduced.x;
+            exponents_[i] = reduced.k;
+            powers[i] = reduced.power;
+        }
+        for (std::size_t i = pareto_count_; i % lane_count<Real> != 0; ++i)
+            values_[i] = exponents_[i] = powers[i] = 0;
+        for (std::size_t i = 0; i < pareto_count_; i += lane_count<Real>) {
+            store_lanes(coterie::detail::exponential_of_reduced<Real>(
+                            {load_lanes<Real>(&values_[i]), load_lanes<Real>(&exponents_[i]),
+                             load_lanes<Real>(&powers[i])}),
+                        &values_[i]);
+        }
+        for (std::size_t i = 0; i < pareto_count_; ++i)
+            *paretos_[i].target = delay(unfused(paretos_[i].minimum * values_[i]));
+    }
+
+    column exponents_;
+    column values_;
+    column rates_;
+    std::array<delay*, capacity> targets_;
+    std::array<pending_pareto, capacity> paretos_;
+
+    unsigned count_ = 0;
+    unsigned pareto_count_ = 0;
+};
+
+constexpr void delay_batch::finish() noexcept {
+    if consteval {
+        take_logarithms<double>();
+        take_powers<double>();
+    } else {
+        take_logarithms<lanes>();
+        take_powers<lanes>();
+    }
+    count_ = pareto_count_ = 0;
+}
+
+}
+
 // <coterie/quorum/pbs.hpp>
 namespace coterie::inline v0::quorum {
 
@@ -19558,12 +20688,14 @@ struct wars {
 
     template <random_bit_generator G>
     constexpr void draw(G& random, std::span<replica_delays> replicas) const {
+        detail::delay_batch batch;
         for (replica_delays& r : replicas) {
-            r.write = write(random);
-            r.acknowledge = acknowledge(random);
-            r.read = read(random);
-            r.respond = respond(random);
+            batch.draw(write, random, r.write);
+            batch.draw(acknowledge, random, r.acknowledge);
+            batch.draw(read, random, r.read);
+            batch.draw(respond, random, r.respond);
         }
+        batch.finish();
     }
 };
 
@@ -19655,12 +20787,27 @@ constexpr double square_root(double x) noexcept {
 
 template <class Key>
 constexpr delay select_first(std::span<replica_delays> replicas, std::size_t count, Key key) {
-    for (std::size_t i = 0; i < count; ++i) {
+    const std::size_t last = count - 1;
+    for (std::size_t i = 0; i < last; ++i) {
         for (std::size_t j = i + 1; j < replicas.size(); ++j)
             if (key(replicas[j]) < key(replicas[i])) std::swap(replicas[i], replicas[j]);
     }
-    return key(replicas[count - 1]);
+
+    std::size_t best = last;
+    delay least = key(replicas[last]);
+    for (std::size_t j = count; j < replicas.size(); ++j) {
+        const delay k = key(replicas[j]);
+        best += (j - best) * static_cast<std::size_t>(k < least);
+        least = smaller(least, k);
+    }
+    std::swap(replicas[last], replicas[best]);
+    return least;
 }
+
+template <class M>
+inline constexpr bool has_independent_replicas = false;
+template <class W, class A, class R, class S>
+inline constexpr bool has_independent_replicas<wars<W, A, R, S>> = true;
 
 struct trial {
     delay read, stale, write;
@@ -19722,13 +20869,17 @@ constexpr staleness::staleness(const nrw& c, const M& model, std::size_t trials,
     COTERIE_ASSERT(c.is_valid() && c.n <= node_set::max_nodes && trials > 0);
     for (auto* const delays : {&stale_, &reads_, &writes_}) delays->reserve(trials);
     std::array<replica_delays, node_set::max_nodes> all{};
-    const std::span<replica_delays> replicas(all.data(), c.n);
-    for (std::size_t i = 0; i < trials; ++i) {
-        model.draw(random, replicas);
-        const detail::trial trial(c, replicas);
-        stale_.push_back(trial.stale);
-        reads_.push_back(trial.read);
-        writes_.push_back(trial.write);
+    const std::size_t at_once = detail::has_independent_replicas<M> ? all.size() / c.n : 1;
+    while (stale_.size() < trials) {
+        const std::span<replica_delays> drawn(
+            all.data(), c.n * detail::smaller(at_once, trials - stale_.size()));
+        model.draw(random, drawn);
+        for (std::size_t first = 0; first < drawn.size(); first += c.n) {
+            const detail::trial trial(c, drawn.subspan(first, c.n));
+            stale_.push_back(trial.stale);
+            reads_.push_back(trial.read);
+            writes_.push_back(trial.write);
+        }
     }
     for (auto* const delays : {&stale_, &reads_, &writes_}) detail::sort_delays(*delays);
 }
@@ -29788,8 +30939,10 @@ inline std::expected<configuration, configuration_errc> change_one(
     if (now.is_joint()) return std::unexpected(configuration_errc::already_joint);
     auto to = detail::apply_all(now, changes);
     if (!to.has_value()) return to;
-    std::vector<std::string> changed;
-    std::ranges::set_symmetric_difference(now.voters, to->voters, std::back_inserter(changed));
+    std::vector<std::string> changed(now.voters.size() + to->voters.size());
+    const auto end =
+        std::ranges::set_symmetric_difference(now.voters, to->voters, changed.begin()).out;
+    changed.erase(end, changed.end());
     if (!changed.empty() && detail::has_rule(now))
         return std::unexpected(configuration_errc::bound_by_rule);
     if (changed.size() > 1) return std::unexpected(configuration_errc::several_voters);
@@ -29902,6 +31055,456 @@ private:
     }
 };
 
+// <coterie/consensus/detail/number_cursor.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+class write_cursor {
+public:
+    explicit write_cursor(std::byte* buffer) noexcept : begin_(buffer), at_(buffer) {}
+
+    [[gnu::always_inline]] void varint(std::uint64_t value) noexcept {
+        for (; value >= 0x80; value >>= 7) *at_++ = static_cast<std::byte>(value | 0x80);
+        *at_++ = static_cast<std::byte>(value);
+    }
+    template <coterie::detail::wire_word T>
+    [[gnu::always_inline]] void fixed(T value) noexcept {
+        coterie::detail::store<std::endian::little>(value, at_);
+        at_ += sizeof(T);
+    }
+    [[nodiscard]] std::span<const std::byte> bytes() const noexcept { return {begin_, at_}; }
+
+private:
+    std::byte* begin_;
+    std::byte* at_;
+};
+
+class read_cursor {
+public:
+    [[gnu::always_inline]] explicit read_cursor(reader& r) noexcept : r_(&r) { restart(); }
+
+    [[gnu::always_inline]] std::uint64_t varint() noexcept {
+        const std::byte* at = at_;
+        if (at != end_) [[likely]] {
+            auto value = std::to_integer<std::uint64_t>(*at++);
+            if (value < 0x80) return advance(at), value;
+
+#ifdef __GNUC__
+#pragma GCC unroll 3
+#endif
+            for (unsigned shift = 7; shift < 28; shift += 7) {
+                if (at == end_) break;
+                const auto byte = std::to_integer<std::uint64_t>(*at++) - 1;
+                value += byte << shift;
+                if (byte < 0x7F) return advance(at), value;
+                if (byte > 0xFF) break;
+            }
+        }
+        return by_reader([](reader& r) { return r.varint(); });
+    }
+    template <coterie::detail::wire_word T>
+    [[gnu::always_inline]] T fixed() noexcept {
+        if (remaining() < sizeof(T)) [[unlikely]]
+            return by_reader([](reader& r) { return r.fixed<T>(); });
+        advance(at_ + sizeof(T));
+        return coterie::detail::load<T, std::endian::little>(last_);
+    }
+    [[gnu::always_inline]] std::size_t count(std::size_t min_size) noexcept {
+        const std::uint64_t number = varint();
+        if (number == 0) return 0;
+        if (number > r_->limits().max_elements) return fail(decode_errc::limit_exceeded), 0;
+        if (number > remaining() / min_size) return fail(decode_errc::truncated), 0;
+        return static_cast<std::size_t>(number);
+    }
+    [[gnu::always_inline]] void fail(decode_errc code) noexcept {
+        (void)by_reader([code](reader& r) { return r.fail(code), 0; });
+    }
+
+    [[gnu::always_inline]] reader& finish() noexcept { return catch_up(*r_, last_, at_, end_); }
+
+private:
+    [[nodiscard]] std::size_t remaining() const noexcept {
+        return static_cast<std::size_t>(end_ - at_);
+    }
+    void advance(const std::byte* to) noexcept {
+        last_ = at_;
+        at_ = to;
+    }
+    [[gnu::always_inline]] void restart() noexcept {
+        last_ = at_ = r_->read_since(r_->offset()).data();
+        end_ = r_->ok() ? at_ + r_->remaining() : at_;
+    }
+
+    [[gnu::always_inline]] static reader& catch_up(reader& r, const std::byte* last,
+                                                   const std::byte* at,
+                                                   const std::byte* end) noexcept {
+        if (last == at) return r;
+        (void)r.raw(r.remaining() - static_cast<std::size_t>(end - last));
+        (void)r.raw(static_cast<std::size_t>(at - last));
+        return r;
+    }
+    template <class Read>
+    [[gnu::noinline, gnu::flatten]] static auto read_at(reader& r, const std::byte* last,
+                                                        const std::byte* at, const std::byte* end,
+                                                        Read read) noexcept {
+        return read(catch_up(r, last, at, end));
+    }
+    template <class Read>
+    [[gnu::always_inline]] std::invoke_result_t<Read, reader&> by_reader(Read read) noexcept {
+        const auto value = read_at(*r_, last_, at_, end_, read);
+        restart();
+        return value;
+    }
+
+    reader* r_;
+    const std::byte* last_ = nullptr;
+    const std::byte* at_ = nullptr;
+    const std::byte* end_ = nullptr;
+};
+
+}
+
+// <coterie/consensus/entry_run.hpp>
+namespace coterie::inline v0::consensus {
+
+enum class entry_kind : std::uint8_t {
+    command,
+    nothing,
+    members,
+};
+
+inline constexpr std::uint64_t max_index = std::uint64_t{1} << 62;
+
+struct entry_mark {
+    std::uint64_t index = 0;
+    std::uint64_t term = 0;
+    entry_kind kind = entry_kind::command;
+
+    configuration members{};
+
+    friend bool operator==(const entry_mark&, const entry_mark&) = default;
+};
+
+namespace detail {
+
+template <class Command>
+concept plain_command = std::is_trivially_copyable_v<Command> && sizeof(Command) <= 64;
+
+}
+
+template <class Command>
+class entry_run {
+public:
+
+    [[nodiscard]] std::uint64_t first() const noexcept { return first_; }
+
+    [[nodiscard]] std::uint64_t next() const noexcept { return first_ + commands_.size(); }
+    [[nodiscard]] std::size_t size() const noexcept { return commands_.size(); }
+    [[nodiscard]] bool empty() const noexcept { return commands_.empty(); }
+
+    [[nodiscard, gnu::always_inline]] std::uint64_t term_at(std::uint64_t index) const noexcept {
+        if (marks_.empty()) return term_;
+        if (marks_.back().index <= index) return marks_.back().term;
+        const std::size_t after = search_marks(index);
+        return after == 0 ? term_ : marks_[after - 1].term;
+    }
+
+    [[nodiscard]] entry_kind kind_at(std::uint64_t index) const noexcept {
+        const std::size_t after = marks_until(index);
+        const bool is_marked = after > 0 && marks_[after - 1].index == index;
+        return is_marked ? marks_[after - 1].kind : entry_kind::command;
+    }
+
+    [[nodiscard]] const Command& command_at(std::uint64_t index) const noexcept {
+        return commands_[static_cast<std::size_t>(index - first_)];
+    }
+
+    [[nodiscard]] std::span<const Command> commands() const noexcept { return commands_; }
+
+    [[nodiscard]] std::uint64_t first_after(std::uint64_t term) const noexcept {
+        if (!empty() && term_ > term) return first_;
+        const auto later =
+            std::upper_bound(marks_.begin(), marks_.end(), term,
+                             [](std::uint64_t t, const entry_mark& m) { return t < m.term; });
+        return later == marks_.end() ? next() : later->index;
+    }
+
+    [[nodiscard]] const std::vector<entry_mark>& marks() const noexcept { return marks_; }
+
+    [[nodiscard, gnu::always_inline]] std::size_t marks_until(std::uint64_t index) const noexcept {
+        if (marks_.empty() || marks_.back().index <= index) return marks_.size();
+        return search_marks(index);
+    }
+
+    [[nodiscard]] std::size_t memory() const noexcept {
+        return commands_.capacity() * sizeof(Command) + marks_.capacity() * sizeof(entry_mark);
+    }
+
+    [[gnu::always_inline]] void begin_at(std::uint64_t first) noexcept {
+        first_ = first;
+        commands_.clear();
+        if (!marks_.empty()) clear_marks();
+    }
+
+    void push(std::uint64_t term, Command command) {
+        if (empty()) term_ = term;
+        if (term != last_term()) begin_term(term);
+        commands_.push_back(std::move(command));
+    }
+
+    void push_all(std::uint64_t term, std::span<const Command> commands) {
+        if (empty()) term_ = term;
+        if (term != last_term()) begin_term(term);
+        add_commands(commands);
+    }
+
+    void push_nothing(std::uint64_t term) {
+        push_mark({.index = next(), .term = term, .kind = entry_kind::nothing});
+    }
+
+    void push_members(std::uint64_t term, configuration members) {
+        entry_mark m{.index = next(), .term = term, .kind = entry_kind::members};
+        m.members = std::move(members);
+        push_mark(std::move(m));
+    }
+
+    [[gnu::always_inline]] inline void append(const entry_run& from, std::uint64_t begin,
+                                              std::uint64_t end);
+
+    void truncate(std::uint64_t next) noexcept;
+
+    void drop_before(std::uint64_t index);
+
+    friend bool operator==(const entry_run&, const entry_run&) = default;
+
+private:
+    friend codec<entry_run>;
+
+    [[gnu::noinline]] void append_marks(const entry_run& from, std::uint64_t begin,
+                                        std::uint64_t end);
+    [[gnu::noinline]] void begin_term(std::uint64_t term) {
+        marks_.push_back({.index = next(), .term = term});
+    }
+    [[gnu::noinline]] void clear_marks() noexcept { marks_.clear(); }
+    [[nodiscard, gnu::noinline]] std::size_t search_marks(std::uint64_t index) const noexcept {
+        const auto after =
+            std::upper_bound(marks_.begin(), marks_.end(), index,
+                             [](std::uint64_t i, const entry_mark& m) { return i < m.index; });
+        return static_cast<std::size_t>(after - marks_.begin());
+    }
+
+    [[gnu::flatten]] void add_commands(std::span<const Command> commands) {
+        if constexpr (detail::plain_command<Command>)
+            if (commands.size() == 1 && commands_.size() != commands_.capacity())
+                return commands_.push_back(commands.front());
+        insert_commands(commands);
+    }
+    [[gnu::noinline]] void insert_commands(std::span<const Command> commands) {
+        commands_.insert(commands_.end(), commands.begin(), commands.end());
+    }
+
+    [[nodiscard]] std::uint64_t last_term() const noexcept {
+        return marks_.empty() ? term_ : marks_.back().term;
+    }
+    void push_mark(entry_mark m) {
+        if (empty()) term_ = m.term;
+        marks_.push_back(std::move(m));
+        commands_.emplace_back();
+    }
+
+    std::uint64_t first_ = 1;
+    std::uint64_t term_ = 0;
+    std::vector<Command> commands_;
+    std::vector<entry_mark> marks_;
+};
+
+template <class Command>
+void entry_run<Command>::append(const entry_run& from, std::uint64_t begin, std::uint64_t end) {
+    if (begin == end) return;
+    if (empty()) first_ = begin;
+    COTERIE_ASSERT(begin == next() && begin >= from.first_ && end <= from.next());
+    if (!from.marks_.empty() && from.marks_.back().index >= begin)
+        append_marks(from, begin, end);
+    else if (empty())
+        term_ = from.last_term();
+    else if (from.last_term() != last_term())
+        begin_term(from.last_term());
+    add_commands(
+        {from.commands_.data() + (begin - from.first_), static_cast<std::size_t>(end - begin)});
+}
+
+template <class Command>
+void entry_run<Command>::append_marks(const entry_run& from, std::uint64_t begin,
+                                      std::uint64_t end) {
+    if (empty()) term_ = from.term_at(begin);
+    std::size_t next = from.marks_until(begin - 1);
+    if (from.marks_[next].index != begin && from.term_at(begin) != last_term())
+        marks_.push_back({.index = begin, .term = from.term_at(begin)});
+
+    const entry_mark& at_begin = from.marks_[next];
+    if (at_begin.index == begin && at_begin.kind == entry_kind::command &&
+        at_begin.term == last_term())
+        ++next;
+    for (; next < from.marks_.size() && from.marks_[next].index < end; ++next)
+        marks_.push_back(from.marks_[next]);
+}
+
+template <class Command>
+void entry_run<Command>::truncate(std::uint64_t next) noexcept {
+    if (next >= this->next()) return;
+    const std::size_t keep = next > first_ ? static_cast<std::size_t>(next - first_) : 0;
+    commands_.erase(commands_.begin() + static_cast<std::ptrdiff_t>(keep), commands_.end());
+    while (!marks_.empty() && marks_.back().index >= next) marks_.pop_back();
+}
+
+template <class Command>
+void entry_run<Command>::drop_before(std::uint64_t index) {
+    if (index <= first_) return;
+    COTERIE_ASSERT(index <= next());
+
+    std::size_t gone = marks_until(index);
+    if (gone > 0) term_ = marks_[gone - 1].term;
+    if (gone > 0 && marks_[gone - 1].index == index && marks_[gone - 1].kind != entry_kind::command)
+        --gone;
+    marks_.erase(marks_.begin(), marks_.begin() + static_cast<std::ptrdiff_t>(gone));
+    commands_.erase(commands_.begin(),
+                    commands_.begin() + static_cast<std::ptrdiff_t>(index - first_));
+    first_ = index;
+}
+
+}
+
+template <coterie::encodable Command>
+struct coterie::codec<coterie::consensus::entry_run<Command>> {
+    using run = coterie::consensus::entry_run<Command>;
+    using kind = coterie::consensus::entry_kind;
+
+    static void encode(writer& w, const run& x) {
+        std::array<std::byte, max_head> buffer;
+        consensus::detail::write_cursor head(buffer.data());
+        encode_head(head, x);
+        w.raw(head.bytes());
+        encode_body(w, x);
+    }
+
+    static std::expected<run, decode_error> decode(reader& r) {
+        run x;
+        decode_into(r, x);
+        return r.result(std::move(x));
+    }
+
+    static void decode_into(reader& r, run& x) {
+        x.begin_at(1);
+        consensus::detail::read_cursor in(r);
+        decode_commands(r, x, decode_head(in, x));
+    }
+
+private:
+    [[gnu::noinline]] static void decode_commands(reader& r, run& x, std::size_t size) {
+        if (x.commands_.capacity() < size) x.commands_.reserve(r.reservable(size, sizeof(Command)));
+        auto mark = x.marks_.cbegin();
+        for (std::size_t i = 0; i < size; ++i) {
+            if (mark != x.marks_.cend() && mark->index == x.first_ + i) {
+                if ((mark++)->kind != kind::command) {
+                    x.commands_.emplace_back();
+                    continue;
+                }
+            }
+            const std::size_t begin = r.offset();
+            auto c = codec<Command>::decode(r);
+
+            if (!c.has_value()) (void)r.fail(c.error().code);
+            if (!c.has_value() || (r.offset() == begin && !detail::decode_no_bytes(r)))
+                return x.begin_at(1);
+            x.commands_.push_back(*std::move(c));
+        }
+    }
+
+    template <class>
+    friend struct coterie::codec;
+    static constexpr std::size_t max_head = 40;
+
+    [[gnu::always_inline]] static void encode_head(consensus::detail::write_cursor& head,
+                                                   const run& x) noexcept {
+        head.varint(x.size());
+        if (x.empty()) return;
+        head.varint(x.first_);
+        head.varint(x.term_);
+        head.varint(x.marks_.size());
+    }
+    static void encode_body(writer& w, const run& x) {
+        if (!x.marks_.empty()) return encode_marked(w, x);
+        if constexpr (consensus::detail::plain_command<Command>)
+            encode_plain(w, x);
+        else
+            for (const Command& c : x.commands_) detail::encode_element<Command>(w, c);
+    }
+
+    [[gnu::flatten, gnu::noinline]] static void encode_plain(writer& w, const run& x) {
+        for (const Command& c : x.commands_) detail::encode_element<Command>(w, c);
+    }
+    [[gnu::noinline]] static void encode_marked(writer& w, const run& x) {
+        std::uint64_t at = x.first_;
+        std::uint64_t term = x.term_;
+        for (const auto& m : x.marks_) {
+            w.varint(m.index - at);
+            w.varint(m.term - term);
+            w.fixed(static_cast<std::uint8_t>(m.kind));
+            if (m.kind == kind::members)
+                codec<coterie::consensus::configuration>::encode(w, m.members);
+            at = m.index;
+            term = m.term;
+        }
+        std::size_t mark = 0;
+        for (std::size_t i = 0; i < x.commands_.size(); ++i) {
+            const bool is_marked = mark < x.marks_.size() && x.marks_[mark].index == x.first_ + i;
+            if (!is_marked || x.marks_[mark++].kind == kind::command)
+                detail::encode_element<Command>(w, x.commands_[i]);
+        }
+    }
+
+    [[gnu::always_inline]] static std::size_t decode_head(consensus::detail::read_cursor& in,
+                                                          run& x) {
+        const std::size_t size = in.count(1);
+        if (size == 0) {
+            in.finish();
+            return 0;
+        }
+        x.first_ = in.varint();
+        x.term_ = in.varint();
+        constexpr std::uint64_t most = coterie::consensus::max_index;
+        if (x.first_ == 0 || x.first_ > most - size || x.term_ == 0 || x.term_ > most)
+            in.fail(decode_errc::out_of_range);
+        const std::size_t marks = in.count(3);
+        reader& r = in.finish();
+        if (marks > 0) decode_marks(r, x, size, marks);
+        return r.ok() ? size : 0;
+    }
+
+    [[gnu::noinline]] static void decode_marks(reader& r, run& x, std::size_t size,
+                                               std::size_t count) {
+        x.marks_.reserve(r.reservable(count, sizeof(x.marks_[0])));
+        std::uint64_t at = x.first_;
+        std::uint64_t term = x.term_;
+        for (std::size_t i = 0; i < count && r.ok(); ++i) {
+            const std::uint64_t gap = r.varint();
+            const std::uint64_t terms = r.varint();
+            const auto what = r.fixed<std::uint8_t>();
+            const bool is_in_order =
+                gap < size && at + gap < x.first_ + size && (gap > 0 || i == 0);
+            const bool is_needed = what > 0 || terms > 0;
+            if (!is_in_order || !is_needed || what > 2 ||
+                terms > coterie::consensus::max_index - term || (i == 0 && gap == 0 && terms > 0))
+                return void(r.fail(decode_errc::invalid_value));
+            x.marks_.push_back({.index = at += gap, .term = term += terms, .kind = kind(what)});
+            if (x.marks_.back().kind == kind::members) {
+                auto members = r.read<coterie::consensus::configuration>();
+                if (!members.has_value()) return;
+                x.marks_.back().members = *std::move(members);
+            }
+        }
+    }
+};
+
 // <coterie/consensus/peer_progress.hpp>
 namespace coterie::inline v0::consensus {
 
@@ -29932,7 +31535,7 @@ public:
         begin_ = bytes_ = 0;
     }
 
-    void add(std::uint64_t last, std::size_t bytes) {
+    [[gnu::always_inline]] void add(std::uint64_t last, std::size_t bytes) {
         if (begin_ > 0 && sent_.size() == sent_.capacity()) {
             sent_.erase(sent_.begin(), sent_.begin() + static_cast<std::ptrdiff_t>(begin_));
             begin_ = 0;
@@ -29947,7 +31550,7 @@ public:
         bytes_ += bytes;
     }
 
-    void answered(std::uint64_t last) noexcept {
+    [[gnu::always_inline]] void answered(std::uint64_t last) noexcept {
         while (begin_ < sent_.size() && sent_[begin_].last <= last) bytes_ -= sent_[begin_++].bytes;
         if (begin_ == sent_.size()) clear();
     }
@@ -30338,7 +31941,10 @@ public:
         if constexpr (std::is_integral_v<Command>) return {};
         bytes_.clear();
         writer w(bytes_);
-        codec<Command>::encode(w, c);
+        if constexpr (plain_command<Command>)
+            encode_plain(w, c);
+        else
+            codec<Command>::encode(w, c);
         const bool fits = bytes_.size() <= max_encoding_;
         reader r(bytes_, limits_);
         const bool is_read = fits && codec<Command>::decode(r).has_value() && r.finish();
@@ -30348,6 +31954,12 @@ public:
     }
 
 private:
+
+    template <class Command>
+    [[gnu::flatten, gnu::noinline]] static void encode_plain(writer& w, const Command& c) {
+        codec<Command>::encode(w, c);
+    }
+
     static constexpr std::size_t any = ~std::size_t{0};
     static constexpr std::size_t most_kept = std::size_t{256} << 10;
 
@@ -30357,293 +31969,6 @@ private:
 };
 
 }
-
-// <coterie/consensus/entry_run.hpp>
-namespace coterie::inline v0::consensus {
-
-enum class entry_kind : std::uint8_t {
-    command,
-    nothing,
-    members,
-};
-
-inline constexpr std::uint64_t max_index = std::uint64_t{1} << 62;
-
-struct entry_mark {
-    std::uint64_t index = 0;
-    std::uint64_t term = 0;
-    entry_kind kind = entry_kind::command;
-
-    configuration members{};
-
-    friend bool operator==(const entry_mark&, const entry_mark&) = default;
-};
-
-template <class Command>
-class entry_run {
-public:
-
-    [[nodiscard]] std::uint64_t first() const noexcept { return first_; }
-
-    [[nodiscard]] std::uint64_t next() const noexcept { return first_ + commands_.size(); }
-    [[nodiscard]] std::size_t size() const noexcept { return commands_.size(); }
-    [[nodiscard]] bool empty() const noexcept { return commands_.empty(); }
-
-    [[nodiscard]] std::uint64_t term_at(std::uint64_t index) const noexcept {
-        if (marks_.empty() || marks_.back().index <= index) return last_term();
-        const std::size_t after = marks_until(index);
-        return after == 0 ? term_ : marks_[after - 1].term;
-    }
-
-    [[nodiscard]] entry_kind kind_at(std::uint64_t index) const noexcept {
-        const std::size_t after = marks_until(index);
-        const bool is_marked = after > 0 && marks_[after - 1].index == index;
-        return is_marked ? marks_[after - 1].kind : entry_kind::command;
-    }
-
-    [[nodiscard]] const Command& command_at(std::uint64_t index) const noexcept {
-        return commands_[static_cast<std::size_t>(index - first_)];
-    }
-
-    [[nodiscard]] std::span<const Command> commands() const noexcept { return commands_; }
-
-    [[nodiscard]] std::uint64_t first_after(std::uint64_t term) const noexcept {
-        if (!empty() && term_ > term) return first_;
-        const auto later =
-            std::upper_bound(marks_.begin(), marks_.end(), term,
-                             [](std::uint64_t t, const entry_mark& m) { return t < m.term; });
-        return later == marks_.end() ? next() : later->index;
-    }
-
-    [[nodiscard]] const std::vector<entry_mark>& marks() const noexcept { return marks_; }
-
-    [[nodiscard]] std::size_t marks_until(std::uint64_t index) const noexcept {
-        if (marks_.empty() || marks_.back().index <= index) return marks_.size();
-        const auto after =
-            std::upper_bound(marks_.begin(), marks_.end(), index,
-                             [](std::uint64_t i, const entry_mark& m) { return i < m.index; });
-        return static_cast<std::size_t>(after - marks_.begin());
-    }
-
-    [[nodiscard]] std::size_t memory() const noexcept {
-        return commands_.capacity() * sizeof(Command) + marks_.capacity() * sizeof(entry_mark);
-    }
-
-    void begin_at(std::uint64_t first) noexcept {
-        first_ = first;
-        commands_.clear();
-        marks_.clear();
-    }
-
-    void push(std::uint64_t term, Command command) {
-        if (empty()) term_ = term;
-        if (term != last_term()) marks_.push_back({.index = next(), .term = term});
-        commands_.push_back(std::move(command));
-    }
-
-    void push_all(std::uint64_t term, std::span<const Command> commands) {
-        if (empty()) term_ = term;
-        if (term != last_term()) marks_.push_back({.index = next(), .term = term});
-        commands_.insert(commands_.end(), commands.begin(), commands.end());
-    }
-
-    void push_nothing(std::uint64_t term) {
-        push_mark({.index = next(), .term = term, .kind = entry_kind::nothing});
-    }
-
-    void push_members(std::uint64_t term, configuration members) {
-        entry_mark m{.index = next(), .term = term, .kind = entry_kind::members};
-        m.members = std::move(members);
-        push_mark(std::move(m));
-    }
-
-    void append(const entry_run& from, std::uint64_t begin, std::uint64_t end);
-
-    void truncate(std::uint64_t next) noexcept;
-
-    void drop_before(std::uint64_t index);
-
-    friend bool operator==(const entry_run&, const entry_run&) = default;
-
-private:
-    friend codec<entry_run>;
-
-    void append_marks(const entry_run& from, std::uint64_t begin, std::uint64_t end);
-
-    [[nodiscard]] std::uint64_t last_term() const noexcept {
-        return marks_.empty() ? term_ : marks_.back().term;
-    }
-    void push_mark(entry_mark m) {
-        if (empty()) term_ = m.term;
-        marks_.push_back(std::move(m));
-        commands_.emplace_back();
-    }
-
-    std::uint64_t first_ = 1;
-    std::uint64_t term_ = 0;
-    std::vector<Command> commands_;
-    std::vector<entry_mark> marks_;
-};
-
-template <class Command>
-void entry_run<Command>::append(const entry_run& from, std::uint64_t begin, std::uint64_t end) {
-    if (begin == end) return;
-    const std::uint64_t term = from.term_at(begin);
-    if (empty()) {
-        first_ = begin;
-        term_ = term;
-    }
-    COTERIE_ASSERT(begin == next() && begin >= from.first_ && end <= from.next());
-    const bool has_marks = !from.marks_.empty() && from.marks_.back().index >= begin;
-    if (has_marks)
-        append_marks(from, begin, end);
-    else if (term != last_term())
-        marks_.push_back({.index = begin, .term = term});
-    const Command* const first = from.commands_.data() + (begin - from.first_);
-    commands_.insert(commands_.end(), first, first + (end - begin));
-}
-
-template <class Command>
-void entry_run<Command>::append_marks(const entry_run& from, std::uint64_t begin,
-                                      std::uint64_t end) {
-    std::size_t next = from.marks_until(begin - 1);
-    if (from.marks_[next].index != begin && from.term_at(begin) != last_term())
-        marks_.push_back({.index = begin, .term = from.term_at(begin)});
-
-    const entry_mark& at_begin = from.marks_[next];
-    if (at_begin.index == begin && at_begin.kind == entry_kind::command &&
-        at_begin.term == last_term())
-        ++next;
-    for (; next < from.marks_.size() && from.marks_[next].index < end; ++next)
-        marks_.push_back(from.marks_[next]);
-}
-
-template <class Command>
-void entry_run<Command>::truncate(std::uint64_t next) noexcept {
-    if (next >= this->next()) return;
-    const std::size_t keep = next > first_ ? static_cast<std::size_t>(next - first_) : 0;
-    commands_.erase(commands_.begin() + static_cast<std::ptrdiff_t>(keep), commands_.end());
-    while (!marks_.empty() && marks_.back().index >= next) marks_.pop_back();
-}
-
-template <class Command>
-void entry_run<Command>::drop_before(std::uint64_t index) {
-    if (index <= first_) return;
-    COTERIE_ASSERT(index <= next());
-
-    std::size_t gone = marks_until(index);
-    if (gone > 0) term_ = marks_[gone - 1].term;
-    if (gone > 0 && marks_[gone - 1].index == index && marks_[gone - 1].kind != entry_kind::command)
-        --gone;
-    marks_.erase(marks_.begin(), marks_.begin() + static_cast<std::ptrdiff_t>(gone));
-    commands_.erase(commands_.begin(),
-                    commands_.begin() + static_cast<std::ptrdiff_t>(index - first_));
-    first_ = index;
-}
-
-}
-
-template <coterie::encodable Command>
-struct coterie::codec<coterie::consensus::entry_run<Command>> {
-    using run = coterie::consensus::entry_run<Command>;
-    using kind = coterie::consensus::entry_kind;
-
-    static void encode(writer& w, const run& x) {
-        if (x.empty()) return w.varint(0);
-        detail::number_run<40> head;
-        for (const std::uint64_t number :
-             {std::uint64_t{x.size()}, x.first_, x.term_, std::uint64_t{x.marks_.size()}})
-            head.varint(number);
-        w.raw(head.bytes());
-        std::uint64_t at = x.first_;
-        std::uint64_t term = x.term_;
-        for (const auto& m : x.marks_) {
-            w.varint(m.index - at);
-            w.varint(m.term - term);
-            w.fixed(static_cast<std::uint8_t>(m.kind));
-            if (m.kind == kind::members)
-                codec<coterie::consensus::configuration>::encode(w, m.members);
-            at = m.index;
-            term = m.term;
-        }
-        if (x.marks_.empty()) {
-            for (const Command& c : x.commands_) detail::encode_element<Command>(w, c);
-        } else {
-            encode_marked(w, x);
-        }
-    }
-
-    static std::expected<run, decode_error> decode(reader& r) {
-        run x;
-        decode_into(r, x);
-        return r.result(std::move(x));
-    }
-
-    static void decode_into(reader& r, run& x) {
-        x.begin_at(1);
-        const std::size_t size = r.count();
-        if (!r.ok() || size == 0) return;
-        x.first_ = r.varint();
-        x.term_ = r.varint();
-        constexpr std::uint64_t most = coterie::consensus::max_index;
-        if (x.first_ == 0 || x.first_ > most - size || x.term_ == 0 || x.term_ > most)
-            (void)r.fail(decode_errc::out_of_range);
-        decode_marks(r, x, size);
-        if (!r.ok()) return;
-        if (x.commands_.capacity() < size) x.commands_.reserve(r.reservable(size, sizeof(Command)));
-        std::size_t mark = 0;
-        for (std::size_t i = 0; i < size; ++i) {
-            if (mark < x.marks_.size() && x.marks_[mark].index == x.first_ + i) {
-                ++mark;
-                if (x.marks_[mark - 1].kind != kind::command) {
-                    x.commands_.emplace_back();
-                    continue;
-                }
-            }
-            const std::size_t begin = r.offset();
-            auto c = codec<Command>::decode(r);
-
-            if (!c.has_value()) (void)r.fail(c.error().code);
-            if (!c.has_value() || (r.offset() == begin && !detail::decode_no_bytes(r)))
-                return x.begin_at(1);
-            x.commands_.push_back(*std::move(c));
-        }
-    }
-
-private:
-    static void encode_marked(writer& w, const run& x) {
-        std::size_t mark = 0;
-        for (std::size_t i = 0; i < x.commands_.size(); ++i) {
-            const bool is_marked = mark < x.marks_.size() && x.marks_[mark].index == x.first_ + i;
-            if (!is_marked || x.marks_[mark++].kind == kind::command)
-                detail::encode_element<Command>(w, x.commands_[i]);
-        }
-    }
-
-    static void decode_marks(reader& r, run& x, std::size_t size) {
-        const std::size_t count = r.count(3);
-        if (count > 0) x.marks_.reserve(r.reservable(count, sizeof(x.marks_[0])));
-        std::uint64_t at = x.first_;
-        std::uint64_t term = x.term_;
-        for (std::size_t i = 0; i < count && r.ok(); ++i) {
-            const std::uint64_t gap = r.varint();
-            const std::uint64_t terms = r.varint();
-            const auto what = r.fixed<std::uint8_t>();
-            const bool is_in_order =
-                gap < size && at + gap < x.first_ + size && (gap > 0 || i == 0);
-            const bool is_needed = what > 0 || terms > 0;
-            if (!is_in_order || !is_needed || what > 2 ||
-                terms > coterie::consensus::max_index - term || (i == 0 && gap == 0 && terms > 0))
-                return void(r.fail(decode_errc::invalid_value));
-            x.marks_.push_back({.index = at += gap, .term = term += terms, .kind = kind(what)});
-            if (x.marks_.back().kind == kind::members) {
-                auto members = r.read<coterie::consensus::configuration>();
-                if (!members.has_value()) return;
-                x.marks_.back().members = *std::move(members);
-            }
-        }
-    }
-};
 
 // <coterie/consensus/quorum_config.hpp>
 namespace coterie::inline v0::consensus {
@@ -30685,11 +32010,14 @@ public:
 
 private:
     [[nodiscard]] bool is_election_quorum(quorum::node_set nodes) const;
+    [[nodiscard]] std::uint64_t committed_by_any(std::span<const std::uint64_t> acknowledged) const;
     [[nodiscard]] quorum::expression majorities() const;
 
     quorum::node_set incoming_;
     quorum::node_set outgoing_;
     quorum::node_set absent_;
+
+    std::size_t plain_voters_ = 0;
     std::vector<std::string> names_;
     std::optional<detail::flexible_quorums> rules_;
 };
@@ -30786,7 +32114,11 @@ inline std::expected<quorum_config, configuration_errc> quorum_config::of(
     made.outgoing_ = detail::places(detail::heard_among(c, c.outgoing), names);
     for (const member_disk& disk : c.disks)
         if (disk.number == 0) made.absent_ = made.absent_ | detail::places({disk.node}, names);
-    if (!detail::has_rule(c)) return made;
+    if (!detail::has_rule(c)) {
+        if ((made.outgoing_ | made.absent_).empty() && made.incoming_.size() == names.size())
+            made.plain_voters_ = names.size();
+        return made;
+    }
     const auto rules = detail::read_rules(c);
     if (!rules.has_value()) return std::unexpected(rules.error());
     made.rules_ = {rules->elections.over(made.names_), rules->commits.over(made.names_)};
@@ -30813,6 +32145,15 @@ inline vote_result quorum_config::votes(quorum::node_set granted, quorum::node_s
 
 inline std::uint64_t quorum_config::committed(std::span<const std::uint64_t> acknowledged) const {
     COTERIE_ASSERT(acknowledged.size() >= names_.size());
+    const std::uint64_t* const x = acknowledged.data();
+    if (plain_voters_ == 3) return detail::median(x[0], x[1], x[2]);
+    if (plain_voters_ == 5) return detail::median(x[0], x[1], x[2], x[3], x[4]);
+    if (plain_voters_ == 7) return detail::median(x[0], x[1], x[2], x[3], x[4], x[5], x[6]);
+    return committed_by_any(acknowledged);
+}
+
+inline std::uint64_t quorum_config::committed_by_any(
+    std::span<const std::uint64_t> acknowledged) const {
     std::array<std::uint64_t, max_members> present;
     if (!absent_.empty()) {
         for (const unsigned node : voters())
@@ -30929,7 +32270,7 @@ struct raft_message {
 
     friend bool operator==(const raft_message&, const raft_message&) = default;
 
-    void clear() noexcept {
+    [[gnu::always_inline]] void clear() noexcept {
         index = log_term = commit = number = 0;
         clock = offset = size = sum = 0;
         promise = {};
@@ -30979,14 +32320,16 @@ namespace detail {
 inline constexpr unsigned version_2_kind = 0x80;
 inline constexpr std::uint64_t version_2_bit = std::uint64_t{1} << 63;
 
-inline std::chrono::nanoseconds read_promise(reader& r) {
+template <class Reader>
+[[gnu::always_inline]] inline std::chrono::nanoseconds read_promise(Reader& r) {
     const std::uint64_t count = r.varint();
     if (count > max_index) (void)r.fail(decode_errc::out_of_range);
     return std::chrono::nanoseconds(static_cast<std::int64_t>(std::min(count, max_index)));
 }
 
-inline std::uint64_t read_cluster_id(reader& r) {
-    const auto id = r.fixed<std::uint64_t>();
+template <class Reader>
+[[gnu::always_inline]] inline std::uint64_t read_cluster_id(Reader& r) {
+    const auto id = r.template fixed<std::uint64_t>();
     if (id == 0) (void)r.fail(decode_errc::invalid_value);
     return id;
 }
@@ -31035,7 +32378,43 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
     using entries_codec = codec<coterie::consensus::entry_run<Command>>;
 
     static void encode(writer& w, const message& m) {
-        detail::number_run<85> head;
+        encode_head(w, m);
+        if (has_entries(m)) entries_codec::encode_body(w, m.entries);
+        if (m.kind == kind::snapshot) w.bytes(m.part);
+    }
+    static std::expected<message, decode_error> decode(reader& r) {
+        message m;
+        decode_into(r, m);
+        return r.result(std::move(m));
+    }
+
+    [[gnu::flatten]] static void decode_into(reader& r, message& m) {
+        consensus::detail::read_cursor in(r);
+        const unsigned first = in.fixed<std::uint8_t>();
+        const unsigned head = first & ~consensus::detail::version_2_kind;
+        if (head >> 1 > static_cast<unsigned>(kind::proposal))
+            return in.fail(decode_errc::invalid_value);
+        m.clear();
+        m.kind = static_cast<kind>(head >> 1);
+        m.yes = (head & 1) != 0;
+        m.cluster_id = head == first ? 0 : consensus::detail::read_cluster_id(in);
+        m.cluster = in.fixed<std::uint64_t>();
+        m.disk = in.fixed<std::uint64_t>();
+        m.term = in.varint();
+        for_each_number(m, [&in](std::uint64_t& number) { number = in.varint(); });
+        if (has_promise(m)) m.promise = consensus::detail::read_promise(in);
+        if (has_entries(m))
+            return entries_codec::decode_commands(r, m.entries,
+                                                  entries_codec::decode_head(in, m.entries));
+        in.finish();
+        if (m.kind == kind::snapshot) decode_part(r, m);
+    }
+
+private:
+
+    [[gnu::flatten]] static void encode_head(writer& w, const message& m) {
+        std::array<std::byte, 85 + entries_codec::max_head> buffer;
+        consensus::detail::write_cursor head(buffer.data());
         const bool has_id = m.cluster_id != 0;
         head.fixed(static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) << 1 |
                                              (m.yes ? 1U : 0U) |
@@ -31046,38 +32425,13 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
         head.varint(m.term);
         for_each_number(m, [&head](std::uint64_t number) { head.varint(number); });
         if (has_promise(m)) head.varint(static_cast<std::uint64_t>(m.promise.count()));
+        if (has_entries(m)) entries_codec::encode_head(head, m.entries);
         w.raw(head.bytes());
-        if (has_entries(m)) entries_codec::encode(w, m.entries);
-        if (m.kind == kind::snapshot) w.bytes(m.part);
     }
-    static std::expected<message, decode_error> decode(reader& r) {
-        message m;
-        decode_into(r, m);
-        return r.result(std::move(m));
+    [[gnu::noinline]] static void decode_part(reader& r, message& m) {
+        const auto part = r.bytes();
+        if (r.count_memory(part.size(), 1)) m.part.assign(part.begin(), part.end());
     }
-
-    static void decode_into(reader& r, message& m) {
-        const unsigned first = r.fixed<std::uint8_t>();
-        const unsigned head = first & ~consensus::detail::version_2_kind;
-        if (head >> 1 > static_cast<unsigned>(kind::proposal))
-            return void(r.fail(decode_errc::invalid_value));
-        m.kind = static_cast<kind>(head >> 1);
-        m.yes = (head & 1) != 0;
-        m.cluster_id = head == first ? 0 : consensus::detail::read_cluster_id(r);
-        m.cluster = r.fixed<std::uint64_t>();
-        m.disk = r.fixed<std::uint64_t>();
-        m.term = r.varint();
-        m.clear();
-        for_each_number(m, [&r](std::uint64_t& number) { number = r.varint(); });
-        if (has_promise(m)) m.promise = consensus::detail::read_promise(r);
-        if (has_entries(m)) entries_codec::decode_into(r, m.entries);
-        if (m.kind == kind::snapshot) {
-            const auto part = r.bytes();
-            if (r.count_memory(part.size(), 1)) m.part.assign(part.begin(), part.end());
-        }
-    }
-
-private:
     static bool has_promise(const message& m) noexcept {
         return m.kind == kind::heartbeat_answer && m.cluster_id != 0;
     }
@@ -31270,45 +32624,53 @@ template <class T>
 class reused_list {
 public:
     reused_list() = default;
-    reused_list(const reused_list&) = default;
+    reused_list(const reused_list& other) : all_(other.all_), end_(all_.data() + other.size()) {}
     reused_list(reused_list&& other) noexcept
-        : all_(std::move(other.all_)), size_(std::exchange(other.size_, 0)) {}
-    reused_list& operator=(const reused_list&) = default;
+        : all_(std::move(other.all_)), end_(std::exchange(other.end_, nullptr)) {}
+    reused_list& operator=(const reused_list& other) {
+        if (this != &other) *this = reused_list(other);
+        return *this;
+    }
     reused_list& operator=(reused_list&& other) noexcept {
-        all_ = std::move(other.all_);
-        size_ = std::exchange(other.size_, 0);
+        all_ = std::exchange(other.all_, {});
+        end_ = std::exchange(other.end_, nullptr);
         return *this;
     }
     ~reused_list() = default;
 
     [[nodiscard]] T* begin() noexcept { return all_.data(); }
-    [[nodiscard]] T* end() noexcept { return all_.data() + size_; }
+    [[nodiscard]] T* end() noexcept { return end_; }
     [[nodiscard]] const T* begin() const noexcept { return all_.data(); }
-    [[nodiscard]] const T* end() const noexcept { return all_.data() + size_; }
-    [[nodiscard]] std::size_t size() const noexcept { return size_; }
-    [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
+    [[nodiscard]] const T* end() const noexcept { return end_; }
+    [[nodiscard]] std::size_t size() const noexcept {
+        return static_cast<std::size_t>(end_ - all_.data());
+    }
+    [[nodiscard]] bool empty() const noexcept { return end_ == all_.data(); }
     [[nodiscard]] T& operator[](std::size_t i) noexcept { return all_[i]; }
     [[nodiscard]] const T& operator[](std::size_t i) const noexcept { return all_[i]; }
     [[nodiscard]] T& front() noexcept { return all_[0]; }
     [[nodiscard]] const T& front() const noexcept { return all_[0]; }
-    [[nodiscard]] T& back() noexcept { return all_[size_ - 1]; }
-    [[nodiscard]] const T& back() const noexcept { return all_[size_ - 1]; }
+    [[nodiscard]] T& back() noexcept { return end_[-1]; }
+    [[nodiscard]] const T& back() const noexcept { return end_[-1]; }
 
-    [[nodiscard]] T& add() {
-        if (size_ == all_.size()) all_.emplace_back();
-        return all_[size_++];
+    [[nodiscard, gnu::always_inline]] T& add() {
+        if (end_ == all_.data() + all_.size()) grow();
+        return *end_++;
     }
 
     void clear() noexcept {
-        if (size_ > most_kept) all_.erase(all_.begin() + std::ptrdiff_t{most_kept}, all_.end());
-        size_ = 0;
+        if (end_ - all_.data() > most_kept) shrink();
+        end_ = all_.data();
     }
 
 private:
-    static constexpr std::size_t most_kept = 64;
+    static constexpr std::ptrdiff_t most_kept = 64;
+
+    [[gnu::noinline]] void grow() { end_ = &all_.emplace_back(); }
+    [[gnu::noinline]] void shrink() noexcept { all_.erase(all_.begin() + most_kept, all_.end()); }
 
     std::vector<T> all_;
-    std::size_t size_ = 0;
+    T* end_ = nullptr;
 };
 
 }
@@ -31327,21 +32689,27 @@ struct raft_output {
         return messages.empty() && records.empty() && events.empty() && !snapshot.has_value();
     }
 
-    void clear() noexcept {
-        for (auto& r : records) limit(r.record.entries);
-        for (auto& m : messages) limit(m.message.entries);
-        records.clear();
-        snapshot.reset();
-        messages.clear();
+    [[gnu::always_inline]] void clear() noexcept {
+        if (!records.empty()) {
+            for (auto& r : records) limit(r.record.entries);
+            records.clear();
+        }
+        if (!messages.empty()) {
+            for (auto& m : messages) limit(m.message.entries);
+            messages.clear();
+        }
+        if (snapshot.has_value()) drop_snapshot();
         events.clear();
     }
 
 private:
 
-    static void limit(entry_run<Command>& run) noexcept {
+    [[gnu::always_inline]] static void limit(entry_run<Command>& run) noexcept {
         constexpr std::size_t most = std::size_t{256} << 10;
-        if (run.memory() > most) run = {};
+        if (run.memory() > most) release(run);
     }
+    [[gnu::noinline, gnu::cold]] static void release(entry_run<Command>& run) noexcept { run = {}; }
+    [[gnu::noinline, gnu::cold]] void drop_snapshot() noexcept { snapshot.reset(); }
 };
 
 }
@@ -31352,7 +32720,7 @@ namespace coterie::inline v0::consensus::detail {
 class record_positions {
 public:
 
-    void add(persist_token token, std::uint64_t last) {
+    [[gnu::always_inline]] void add(persist_token token, std::uint64_t last) {
         if (!all_.empty() && all_.back().token == token) {
             all_.back().last = std::max(all_.back().last, last);
             return;
@@ -31379,7 +32747,7 @@ private:
         std::uint64_t last;
     };
 
-    void halve() noexcept {
+    [[gnu::noinline]] void halve() noexcept {
         for (std::size_t i = 0; i < most / 2; ++i)
             all_[i] = {all_[2 * i + 1].token, std::max(all_[2 * i].last, all_[2 * i + 1].last)};
         all_.resize(most / 2);
@@ -31428,9 +32796,9 @@ public:
 
     [[nodiscard]] const entry_run<Command>& log() const noexcept { return log_; }
 
-    [[nodiscard]] std::uint64_t term_of(std::uint64_t index) const noexcept {
-        if (index + 1 == log_.first()) return base_term_;
-        return index < log_.first() || index >= log_.next() ? 0 : log_.term_at(index);
+    [[nodiscard, gnu::always_inline]] std::uint64_t term_of(std::uint64_t index) const noexcept {
+        if (index - log_.first() < log_.size()) return log_.term_at(index);
+        return index + 1 == log_.first() ? base_term_ : 0;
     }
 
     [[nodiscard]] bool is_hibernating() const noexcept { return is_hibernating_; }
@@ -31494,7 +32862,7 @@ public:
 
     void install_snapshot(steady_time now, output& out);
 
-    void refuse_snapshot() noexcept { arriving_ = {}; }
+    [[gnu::noinline]] void refuse_snapshot() noexcept { arriving_ = {}; }
 
     void run_on(const host_traits& host);
     void start(steady_time now, output& out);
@@ -31564,7 +32932,10 @@ private:
     };
 
     [[nodiscard]] std::uint64_t last_index() const noexcept { return log_.next() - 1; }
-    [[nodiscard]] std::size_t find(std::string_view name) const noexcept;
+    [[nodiscard, gnu::always_inline]] std::uint64_t last_term() const noexcept {
+        return log_.empty() ? base_term_ : log_.term_at(last_index());
+    }
+    [[nodiscard, gnu::always_inline]] inline std::size_t find(std::string_view name) const noexcept;
     [[nodiscard]] static bool is_vote_request(const message& m) noexcept {
         return m.kind == raft_kind::pre_vote || m.kind == raft_kind::vote;
     }
@@ -31575,20 +32946,35 @@ private:
     [[nodiscard]] static bool is_introduction(const message& m) noexcept {
         return m.kind == raft_kind::heartbeat_answer && m.term == 0;
     }
-    void check_invariants() const noexcept;
+    [[gnu::always_inline]] inline void check_invariants() const noexcept;
+    [[nodiscard, gnu::always_inline]] inline std::size_t established_peer(
+        const std::string& from, const message& m) const noexcept;
+    [[nodiscard, gnu::always_inline]] inline bool follows(const std::string& node) const noexcept;
+    [[gnu::noinline]] result<void> receive_any(const std::string& from, const message& m,
+                                               steady_time now, output& out);
     result<std::size_t> check_sender(const std::string& from, const message& m, steady_time now,
                                      output& out);
     [[nodiscard]] result<void> check_message(const std::string& from, std::size_t peer,
                                              const message& m) const;
     result<void> take(const std::string& from, std::size_t peer, const message& m, steady_time now,
                       output& out);
+    void hear_follower(std::size_t peer, steady_time now) noexcept {
+        peers_[peer].heard_at = now;
+        peers_[peer].was_heard = true;
+    }
     result<void> take_outdated(const std::string& from, std::size_t peer, const message& m,
                                steady_time now, output& out);
     result<void> refuse(raft_errc why) noexcept {
         ++refused_messages_;
         return std::unexpected(why);
     }
-    message& send(const std::string& to, raft_kind kind, output& out, persist_token after = 0);
+    [[gnu::noinline]] message& send(const std::string& to, raft_kind kind, output& out,
+                                    persist_token after = 0) {
+        return send_inline(to, kind, out, after);
+    }
+
+    [[gnu::always_inline]] inline message& send_inline(const std::string& to, raft_kind kind,
+                                                       output& out, persist_token after = 0);
     void tell(raft_event e, output& out, persist_token after = 0) {
 
         if constexpr (requires { Event::looks_by_itself; })
@@ -31602,19 +32988,31 @@ private:
             out.events.emplace_back(Event(std::move(e)), after);
     }
 
+    void tell_committed(std::uint64_t index, output& out) {
+        if constexpr (std::same_as<Event, raft_event>) {
+            raft_event& e = out.events.emplace_back().event;
+            e.what = raft_event::kind::committed;
+            e.index = index;
+        } else {
+            tell({.what = raft_event::kind::committed, .index = index}, out);
+        }
+    }
+
     void tick_leader(steady_time now, output& out);
 
     void save_identity(steady_time now, output& out);
     void draw_cluster_id(steady_time now, output& out);
-    [[nodiscard]] bool may_draw_cluster_id(std::uint64_t shared_index) const noexcept;
+    [[nodiscard, gnu::always_inline]] inline bool may_draw_cluster_id(
+        std::uint64_t shared_index) const noexcept;
     [[nodiscard]] bool is_own_cluster(const std::string& from, const message& m) const noexcept;
     void learn_identity(std::size_t peer, const message& m, steady_time now, output& out);
     void refuse_cluster(const std::string& from, const message& m, steady_time now, output& out);
-    bool has_reverted(const std::string& leader, const message& m, output& out);
+    [[gnu::always_inline]] inline bool has_reverted(const std::string& leader, const message& m,
+                                                    output& out);
     void introduce(const std::string& to, steady_time now, output& out);
 
-    void add_write();
-    record& begin_record(output& out);
+    [[gnu::always_inline]] inline void add_write();
+    [[gnu::always_inline]] inline record& begin_record(output& out);
     void save_ballot(output& out);
     void save_entries(std::uint64_t begin, output& out);
     void cut(std::uint64_t next) noexcept;
@@ -31624,7 +33022,9 @@ private:
     }
 
     void follow(std::uint64_t term, const std::string& leader, steady_time now, output& out);
-    void hear_leader(const std::string& from, steady_time now, output& out);
+    [[gnu::always_inline]] inline void hear_leader(const std::string& from, steady_time now,
+                                                   output& out);
+    [[gnu::flatten]] void restart_timers(steady_time now) noexcept;
     void set_leader(const std::string& leader, output& out);
     void wait_for_leader(steady_time now);
     [[nodiscard]] bool has_promised(const std::string& candidate, steady_time now) const noexcept;
@@ -31645,35 +33045,46 @@ private:
     void begin_progress(std::size_t peer, steady_time now);
     bool hand_over_to(std::size_t peer, output& out);
 
-    result<std::size_t> check_commands(std::span<const Command> commands);
-    result<std::uint64_t> append_commands(std::span<const Command> commands, std::size_t bytes,
-                                          steady_time now, output& out);
+    [[gnu::always_inline]] inline result<std::size_t> check_commands(
+        std::span<const Command> commands);
+    [[gnu::always_inline]] inline result<std::uint64_t> append_commands(
+        std::span<const Command> commands, std::size_t bytes, steady_time now, output& out);
     [[nodiscard]] bool is_stalled(steady_time now) const;
     template <class Push>
-    std::uint64_t append_own(Push&& push, steady_time now, output& out);
-    [[nodiscard]] result<void> check_entries(const message& m) const;
-    result<void> take_append(const std::string& from, const message& m, steady_time now,
-                             output& out);
-    result<void> take_append_answer(std::size_t peer, const message& m, steady_time now,
-                                    output& out);
-    void take_refusal(std::size_t peer, const message& m, steady_time now, output& out);
+    [[gnu::always_inline]] inline std::uint64_t append_own(Push&& push, steady_time now,
+                                                           output& out);
+    [[nodiscard, gnu::always_inline]] inline result<void> check_entries(const message& m) const;
+    [[gnu::always_inline]] inline result<void> take_append(const std::string& from,
+                                                           const message& m, steady_time now,
+                                                           output& out);
+    [[gnu::always_inline]] inline result<void> take_append_answer(std::size_t peer,
+                                                                  const message& m, steady_time now,
+                                                                  output& out);
+    [[gnu::noinline]] void take_refusal(std::size_t peer, const message& m, steady_time now,
+                                        output& out);
     bool send_append(std::size_t peer, bool even_if_empty, steady_time now, output& out);
-    bool extend_append(peer_progress& p, std::uint64_t end, output& out);
-    [[nodiscard]] message* unsent_append(const peer_progress& p, output& out) const noexcept;
-    void answer_append(const std::string& to, std::uint64_t index, output& out);
+    bool extend_append(peer_progress& p, message& m, std::uint64_t end);
+    [[nodiscard, gnu::always_inline]] inline message* unsent_append(const peer_progress& p,
+                                                                    output& out) const noexcept;
+    [[gnu::always_inline]] inline void answer_append(const std::string& to, std::uint64_t index,
+                                                     output& out);
     void send_appends(steady_time now, output& out);
-    void send_all(std::size_t peer, steady_time now, output& out) {
+    [[gnu::always_inline]] void send_all(std::size_t peer, steady_time now, output& out) {
+        if (peer == self_) return;
         while (peers_[peer].next < log_.next() && send_append(peer, false, now, out)) {
         }
     }
-    void acknowledge(std::size_t peer, std::uint64_t index) noexcept;
+    [[gnu::always_inline]] inline void acknowledge(std::size_t peer, std::uint64_t index) noexcept;
     bool try_commit(steady_time now, output& out);
-    void set_commit(std::uint64_t index, output& out);
-    void tell_commit(std::size_t peer, output& out);
+    [[gnu::always_inline]] inline void set_commit(std::uint64_t index, output& out);
+    [[gnu::always_inline]] inline void tell_commit(std::size_t peer, output& out);
     [[nodiscard]] bool has_committed_in_term() const noexcept { return commit_ >= first_of_term_; }
 
     void send_heartbeats(steady_time now, output& out);
-    void take_heartbeat(const std::string& from, const message& m, steady_time now, output& out);
+    [[gnu::always_inline]] inline void take_heartbeat(const std::string& from, const message& m,
+                                                      steady_time now, output& out);
+    [[gnu::noinline]] void answer_heartbeat(const std::string& from, const message& m,
+                                            std::uint64_t shared, steady_time now, output& out);
     void take_heartbeat_answer(std::size_t peer, const message& m, steady_time now, output& out);
     void judge_round(steady_time now, output& out);
     void begin_reads(steady_time now, output& out);
@@ -31696,13 +33107,19 @@ private:
     [[nodiscard]] bool has_applied_all() const noexcept { return applied_ == last_index(); }
     [[nodiscard]] bool may_hibernate(steady_time now) const noexcept;
     void take_agreement(std::size_t peer, const message& m, steady_time now, output& out);
+    void end_hibernation(steady_time now, output& out);
     void wake_voters(output& out);
-    void wake(steady_time now, output& out);
+    [[gnu::always_inline]] void wake(steady_time now, output& out) {
+        active_at_ = std::max(active_at_, now);
+        offered_in_ = 0;
+        if (is_hibernating_) end_hibernation(now, out);
+    }
 
     [[nodiscard]] const configuration& counted_members() const noexcept;
     void use_members(steady_time now);
     void lead_members(steady_time now, output& out);
-    [[nodiscard]] const configuration* members_from(std::uint64_t index) const noexcept;
+    [[nodiscard, gnu::always_inline]] inline const configuration* members_from(
+        std::uint64_t index) const noexcept;
     [[nodiscard]] const configuration& latest_members() const noexcept;
     [[nodiscard]] bool has_lost_disk() const noexcept;
     [[nodiscard]] configuration members_with_disks() const;
@@ -31710,10 +33127,11 @@ private:
     [[nodiscard]] bool is_down(const std::string& name, steady_time now) const noexcept;
     [[nodiscard]] result<void> check_responding(const configuration& next, steady_time now) const;
     std::uint64_t append_members(configuration members, steady_time now, output& out);
+    [[gnu::noinline]] void apply_members(std::uint64_t after, steady_time now, output& out);
     void change_by_itself(steady_time now, output& out);
-    bool relearn(const peer_progress& p, steady_time now, output& out);
+    [[gnu::noinline]] bool relearn(const peer_progress& p, steady_time now, output& out);
 
-    void begin_snapshot(std::size_t peer, output& out);
+    [[gnu::noinline]] void begin_snapshot(std::size_t peer, output& out);
     void send_part(std::size_t peer, std::uint64_t at, output& out);
     [[nodiscard]] result<void> check_part(const message& m) const;
     result<void> take_snapshot(const std::string& from, const message& m, steady_time now,
@@ -31868,20 +33286,17 @@ template <class Command>
 }
 
 template <class Command>
-[[nodiscard]] bool has_marks_from(const entry_run<Command>& entries, std::uint64_t begin) noexcept {
+[[nodiscard, gnu::always_inline]] inline bool has_marks_from(const entry_run<Command>& entries,
+                                                             std::uint64_t begin) noexcept {
     return !entries.marks().empty() && entries.marks().back().index >= begin;
 }
 
 template <class Command>
-[[nodiscard]] std::size_t bytes_between(const entry_run<Command>& entries, std::uint64_t begin,
-                                        std::uint64_t end) noexcept {
-    std::size_t bytes = 0;
-    if constexpr (!sized_command<Command>)
-        bytes = static_cast<std::size_t>(end - begin) * sizeof(Command);
-    else
-        for (std::uint64_t i = begin; i < end; ++i) bytes += command_bytes(entries.command_at(i));
-    if (!has_marks_from(entries, begin)) return bytes;
+[[nodiscard, gnu::noinline]] std::size_t mark_bytes_between(const entry_run<Command>& entries,
+                                                            std::uint64_t begin,
+                                                            std::uint64_t end) noexcept {
     const auto& marks = entries.marks();
+    std::size_t bytes = 0;
     for (std::size_t i = entries.marks_until(begin - 1); i < marks.size() && marks[i].index < end;
          ++i)
         bytes += mark_bytes(marks[i]);
@@ -31889,12 +33304,21 @@ template <class Command>
 }
 
 template <class Command>
-[[nodiscard]] std::uint64_t end_within(const entry_run<Command>& entries, std::uint64_t begin,
-                                       std::size_t bytes) noexcept {
-    if constexpr (!sized_command<Command>) {
-        const std::uint64_t most = std::max<std::size_t>(bytes / sizeof(Command), 1);
-        if (!has_marks_from(entries, begin)) return std::min(begin + most, entries.next());
-    }
+[[nodiscard, gnu::always_inline]] inline std::size_t bytes_between(
+    const entry_run<Command>& entries, std::uint64_t begin, std::uint64_t end) noexcept {
+    std::size_t bytes = 0;
+    if constexpr (!sized_command<Command>)
+        bytes = static_cast<std::size_t>(end - begin) * sizeof(Command);
+    else
+        for (std::uint64_t i = begin; i < end; ++i) bytes += command_bytes(entries.command_at(i));
+    if (!has_marks_from(entries, begin)) return bytes;
+    return bytes + mark_bytes_between(entries, begin, end);
+}
+
+template <class Command>
+[[nodiscard, gnu::noinline]] std::uint64_t end_by_sum(const entry_run<Command>& entries,
+                                                      std::uint64_t begin,
+                                                      std::size_t bytes) noexcept {
     const auto& marks = entries.marks();
     std::size_t mark = entries.marks_until(begin - 1);
     std::size_t sum = 0;
@@ -31905,6 +33329,17 @@ template <class Command>
         if (sum > bytes && end > begin) break;
     }
     return end;
+}
+
+template <class Command>
+[[nodiscard, gnu::always_inline]] inline std::uint64_t end_within(const entry_run<Command>& entries,
+                                                                  std::uint64_t begin,
+                                                                  std::size_t bytes) noexcept {
+    if constexpr (!sized_command<Command>) {
+        const std::uint64_t most = std::max<std::size_t>(bytes / sizeof(Command), 1);
+        if (!has_marks_from(entries, begin)) return std::min(begin + most, entries.next());
+    }
+    return end_by_sum(entries, begin, bytes);
 }
 
 }
@@ -32459,6 +33894,45 @@ void basic_raft<C, E, M>::introduce(const std::string& to, steady_time now, outp
 
 }
 
+// <coterie/consensus/detail/names.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+[[nodiscard, gnu::always_inline]] inline bool same_name(std::string_view a,
+                                                        std::string_view b) noexcept {
+    std::size_t left = a.size();
+    if (left != b.size()) return false;
+
+    if (left < 4) {
+        for (; left > 0; --left)
+            if (a[left - 1] != b[left - 1]) return false;
+        return true;
+    }
+    if (left < 8)
+        return std::memcmp(a.data() + left - 4, b.data() + left - 4, 4) == 0 &&
+               std::memcmp(a.data(), b.data(), 4) == 0;
+    for (; left > 8; left -= 8)
+        if (std::memcmp(a.data() + left - 8, b.data() + left - 8, 8) != 0) return false;
+    return std::memcmp(a.data(), b.data(), 8) == 0;
+}
+
+[[gnu::always_inline]] inline void copy_name(std::string& to, const std::string& name) {
+    std::size_t left = name.size();
+    if (left != to.size()) return void(to = name);
+    char* const a = to.data();
+    const char* const b = name.data();
+    if (left < 4) {
+        for (; left > 0; --left) a[left - 1] = b[left - 1];
+    } else if (left < 8) {
+        std::memmove(a + left - 4, b + left - 4, 4);
+        std::memmove(a, b, 4);
+    } else {
+        for (; left > 8; left -= 8) std::memmove(a + left - 8, b + left - 8, 8);
+        std::memmove(a, b, 8);
+    }
+}
+
+}
+
 #endif
 
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
@@ -32518,13 +33992,9 @@ void basic_raft<C, E, M>::check_invariants() const noexcept {
 
 template <replicable C, class E, class M>
 std::size_t basic_raft<C, E, M>::find(std::string_view name) const noexcept {
-
     std::size_t at = 0;
     for (const peer_progress& p : peers_) {
-        const std::size_t size = p.name.size();
-        if (size == name.size() && p.name[size - 1] == name[size - 1] &&
-            std::equal(name.begin(), name.end(), p.name.begin()))
-            return at;
+        if (detail::same_name(p.name, name)) return at;
         ++at;
     }
     return nobody;
@@ -32563,15 +34033,15 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
     wait_for_leader(now);
     if (is_alone()) election_at_ = now;
     if (arriving_.is_installed) tell({.what = raft_event::kind::snapshot_ready}, out);
-    if (commit_ > applied_) tell({.what = raft_event::kind::committed, .index = commit_}, out);
+    if (commit_ > applied_) tell_committed(commit_, out);
     check_invariants();
 }
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::send(const std::string& to, raft_kind kind, output& out,
-                               persist_token after) -> message& {
+auto basic_raft<C, E, M>::send_inline(const std::string& to, raft_kind kind, output& out,
+                                      persist_token after) -> message& {
     auto& sent = out.messages.add();
-    sent.to = to;
+    detail::copy_name(sent.to, to);
     sent.after = identity_token_ > durable_token_ ? std::max(after, identity_token_) : after;
     sent.via = kind == raft_kind::append || kind == raft_kind::snapshot ? channel::stream
                                                                         : channel::datagram;
@@ -32628,8 +34098,8 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
         case raft_kind::snapshot:
         case raft_kind::campaign_now:
 
-            if (m.term == term_ &&
-                (role_ == raft_role::leader || (!leader_.empty() && leader_ != from)))
+            if (m.term == term_ && (role_ == raft_role::leader ||
+                                    (!leader_.empty() && !detail::same_name(leader_, from))))
                 return std::unexpected(raft_errc::contradiction);
             if (m.kind == raft_kind::append) return check_entries(m);
             return m.kind == raft_kind::snapshot ? check_part(m) : result<void>();
@@ -32646,8 +34116,49 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
 }
 
 template <replicable C, class E, class M>
+std::size_t basic_raft<C, E, M>::established_peer(const std::string& from,
+                                                  const message& m) const noexcept {
+    if (m.cluster != identity_.cluster || m.cluster_id != cluster_id_ || m.term != term_ ||
+        m.log_term > m.term || m.term > max_index || m.index > max_index)
+        return nobody;
+    const std::size_t peer = find(from);
+    return peer != nobody && peer != self_ && peers_[peer].disk == m.disk ? peer : nobody;
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::follows(const std::string& node) const noexcept {
+    return role_ == raft_role::follower && detail::same_name(leader_, node);
+}
+
+template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, steady_time now,
                                   output& out) -> result<void> {
+    const std::size_t peer = established_peer(from, m);
+    if (peer == nobody) return receive_any(from, m, now, out);
+    result<void> taken;
+    if (m.kind == raft_kind::append_answer && role_ == raft_role::leader &&
+        m.index <= last_index()) {
+        hear_follower(peer, now);
+        taken = take_append_answer(peer, m, now, out);
+    } else if (m.kind == raft_kind::append && follows(from)) {
+        if (const auto good = check_entries(m); !good.has_value()) return refuse(good.error());
+        if (has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
+        hear_leader(from, now, out);
+        taken = take_append(from, m, now, out);
+    } else if (m.kind == raft_kind::heartbeat && follows(from)) {
+        if (has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
+        hear_leader(from, now, out);
+        take_heartbeat(from, m, now, out);
+    } else {
+        return receive_any(from, m, now, out);
+    }
+    check_invariants();
+    return taken;
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::receive_any(const std::string& from, const message& m, steady_time now,
+                                      output& out) -> result<void> {
     const result<std::size_t> peer = check_sender(from, m, now, out);
     if (!peer.has_value()) return refuse(peer.error());
     const bool is_current = m.term >= term_;
@@ -32696,8 +34207,7 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
                                m.kind == raft_kind::snapshot_answer;
     if (is_for_leader) {
         if (role_ != raft_role::leader) return {};
-        peers_[peer].heard_at = now;
-        peers_[peer].was_heard = true;
+        hear_follower(peer, now);
     }
     switch (m.kind) {
         case raft_kind::pre_vote:
@@ -32822,9 +34332,11 @@ template <replicable C, class E, class M>
 std::optional<steady_time> basic_raft<C, E, M>::next_deadline() const noexcept {
     steady_time next = role_ == raft_role::leader ? heartbeat_at_ : election_at_;
 
-    const auto open = std::find_if(reads_.begin(), reads_.end(),
-                                   [this](const waiting_read& r) { return !is_certain(r); });
-    if (open != reads_.end()) next = std::min(next, open->ends_at);
+    for (const waiting_read& r : reads_) {
+        if (is_certain(r)) continue;
+        next = std::min(next, r.ends_at);
+        break;
+    }
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
@@ -32889,7 +34401,7 @@ auto basic_raft<C, E, M>::begin_record(output& out) -> record& {
     }
     record& r = out.records.back().record;
     r.term = term_;
-    r.vote = vote_;
+    detail::copy_name(r.vote, vote_);
     r.commit = commit_;
     return r;
 }
@@ -32903,14 +34415,15 @@ void basic_raft<C, E, M>::save_ballot(output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::save_entries(std::uint64_t begin, output& out) {
+    const std::uint64_t last = last_index();
     entry_run<C>& saved = begin_record(out).entries;
     if (begin < saved.first())
         saved.begin_at(begin);
-    else
+    else if (!saved.empty())
         saved.truncate(begin);
-    saved.append(log_, begin, log_.next());
-    writes_.back().last = last_index();
-    positions_.add(last_token_, last_index());
+    saved.append(log_, begin, last + 1);
+    writes_.back().last = last;
+    positions_.add(last_token_, last);
 }
 
 template <replicable C, class E, class M>
@@ -32927,12 +34440,12 @@ void basic_raft<C, E, M>::cut(std::uint64_t next) noexcept {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::persisted(persist_token token, steady_time now, output& out) {
     durable_token_ = std::max(durable_token_, token);
-    std::size_t done = 0;
-    while (done < writes_.size() && writes_[done].token <= token) durable_ = writes_[done++].last;
-    if (done == writes_.size())
+    auto done = writes_.begin();
+    for (; done != writes_.end() && done->token <= token; ++done) durable_ = done->last;
+    if (done == writes_.end())
         writes_.clear();
     else
-        writes_.erase(writes_.begin(), writes_.begin() + static_cast<std::ptrdiff_t>(done));
+        writes_.erase(writes_.begin(), done);
     if (self_ == nobody) return;
     if (role_ == raft_role::candidate && ballot_token_ <= durable_token_ &&
         !granted_.contains(static_cast<unsigned>(self_)))
@@ -33013,13 +34526,18 @@ void basic_raft<C, E, M>::hear_leader(const std::string& from, steady_time now, 
     if (leader_.empty()) set_leader(from, out);
     skipped_terms_ = 0;
     if (is_hibernating_) wait_for_leader(now);
+    restart_timers(now);
+    if (stored_promise_ > own_promise() && now >= saturating_add(started_at_, stored_promise_))
+        save_identity(now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::restart_timers(steady_time now) noexcept {
     const nanoseconds patience = election_at_ - silent_since_;
     silent_since_ = now;
     election_at_ = saturating_add(now, patience);
     led_until_ = saturating_add(now, options_.election_timeout);
     if (options_.leases) promised_until_ = std::max(promised_until_, led_until_);
-    if (stored_promise_ > own_promise() && now >= saturating_add(started_at_, stored_promise_))
-        save_identity(now, out);
 }
 
 template <replicable C, class E, class M>
@@ -33300,10 +34818,7 @@ void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, ste
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::wake(steady_time now, output& out) {
-    active_at_ = std::max(active_at_, now);
-    offered_in_ = 0;
-    if (!is_hibernating_) return;
+void basic_raft<C, E, M>::end_hibernation(steady_time now, output& out) {
     is_hibernating_ = false;
     if (role_ != raft_role::leader) return wait_for_leader(now);
     quorum_at_ = now;
@@ -33400,8 +34915,8 @@ bool basic_raft<C, E, M>::has_lost_disk() const noexcept {
 template <replicable C, class E, class M>
 const configuration* basic_raft<C, E, M>::members_from(std::uint64_t index) const noexcept {
     const auto& marks = log_.marks();
-    for (std::size_t i = marks.size(); i > 0 && marks[i - 1].index >= index; --i)
-        if (marks[i - 1].kind == entry_kind::members) return &marks[i - 1].members;
+    for (auto mark = marks.rbegin(); mark != marks.rend() && mark->index >= index; ++mark)
+        if (mark->kind == entry_kind::members) return &mark->members;
     return nullptr;
 }
 
@@ -33522,9 +35037,8 @@ void basic_raft<C, E, M>::change_by_itself(steady_time now, output& out) {
             (void)append_members(*std::move(next), now, out);
             return;
         }
-    if (std::any_of(peers_.begin(), peers_.end(),
-                    [&](const peer_progress& p) { return relearn(p, now, out); }))
-        return;
+    for (const peer_progress& p : peers_)
+        if (p.new_disk != 0 && relearn(p, now, out)) return;
     if (!has_unheard_ && may_draw_cluster_id(pending_change_)) {
         draw_cluster_id(now, out);
         wake(now, out);
@@ -33545,7 +35059,7 @@ configuration basic_raft<C, E, M>::members_with_disks() const {
 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::relearn(const peer_progress& p, steady_time now, output& out) {
-    if (options_.on_lost_disk != lost_disk::relearns || p.new_disk == 0 || members_.is_joint() ||
+    if (options_.on_lost_disk != lost_disk::relearns || members_.is_joint() ||
         members_.disk_of(p.name) == nullptr || !check_change().has_value())
         return false;
     const member_change learner{change_kind::add_learner, p.name};
@@ -33692,8 +35206,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message& m, steady_time now,
                                          output& out) {
 
-    const bool is_proven =
-        term_of(last_index()) == term_ || M::has(raft_mistake::heartbeat_commits_all);
+    const bool is_proven = last_term() == term_ || M::has(raft_mistake::heartbeat_commits_all);
     const std::uint64_t shared =
         is_proven ? last_index() : std::min(std::max(commit_, verified_), last_index());
     set_commit(std::min(m.commit, shared), out);
@@ -33705,7 +35218,13 @@ void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message&
             save_ballot(out);
         }
     }
-    if (m.number == 0) return;
+
+    if (m.number != 0) answer_heartbeat(from, m, shared, now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::answer_heartbeat(const std::string& from, const message& m,
+                                           std::uint64_t shared, steady_time now, output& out) {
 
     const std::uint64_t age = clock_value(now) - m.clock;
     if (m.clock != 0 && age <= static_cast<std::uint64_t>((now - started_at_).count()) &&
@@ -33943,7 +35462,7 @@ std::uint64_t basic_raft<C, E, M>::append_own(Push&& push, steady_time now, outp
     push(log_);
     waiting_bytes_ += detail::bytes_between(log_, begin, log_.next());
     save_entries(begin, out);
-    for (std::size_t i = 0; i < peers_.size(); ++i) send_all(i, now, out);
+    for (std::size_t i = 0, size = peers_.size(); i < size; ++i) send_all(i, now, out);
     if (M::has(raft_mistake::own_append_not_durable) && self_ != nobody) {
         acknowledge(self_, last_index());
         (void)try_commit(now, out);
@@ -33979,8 +35498,9 @@ bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, stea
     if (!even_if_empty && (is_full || p.next == log_.next())) return false;
     const std::uint64_t end =
         is_full ? p.next : detail::end_within(log_, p.next, options_.max_message_bytes);
-    if (!is_probe && end > p.next && extend_append(p, end, out)) return true;
-    message& m = send(p.name, raft_kind::append, out);
+    message* const unsent = !is_probe && end > p.next ? unsent_append(p, out) : nullptr;
+    if (unsent != nullptr && extend_append(p, *unsent, end)) return true;
+    message& m = send_inline(p.name, raft_kind::append, out);
     p.message_at = out.messages.size() - 1;
     m.index = p.next - 1;
     m.log_term = term_of(m.index);
@@ -34008,15 +35528,14 @@ auto basic_raft<C, E, M>::unsent_append(const peer_progress& p, output& out) con
 }
 
 template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::extend_append(peer_progress& p, std::uint64_t end, output& out) {
-    message* const m = unsent_append(p, out);
-    if (m == nullptr || p.window.size() == 0) return false;
+bool basic_raft<C, E, M>::extend_append(peer_progress& p, message& m, std::uint64_t end) {
+    if (p.window.size() == 0) return false;
     const std::size_t more = detail::bytes_between(log_, p.next, end);
-    if (detail::bytes_between(m->entries, m->entries.first(), m->entries.next()) + more >
+    if (detail::bytes_between(m.entries, m.entries.first(), m.entries.next()) + more >
         options_.max_message_bytes)
         return false;
-    m->entries.append(log_, p.next, end);
-    m->commit = commit_;
+    m.entries.append(log_, p.next, end);
+    m.commit = commit_;
     p.told = std::max(p.told, std::min(commit_, end - 1));
     p.window.extend(end - 1, more);
     p.next = end;
@@ -34116,12 +35635,12 @@ void basic_raft<C, E, M>::set_commit(std::uint64_t index, output& out) {
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, commit_ + 1, index + 1));
     const bool is_told = applied_ < commit_;
     commit_ = index;
-    if (!is_told) tell({.what = raft_event::kind::committed, .index = index}, out);
+    if (!is_told) tell_committed(index, out);
 }
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::send_appends(steady_time now, output& out) {
-    for (std::size_t i = 0; i < peers_.size(); ++i) {
+    for (std::size_t i = 0, size = peers_.size(); i < size; ++i) {
         send_all(i, now, out);
         tell_commit(i, out);
     }
@@ -34136,7 +35655,7 @@ void basic_raft<C, E, M>::tell_commit(std::size_t peer, output& out) {
     if (message* const m = unsent_append(p, out)) {
         m->commit = commit_;
     } else {
-        send(p.name, raft_kind::heartbeat, out).commit =
+        send_inline(p.name, raft_kind::heartbeat, out).commit =
             M::has(raft_mistake::heartbeat_commits_all) ? commit_ : common;
     }
 }
@@ -34161,19 +35680,21 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::check_entries(const message& m) const -> result<void> {
     const entry_run<C>& e = m.entries;
     if (e.empty()) return {};
-    const bool fits = e.first() == m.index + 1 && e.term_at(e.first()) > 0 &&
-                      e.term_at(e.first()) >= m.log_term && e.term_at(e.next() - 1) <= m.term;
-
-    if (!fits || !std::all_of(e.marks().begin(), e.marks().end(), [](const entry_mark& mark) {
-            return mark.kind != entry_kind::members || mark.members.validate().has_value();
-        }))
+    const std::uint64_t first_term = e.term_at(e.first());
+    if (e.first() != m.index + 1 || first_term == 0 || first_term < m.log_term ||
+        e.term_at(e.next() - 1) > m.term)
         return std::unexpected(raft_errc::contradiction);
 
+    for (const entry_mark& mark : e.marks())
+        if (mark.kind == entry_kind::members && !mark.members.validate().has_value())
+            return std::unexpected(raft_errc::contradiction);
+
     constexpr std::size_t beginnings = std::size_t{32} << 10;
+    if (waiting_bytes_ <= beginnings) return {};
     const std::size_t bytes = detail::bytes_between(e, e.first(), e.next());
     std::size_t most = 2 * options_.max_uncommitted_bytes;
 
-    if (term_of(last_index()) < m.term) most = std::max(most, options_.max_snapshot_bytes);
+    if (last_term() < m.term) most = std::max(most, options_.max_snapshot_bytes);
     most += beginnings;
     if (m.commit < e.next() - 1 && waiting_bytes_ > most && waiting_bytes_ + bytes > most)
         return std::unexpected(raft_errc::busy);
@@ -34209,7 +35730,7 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
     if (has_new) {
         if (is_cut) commit_ = std::min(commit_, end - 1);
         const bool loses_members = members_from(begin) != nullptr;
-        cut(begin);
+        if (begin < log_.next()) cut(begin);
         log_.append(m.entries, begin, end);
         waiting_bytes_ += detail::bytes_between(log_, begin, end);
         if (loses_members || members_from(begin) != nullptr) use_members(now);
@@ -34227,7 +35748,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::answer_append(const std::string& to, std::uint64_t index, output& out) {
     persist_token after = index <= durable_ ? ballot_written() : last_token_;
     if (M::has(raft_mistake::append_not_durable)) after = 0;
-    message& answer = send(to, raft_kind::append_answer, out, after);
+    message& answer = send_inline(to, raft_kind::append_answer, out, after);
     answer.yes = true;
     answer.index = index;
 }
@@ -34238,11 +35759,13 @@ void basic_raft<C, E, M>::apply(steady_time now, output& out, F&& f) {
 
     while (applied_ < commit_) {
         const std::uint64_t end = commit_ + 1;
-        std::size_t mark = log_.marks_until(applied_);
+        const auto& marks = log_.marks();
+        auto mark = detail::has_marks_from(log_, applied_ + 1)
+                        ? marks.begin() + static_cast<std::ptrdiff_t>(log_.marks_until(applied_))
+                        : marks.end();
         for (std::uint64_t i = applied_ + 1; i < end; ++i) {
-            const auto& marks = log_.marks();
-            const bool is_marked = mark < marks.size() && marks[mark].index == i;
-            if (!is_marked || marks[mark++].kind == entry_kind::command) f(i, log_.command_at(i));
+            const bool is_marked = mark != marks.end() && mark->index == i;
+            if (!is_marked || (mark++)->kind == entry_kind::command) f(i, log_.command_at(i));
         }
         set_applied(end - 1, now, out);
     }
@@ -34251,22 +35774,26 @@ void basic_raft<C, E, M>::apply(steady_time now, output& out, F&& f) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::set_applied(std::uint64_t index, steady_time now, output& out) {
     COTERIE_ASSERT(applied_ <= index && index <= commit_);
-    std::size_t mark = log_.marks_until(applied_);
+    const std::uint64_t before = std::exchange(applied_, index);
 
-    if (applied_ < index && index < commit_)
-        tell({.what = raft_event::kind::committed, .index = commit_}, out);
-    applied_ = index;
-    if (arriving_.is_ready && arriving_.index <= index) arriving_ = {};
+    if (before < index && index < commit_) tell_committed(commit_, out);
+    if (arriving_.is_ready && arriving_.index <= index) refuse_snapshot();
+    if (detail::has_marks_from(log_, before + 1)) apply_members(before, now, out);
+    if (role_ == raft_role::leader) change_by_itself(now, out);
+    if (!reads_.empty()) release_reads(out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::apply_members(std::uint64_t after, steady_time now, output& out) {
     bool has_changed = false;
-    for (; mark < log_.marks().size() && log_.marks()[mark].index <= index; ++mark) {
+    for (std::size_t mark = log_.marks_until(after);
+         mark < log_.marks().size() && log_.marks()[mark].index <= applied_; ++mark) {
         if (log_.marks()[mark].kind != entry_kind::members) continue;
         members_ = log_.marks()[mark].members;
         has_changed = true;
         tell({.what = raft_event::kind::members_changed, .index = log_.marks()[mark].index}, out);
     }
     if (has_changed && role_ == raft_role::leader) lead_members(now, out);
-    if (role_ == raft_role::leader) change_by_itself(now, out);
-    if (!reads_.empty()) release_reads(out);
 }
 
 }
