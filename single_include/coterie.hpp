@@ -12095,7 +12095,8 @@ private:
     }
 
     void reserve_block() {
-        if (blocks_.size() == 2) blocks_.reserve(3);
+        const std::size_t size = blocks_.size();
+        if (size == blocks_.capacity()) blocks_.reserve(size + 1 + size / 8);
     }
 
     std::uint32_t acquire(block&& b) {

@@ -89,7 +89,10 @@ TEST_CASE("after churn an or_set takes no more memory than a hash table of its d
             churn(delay, [&](number x) { plain[x] = {}; }, [&](number x) { plain.erase(x); });
         CAPTURE(delay);
         REQUIRE(ours.size() == plain.size());
-        CHECK(our_bytes <= plain_bytes);
+        // An allocator puts a word before each allocation: here each block of 512 events, there each element.
+        constexpr auto word = static_cast<std::ptrdiff_t>(sizeof(void*));
+        CHECK(our_bytes + (word * static_cast<std::ptrdiff_t>((events / 512) + 8)) <=
+              plain_bytes + (word * static_cast<std::ptrdiff_t>(plain.size())));
     }
 }
 

@@ -489,9 +489,10 @@ private:
         if (lost.any()) f(ordinal, lost);
     }
 
-    /// Most small sets have two or three replicas, and room for four would be a third of their memory.
+    /// The array grows by an eighth. Blocks are most of the memory of a small or a sparse set.
     void reserve_block() {
-        if (blocks_.size() == 2) blocks_.reserve(3);
+        const std::size_t size = blocks_.size();
+        if (size == blocks_.capacity()) blocks_.reserve(size + 1 + size / 8);
     }
     /// Stores a block that is not in the order yet. Returns: its ordinal.
     std::uint32_t acquire(block&& b) {

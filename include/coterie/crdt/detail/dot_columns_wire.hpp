@@ -70,7 +70,7 @@ bool admit_column(reader& r, const counter_runs& runs, const seen_of<Replica>& s
         next_block = last_block + 1;
     }
     if (is_first && blocks != 0) blocks -= 1;  // One block is inline.
-    // While the array of blocks doubles, the old one is still there.
+    // While the array of blocks grows, the old one is still there.
     constexpr std::size_t a_block =
         3 * (sizeof(typename dot_columns<T, Replica>::block) + sizeof(std::uint32_t));
     return r.count_memory(static_cast<std::size_t>(rows), 2 * sizeof(T) + 28) &&
