@@ -42,8 +42,8 @@ TEST_CASE("a clock that knows all replicas of another merges it without an alloc
     causality::vector_clock<> all;
     causality::vector_clock<> some;
     for (number r = 0; r < 40; ++r) {
-        (void)all.increment(named(r));
-        for (int i = 0; i < 2 && r % 3 == 0; ++i) (void)some.increment(named(r));
+        REQUIRE(all.increment(named(r)).has_value());
+        for (int i = 0; i < 2 && r % 3 == 0; ++i) REQUIRE(some.increment(named(r)).has_value());
         REQUIRE(test::allocations_of([&] { all.merge(some); }).total == 0);
         REQUIRE(some <= all);
     }
@@ -52,9 +52,10 @@ TEST_CASE("a clock that knows all replicas of another merges it without an alloc
 TEST_CASE("find allocates as much for a large set as for a small one") {
     crdt::or_map<int, crdt::or_set<std::string>> m;
     const auto bytes_at = [&m](number size) {
-        (void)m.update(named(1), 0, [&](auto& s) {
+        const auto filled = m.update(named(1), 0, [&](auto& s) {
             for (number i = 0; i < size; ++i) (void)s.add(named(1), std::to_string(i));
         });
+        REQUIRE(filled.has_value());
         bool is_there = false;
         const auto used = test::allocations_of([&] {
             const auto found = m.find(0);
@@ -83,7 +84,7 @@ TEST_CASE("after churn an or_set takes no more memory than a hash table of its d
         crdt::or_set<number> ours;
         std::unordered_map<number, causality::dot<>> plain;
         const auto our_bytes = churn(
-            delay, [&](number x) { (void)ours.add(named(1), x); },
+            delay, [&](number x) { (void)test::put(ours, named(1), x); },
             [&](number x) { (void)ours.remove(named(1), x); });
         const auto plain_bytes =
             churn(delay, [&](number x) { plain[x] = {}; }, [&](number x) { plain.erase(x); });

@@ -118,7 +118,7 @@ TEST_CASE("a g_set in a map is changed whole or not at all, whatever the functio
             return std::nullopt;
         };
         if (ending == 0) {
-            REQUIRE_THROWS_AS(m.update(named(1), 0, change), std::runtime_error);
+            REQUIRE_THROWS_AS(m.update(named(1), 0, change).has_value(), std::runtime_error);
         } else if (const auto delta = m.update(named(1), 0, change)) {
             wanted.merge(after);
             REQUIRE(wanted <= m.find(0).value_or(set()));

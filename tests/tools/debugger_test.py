@@ -95,7 +95,7 @@ class Natvis(unittest.TestCase):
                                  for header in headers.reached_from(self.declaring(name)))
                 for member in members:
                     with self.subTest(f"{name}: {member}"):
-                        self.assertTrue(re.search(rf"[\w>] {member}(?:;| = |\{{)", code), "no header declares it")
+                        self.assertTrue(re.search(rf"[\w>*] {member}(?:;| = |\{{)", code), "no header declares it")
 
 
 if __name__ == "__main__":

@@ -24,7 +24,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/causality/causal_context.hpp>
+#include <coterie/causality/causal_context.hpp>  // IWYU pragma: export
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/small_vector.hpp>

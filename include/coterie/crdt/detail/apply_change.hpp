@@ -9,7 +9,7 @@
 #include <utility>
 
 #include <coterie/crdt/detail/change_function.hpp>
-#include <coterie/crdt/detail/journal.hpp>
+#include <coterie/crdt/detail/journal.hpp>  // IWYU pragma: export
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lattice.hpp>
 
