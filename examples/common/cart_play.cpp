@@ -95,9 +95,11 @@ class cart_replicas {
 public:
     cart_replicas(std::size_t replicas, std::size_t items)
         : carts_(items),
-          replicas_(replicas, replica{.seen = edit_counts(replicas)}),
+          replicas_(replicas),
           edits_(replicas),
-          removed_(items, edit_counts(replicas)) {}
+          removed_(items, edit_counts(replicas)) {
+        for (replica& r : replicas_) r.seen.resize(replicas);
+    }
 
     void edit(const cart_step& step, std::size_t item) {
         replica& r = replicas_[step.replica];
@@ -152,7 +154,7 @@ private:
     struct replica {
         whole_cart whole{};
         sibling_carts siblings{};
-        counted_cart counted{};
+        counted_cart counted;
         edit_counts seen;
     };
     struct past_edit {
