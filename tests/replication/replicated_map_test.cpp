@@ -267,3 +267,42 @@ TEST_CASE("replicas compare all keys at once when they are asked to", "[replicat
     CHECK(*s.at("c", "k").value() == "v");
     CHECK(s["c"].status().copies.to_compare == 0);
 }
+
+TEST_CASE("compare_now reaches a replica that does not answer at first", "[replicated_map]") {
+    auto options = small_store<text>::plain();
+    options.copies.compare_interval = 1000h;
+    options.copies.is_new_cluster = true;
+    options.requests.hint_after = 0s;
+    const std::vector<std::string> all{"a", "b", "c", "d", "e"};
+    small_store<text> s(all, 3, options);
+    const auto compare_everywhere = [&] {
+        for (const std::string& name : all)
+            s.call(name, [](auto& n, steady_time now, auto&) { n.compare_now(now); });
+    };
+    s.pass(1min);
+    s.isolate("c");
+    for (int i = 0; i < 100; ++i) s.write("a", std::to_string(i), "v", {.w = 2});
+    compare_everywhere();
+    SECTION("it is back much later") {
+        s.pass(1min);
+        // Nobody waits for a replica that is down.
+        for (const std::string& name : all) CHECK(s[name].status().copies.to_compare == 0);
+        const auto compared = s["a"].status().copies.compared;
+        s.pass(10min);
+        CHECK(s["a"].status().copies.compared == compared);
+        s.heal();
+    }
+    SECTION("the call is repeated just after a comparison has timed out") {
+        s.pass(6s);
+        s.heal();
+        compare_everywhere();
+    }
+    s.pass(1min);
+    int missing = 0;
+    for (int i = 0; i < 100; ++i) {
+        const std::string key = std::to_string(i);
+        for (const std::string& name : s.replicas(key))
+            missing += s.at(name, key) == text() ? 1 : 0;
+    }
+    CHECK(missing == 0);
+}

@@ -121,7 +121,8 @@ struct replica_status {
     std::uint64_t compared = 0;   ///< comparisons of a range with another replica
     std::uint64_t copied = 0;     ///< keys that it has copied from others
     std::uint64_t keys = 0;       ///< keys that it has, if it compares them
-    /// Comparisons that `compare_now` or a restart has asked for and that have not begun.
+    /// Comparisons that `compare_now` or a restart has asked for and that have not begun. Those with a replica that
+    /// does not answer are not counted, and follow when it is back.
     std::uint64_t to_compare = 0;
     std::uint64_t no_space = 0;        ///< operations and syncs that found the disk full
     std::uint64_t too_large = 0;       ///< changes that were above a limit of the store or the host
@@ -306,7 +307,6 @@ private:
     [[nodiscard]] bool compares() const noexcept { return options_.compare_interval.count() > 0; }
     static item_set::item item_of(std::uint64_t token, std::uint64_t print) noexcept;
     void note_change(std::uint64_t token, std::uint64_t before, std::uint64_t after);
-    [[nodiscard]] std::size_t pairs() const;
     void ask_for_page(output& out);
     void on_comparison(const message& m, const range_comparison& c, const address& from,
                        steady_time now, output& out);
@@ -363,8 +363,8 @@ private:
     std::vector<delivery> deliveries_;
     std::vector<question> questions_;
     std::optional<steady_time> next_comparison_;
-    std::size_t hurried_ = 0;  // comparisons without a pause
-    bool is_indexed_ = false;  // items_ has all keys
+    steady_time next_turn_ = steady_time::min();  // of the comparisons by compare_interval
+    bool is_indexed_ = false;                     // items_ has all keys
     bool is_copying_paused_ = false;
     // Each mark that is a hash has this bit. The bit alone is the mark of a store that fits no ring.
     static constexpr std::uint64_t hashed_mark = std::uint64_t{1} << 62;

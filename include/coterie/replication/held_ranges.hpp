@@ -26,6 +26,18 @@
 
 namespace coterie::inline v0::replication {
 
+namespace detail {
+
+/// The state of a comparison that was requested out of turn. It is overdue if its peer has not answered.
+enum class compare_request : std::uint8_t {
+    none,
+    waiting,
+    in_flight,
+    overdue
+};
+
+}  // namespace detail
+
 /// Another replica that has the keys of a range.
 struct range_peer {
     std::string name;
@@ -34,7 +46,8 @@ struct range_peer {
     bool was_complete = false;              ///< it had all that it should have, then
     bool is_busy = false;                   ///< a comparison is under way
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
-    steady_time again{};  ///< not before this time
+    steady_time again{};                                              ///< not before this time
+    detail::compare_request request = detail::compare_request::none;  ///< see `request_all`
 
     friend bool operator==(const range_peer&, const range_peer&) = default;
 };
@@ -80,7 +93,8 @@ public:
         std::string peer{};
         bool is_urgent = false;  ///< the range is not complete
     };
-    /// What to compare next: ranges that are not complete come first. Then `only_urgent` allows no others.
+    /// What to compare next: ranges that are not complete come first, then those of `request_all`. `only_urgent` allows
+    /// no others.
     std::optional<comparison> take(steady_time now, bool only_urgent);
     /// A comparison has ended. All that the peer had at `began` is here now. If it was not complete itself, it is asked once more from
     /// `again` on, as long as that may help.
@@ -92,6 +106,28 @@ public:
         for (held_range& r : ranges_)
             for (range_peer& p : r.peers)
                 if (p.name == node) p.again = std::max(p.again, until);
+    }
+
+    /// Requests a comparison of each range with each peer. A request stays until its peer has answered.
+    void request_all() {
+        for (held_range& r : ranges_)
+            for (range_peer& p : r.peers) p.request = request::waiting;
+    }
+    /// Keeps the requests for a node that does not answer, also those in flight. Call it before `failed`.
+    void postpone(const std::string& node) {
+        for (held_range& r : ranges_)
+            for (range_peer& p : r.peers)
+                if (p.name == node && p.request != request::none) p.request = request::overdue;
+    }
+    /// Whether a requested comparison has not ended.
+    [[nodiscard]] bool has_requests() const noexcept { return count_of(request::none) < pairs(); }
+    /// How many requested comparisons have not begun, without those whose peer does not answer.
+    [[nodiscard]] std::size_t waiting() const noexcept { return count_of(request::waiting); }
+    /// How many comparisons there are: of each range with each other replica.
+    [[nodiscard]] std::size_t pairs() const noexcept {
+        std::size_t sum = 0;
+        for (const held_range& r : ranges_) sum += r.peers.size();
+        return sum;
     }
 
     /// Whether this node has all acknowledged writes of a token, or of a range.
@@ -122,6 +158,14 @@ public:
     }
 
 private:
+    using request = detail::compare_request;
+
+    [[nodiscard]] std::size_t count_of(request state) const noexcept {
+        std::size_t sum = 0;
+        for (const held_range& r : ranges_)
+            for (const range_peer& p : r.peers) sum += p.request == state ? 1 : 0;
+        return sum;
+    }
     [[nodiscard]] const held_range* at(std::uint64_t token) const noexcept {
         const auto next =
             std::upper_bound(ranges_.begin(), ranges_.end(), token,
@@ -222,9 +266,10 @@ inline void held_ranges::set_view(const ring_view& view) {
         r.is_shrinking = is_ours && will_lack_writes(view, first);
         const std::uint64_t last = r.last;
         if (is_ours || r.is_new) add(std::move(r));
-        if (last == end) return;
+        if (last == end) break;
         first = last + 1;
     }
+    if (old.has_requests()) request_all();
 }
 
 inline bool held_ranges::is_complete(std::uint64_t first, std::uint64_t last) const noexcept {
@@ -239,6 +284,7 @@ inline bool held_ranges::is_complete(std::uint64_t first, std::uint64_t last) co
 inline std::optional<held_ranges::comparison> held_ranges::take(steady_time now, bool only_urgent) {
     const auto begin = [&](held_range& r, range_peer& p) {
         p.is_busy = true;
+        if (p.request != request::none) p.request = request::in_flight;
         return comparison{r.first, r.last, p.name, !r.is_complete};
     };
     for (held_range& r : ranges_) {
@@ -248,6 +294,9 @@ inline std::optional<held_ranges::comparison> held_ranges::take(steady_time now,
             if (!p.is_busy && !(p.compared.has_value() && p.was_complete) && p.again <= now)
                 return begin(r, p);
     }
+    for (held_range& r : ranges_)
+        for (range_peer& p : r.peers)
+            if (p.request != request::none && !p.is_busy && p.again <= now) return begin(r, p);
     if (only_urgent) return std::nullopt;
     for (std::size_t tried = 0; tried <= ranges_.size(); ++tried) {
         if (next_ >= ranges_.size()) next_ = next_peer_ = 0;
@@ -275,6 +324,7 @@ inline void held_ranges::failed(const comparison& c, steady_time again) {
     range_peer* const p = find(c);
     if (p == nullptr) return;
     p->is_busy = false;
+    if (p->request == request::in_flight) p->request = request::none;
     p->again = again;
 }
 
@@ -283,6 +333,7 @@ inline void held_ranges::succeeded(const comparison& c, steady_time began, bool 
     range_peer* const p = find(c);
     if (p == nullptr) return;
     p->is_busy = false;
+    if (p->request == request::in_flight) p->request = request::none;
     p->compared = began;
     p->was_complete = was_complete;
     p->again = again;

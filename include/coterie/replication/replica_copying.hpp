@@ -51,7 +51,6 @@ void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     for (const comparison& c : comparisons_) items_.cancel(c.search);
     comparisons_.clear();
     adopt_view();
-    hurried_ = std::min(hurried_, pairs());
     if (is_indexed_ && compares()) next_comparison_ = steady_time::min();
     // Who has come for them gets these keys when their page is read.
     hints_.remove_if(
@@ -135,6 +134,7 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
     for (comparison& c : comparisons_) {
         if (c.request != 0 && now < c.due) continue;
         if (c.request != 0 && c.attempts >= 5) {
+            ranges_.postpone(c.what.peer);
             end(c, false, now, out);
         } else {
             c.request = 0;
@@ -143,11 +143,12 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
     }
     drop_ended();
     if (is_copying_paused_ || !next_comparison_.has_value() || now < *next_comparison_) return;
+    // Requests for a peer that is down must not speed up the periodic comparisons.
+    const bool is_turn = !ranges_.has_requests() || !ranges_.is_ready() || now >= next_turn_;
     while (comparisons_.size() < options_.max_comparisons) {
         // One at a time is enough where nothing is missing, as far as anybody knows.
-        const auto next = ranges_.take(now, !comparisons_.empty() && hurried_ == 0);
+        const auto next = ranges_.take(now, !comparisons_.empty() || !is_turn);
         if (!next.has_value()) break;
-        if (hurried_ > 0) --hurried_;
         const auto search = items_.reconcile(next->peer, next->first, next->last, now, found_);
         if (!search.has_value()) {
             ranges_.failed(*next, saturating_add(now, options_.compare_retry));
@@ -156,25 +157,22 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
         comparisons_.push_back({.what = *next, .search = *search, .began = now});
         pass_on(now, out);
     }
-    const bool is_urgent = !ranges_.is_ready() || hurried_ > 0;
-    auto pause = options_.compare_interval / static_cast<std::int64_t>(1 + pairs());
-    if (is_urgent) pause = std::min(pause, options_.compare_retry / 8);
-    next_comparison_ = saturating_add(now, std::max(pause, std::chrono::nanoseconds(1)));
+    const auto after = [now](std::chrono::nanoseconds pause) {
+        return saturating_add(now, std::max(pause, std::chrono::nanoseconds(1)));
+    };
+    if (is_turn)
+        next_turn_ =
+            after(options_.compare_interval / static_cast<std::int64_t>(1 + ranges_.pairs()));
+    next_comparison_ = next_turn_;
+    if (!ranges_.is_ready() || ranges_.has_requests())
+        next_comparison_ = std::min(next_turn_, after(options_.compare_retry / 8));
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::compare_now(steady_time now) {
     if (!compares() || !is_indexed_) return;
-    hurried_ = pairs();
+    ranges_.request_all();
     next_comparison_ = now;
-}
-
-/// How many comparisons there are: of each range with each other replica.
-template <class Key, replicated_value Value, class Mistakes>
-std::size_t basic_replica<Key, Value, Mistakes>::pairs() const {
-    std::size_t sum = 0;
-    for (const held_range& r : ranges_.all()) sum += r.peers.size();
-    return sum;
 }
 
 /// Sends what items_ asks for or answers, and notes what it has found. `is_complete` is said of the range that was asked for.
@@ -206,6 +204,7 @@ void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, 
                 go_on(*c, now, out);
                 break;
             case reconcile_news::failed:
+                ranges_.postpone(c->what.peer);
                 end(*c, false, now, out);
                 // Most of the time is for those that answer.
                 ranges_.avoid(c->what.peer, saturating_add(now, 2 * (now - c->began)));
@@ -377,7 +376,7 @@ void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, stead
     if (!is_good) return ranges_.failed(c.what, saturating_add(now, options_.compare_retry));
     ++counts_.compared;
     ranges_.succeeded(c.what, c.began, c.was_complete, saturating_add(now, options_.compare_retry));
-    if (ranges_.complete() < ranges_.size() || hurried_ > 0)
+    if (ranges_.complete() < ranges_.size() || ranges_.has_requests())
         next_comparison_ = now;  // with the next range
     tell_ready(out);
 }

@@ -80,7 +80,7 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
     s.ranges = ranges_.size();
     s.complete = ranges_.complete();
     s.keys = items_.status().items;
-    s.to_compare = hurried_;
+    s.to_compare = ranges_.waiting();
     s.other_cluster = items_.status().refused_other_cluster;
     return s;
 }
