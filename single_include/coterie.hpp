@@ -6072,8 +6072,6 @@ struct journal {
     Value delta;
 
     std::optional<Value> before;
-
-    Value delta_before;
 };
 
 template <class Derived>
@@ -6096,8 +6094,6 @@ private:
     friend Derived;
     template <class Value>
     friend class journaling;
-    template <class Value>
-    friend class undoing;
 
     journaled() = default;
     journaled(const journaled&  ) noexcept {}
@@ -6111,9 +6107,8 @@ private:
         if (journal_ != nullptr) record(other.delta_since(static_cast<const Derived&>(*this)));
     }
     void keep_whole() {
-        if (journal_ == nullptr || journal_->before.has_value()) return;
-        journal_->delta_before = journal_->delta;
-        journal_->before.emplace(static_cast<const Derived&>(*this));
+        if (journal_ != nullptr && !journal_->before.has_value())
+            journal_->before.emplace(static_cast<const Derived&>(*this));
     }
 
     journal<Derived>* journal_ = nullptr;
@@ -6134,39 +6129,9 @@ struct container_access {
     }
 
     template <class Value>
-    static auto take_back(Value& value, const Value& delta) -> decltype(value.take_back(delta)) {
-        value.take_back(delta);
+    static void compact(Value& value) {
+        if constexpr (has_journal<Value> && requires { value.compact(); }) value.compact();
     }
-};
-
-template <class Value>
-concept undoable = has_journal<Value> && requires(Value& x) { container_access::take_back(x, x); };
-
-template <class Value>
-class undoing {
-public:
-    explicit undoing(Value& value) : value_(&value) { value.journal_ = &journal_; }
-    undoing(const undoing&) = delete;
-    undoing& operator=(const undoing&) = delete;
-    ~undoing() {
-        if (value_ == nullptr) return;
-        value_->journal_ = nullptr;
-        const bool was_replaced = journal_.before.has_value();
-        if (was_replaced) *value_ = std::move(*journal_.before);
-        container_access::take_back(*value_, was_replaced ? journal_.delta_before : journal_.delta);
-    }
-
-    [[nodiscard]] Value result() const {
-        Value changed = container_access::share(*value_);
-        if (journal_.before.has_value()) changed.merge(*journal_.before);
-        return changed;
-    }
-
-    void keep() noexcept { std::exchange(value_, nullptr)->journal_ = nullptr; }
-
-private:
-    Value* value_;
-    journal<Value> journal_;
 };
 
 template <class Value>
@@ -7925,6 +7890,11 @@ public:
         return other;
     }
 
+    [[nodiscard]] bool is_shared() const noexcept { return has_value() && !node_->owners.is_one(); }
+    [[nodiscard]] bool shares_with(const copy_on_write& other) const noexcept {
+        return has_value() && node_ == other.node_;
+    }
+
     [[nodiscard]] const T& read() const noexcept { return node_->value; }
 
     [[nodiscard]] T& edit() {
@@ -8175,6 +8145,12 @@ public:
         same.first_ = chunk(first_);
         if (more_.has_value()) same.more_ = more_.share();
         return same;
+    }
+
+    [[nodiscard]] bool is_shared() const noexcept { return more_.is_shared(); }
+
+    [[nodiscard]] bool shares_with(const sorted_rows& other) const noexcept {
+        return more_.shares_with(other.more_);
     }
 
     void clear() noexcept {
@@ -9459,6 +9435,137 @@ struct coterie::codec<coterie::crdt::g_counter<Replica>> {
     }
 };
 
+// <coterie/crdt/detail/layered_set.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+template <class T>
+class layered_set {
+    using layer = sorted_rows<T>;
+
+public:
+    class const_iterator;
+
+    [[nodiscard]] std::size_t size() const noexcept { return base_.size() + recent_.size(); }
+    [[nodiscard]] bool contains(const T& x) const {
+        return base_.find(x) != nullptr || is_recent(x);
+    }
+
+    [[nodiscard]] const_iterator begin() const { return const_iterator(*this); }
+    [[nodiscard]] const_iterator end() const { return const_iterator(); }
+
+    void insert(T&& x) { layer_for(1).insert(std::move(x)); }
+
+    void join(layer&& more) {
+        if (!more.empty()) layer_for(more.size()).join(std::move(more));
+    }
+
+    [[nodiscard]] layer without(const layered_set& other) const {
+        layer rest, recent;
+        for_each_missing(base_, other, [&rest](const T& x) { rest.append(T(x)); });
+        if (recent_.empty()) return rest;
+        for_each_missing(recent_, other, [&recent](const T& x) { recent.append(T(x)); });
+        rest.join(std::move(recent));
+        return rest;
+    }
+    [[nodiscard]] bool is_subset_of(const layered_set& other) const {
+        if (size() > other.size()) return false;
+        bool has_all = true;
+        const auto refute = [&has_all](const T&) { has_all = false; };
+        for_each_missing(base_, other, refute);
+        for_each_missing(recent_, other, refute);
+        return has_all;
+    }
+
+    [[nodiscard]] layered_set share() const {
+        layered_set same;
+        same.base_ = base_.share();
+        same.recent_ = recent_.share();
+        return same;
+    }
+
+    void compact() {
+        if (!base_.is_shared()) fold();
+    }
+
+    friend bool operator==(const layered_set& a, const layered_set& b) {
+        if (a.recent_.empty() && b.recent_.empty()) return a.base_ == b.base_;
+        return a.size() == b.size() && a.is_subset_of(b);
+    }
+
+private:
+    [[nodiscard]] bool is_recent(const T& x) const {
+        return !recent_.empty() && recent_.find(x) != nullptr;
+    }
+
+    template <class F>
+    static void for_each_missing(const layer& own, const layered_set& other, F f) {
+        if (own.shares_with(other.base_)) return;
+        own.for_each_beside(other.base_, [&](const T& x, const T* theirs) {
+            if (theirs == nullptr && !other.is_recent(x)) f(x);
+        });
+    }
+
+    [[nodiscard]] layer& layer_for(std::size_t count) {
+        const std::size_t recent = recent_.size() + count;
+        if (base_.is_shared() && recent <= base_.size() / recent) return recent_;
+        fold();
+        return base_;
+    }
+    void fold() {
+        if (recent_.empty()) return;
+        base_.join(std::move(recent_));
+        recent_ = layer();
+    }
+
+    layer base_;
+    layer recent_;
+};
+
+template <class T>
+class layered_set<T>::const_iterator {
+    using place = layer::const_iterator;
+
+public:
+    using value_type = T;
+    using difference_type = std::ptrdiff_t;
+    using reference = const T&;
+    using pointer = const T*;
+    using iterator_category = place::iterator_category;
+
+    const_iterator() = default;
+    explicit const_iterator(const layered_set& set)
+        : least_(set.base_.begin()), other_(set.recent_.begin()) {
+        order();
+    }
+
+    const T& operator*() const { return *least_; }
+    const T* operator->() const { return least_.operator->(); }
+    const_iterator& operator++() {
+        ++least_;
+        order();
+        return *this;
+    }
+    const_iterator operator++(int) {
+        const_iterator before = *this;
+        ++*this;
+        return before;
+    }
+    friend bool operator==(const const_iterator& a, const const_iterator& b) {
+        return a.least_ == b.least_;
+    }
+
+private:
+    void order() {
+        if (other_ != place() && (least_ == place() || *other_ < *least_))
+            std::swap(least_, other_);
+    }
+
+    place least_;
+    place other_;
+};
+
+}
+
 // <coterie/crdt/g_set.hpp>
 namespace coterie::inline v0::crdt {
 
@@ -9468,7 +9575,7 @@ class g_set : public detail::journaled<g_set<T>> {
 
 public:
     using value_type = T;
-    using const_iterator = detail::sorted_rows<T>::const_iterator;
+    using const_iterator = detail::layered_set<T>::const_iterator;
     using iterator = const_iterator;
 
     static constexpr wire_type type_on_wire = wire_type::g_set;
@@ -9476,16 +9583,16 @@ public:
     g_set add(T x) {
         g_set delta;
         if (contains(x)) return delta;
-        delta.elements_.append(T(x));
+        delta.elements_.insert(T(x));
         this->record(delta);
         elements_.insert(std::move(x));
         return delta;
     }
 
-    [[nodiscard]] bool contains(const T& x) const { return elements_.find(x) != nullptr; }
+    [[nodiscard]] bool contains(const T& x) const { return elements_.contains(x); }
 
     [[nodiscard]] std::size_t size() const noexcept { return elements_.size(); }
-    [[nodiscard]] bool empty() const noexcept { return elements_.empty(); }
+    [[nodiscard]] bool empty() const noexcept { return size() == 0; }
 
     [[nodiscard]] const_iterator begin() const { return elements_.begin(); }
 
@@ -9494,23 +9601,18 @@ public:
     void merge(const g_set& other) {
         if (&other == this) return;
         this->record_merge(other);
-        auto news = other.without(*this);
-        elements_.join(std::move(news));
+
+        elements_.join(other.elements_.without(elements_));
     }
 
     [[nodiscard]] g_set delta_since(const g_set& other) const {
         g_set delta;
-        delta.elements_ = without(other);
+        delta.elements_.join(elements_.without(other.elements_));
         return delta;
     }
 
     friend bool operator<=(const g_set& a, const g_set& b) {
-        bool has_all = a.size() <= b.size();
-        if (!has_all) return false;
-        a.elements_.for_each_beside(b.elements_, [&has_all](const T&, const T* theirs) {
-            has_all = has_all && theirs != nullptr;
-        });
-        return has_all;
+        return a.elements_.is_subset_of(b.elements_);
     }
     friend bool operator==(const g_set&, const g_set&) = default;
 
@@ -9523,19 +9625,9 @@ private:
         same.elements_ = elements_.share();
         return same;
     }
-    void take_back(const g_set& delta) {
-        for (const T& x : delta) elements_.erase(x);
-    }
+    void compact() { elements_.compact(); }
 
-    [[nodiscard]] auto without(const g_set& other) const {
-        detail::sorted_rows<T> rest;
-        elements_.for_each_beside(other.elements_, [&rest](const T& x, const T* theirs) {
-            if (theirs == nullptr) rest.append(T(x));
-        });
-        return rest;
-    }
-
-    detail::sorted_rows<T> elements_;
+    detail::layered_set<T> elements_;
 };
 
 template <std::totally_ordered T>
@@ -9600,6 +9692,10 @@ private:
         same.removed_ = detail::container_access::share(removed_);
         return same;
     }
+    void compact() {
+        detail::container_access::compact(added_);
+        detail::container_access::compact(removed_);
+    }
 
     g_set<T> added_;
     g_set<T> removed_;
@@ -9615,16 +9711,17 @@ struct coterie::codec<coterie::crdt::g_set<T>> {
     }
 
     static std::expected<crdt::g_set<T>, decode_error> decode(reader& r) {
-        crdt::g_set<T> x;
         auto elements = r.value<std::vector<T>>();
         (void)r.count_memory(elements.size(), 3 * sizeof(T));
         if (!r.ok()) return std::unexpected(r.error());
+        crdt::detail::sorted_rows<T> rows;
         for (T& element : elements) {
-            if (!x.elements_.empty() && !(x.elements_.back() < element)) {
+            if (!rows.empty() && !(rows.back() < element))
                 return r.fail(decode_errc::invalid_value);
-            }
-            x.elements_.append(std::move(element));
+            rows.append(std::move(element));
         }
+        crdt::g_set<T> x;
+        x.elements_.join(std::move(rows));
         return r.result(std::move(x));
     }
 };
@@ -11029,11 +11126,6 @@ private:
     std::optional<crdt_errc> update_copy(const Replica& r, const Key& key, F& f, or_map& delta);
 
     template <class F>
-    std::optional<crdt_errc> update_in_place(rows_type::place at,
-                                             const causality::dot<Replica>& event, F& f,
-                                             or_map& delta);
-
-    template <class F>
     std::optional<crdt_errc> call(F& f, Value& value) {
         const busy guard(*this);
         const auto error = detail::call_change(f, value, [&value](const Value& returned) {
@@ -11165,13 +11257,12 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
     const auto event = this->next_event(r);
     if (!event.has_value()) return event.error();
     const auto found = this->state_.store().find_entry(key);
+    if constexpr (detail::has_journal<Value>) {
+        if (found != nullptr && rows_type::read(*found).entries().size() == 1)
+            detail::container_access::compact(rows_type::edit(*found).only_value());
+    }
     const value_store none;
     const value_store& rows = found == nullptr ? none : rows_type::read(*found);
-    if constexpr (detail::undoable<Value>) {
-
-        if (this->log() == nullptr && rows.entries().size() == 1)
-            return update_in_place(found, *event, f, delta);
-    }
     Value value = value_of(rows);
     if (const auto error = call(f, value)) return error;
     if constexpr (detail::shareable<Value>) {
@@ -11189,20 +11280,6 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
         describe(key, rows, *event, value, delta);
         replace(key, found, rows, *event, std::move(value), delta);
     }
-    return std::nullopt;
-}
-
-template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
-template <class F>
-std::optional<crdt_errc> or_map<Key, Value, Replica>::update_in_place(
-    rows_type::place at, const causality::dot<Replica>& event, F& f, or_map& delta) {
-    value_store& rows = rows_type::edit(*at);
-    detail::undoing<Value> work(rows.only_value());
-    if (const auto error = call(f, rows.only_value())) return error;
-    Value value = work.result();
-    describe(at->first, rows, event, value, delta);
-    work.keep();
-    replace(at->first, at, rows, event, std::move(value), delta);
     return std::nullopt;
 }
 
@@ -48821,6 +48898,17 @@ private:
 // <coterie/replication/held_ranges.hpp>
 namespace coterie::inline v0::replication {
 
+namespace detail {
+
+enum class compare_request : std::uint8_t {
+    none,
+    waiting,
+    in_flight,
+    overdue
+};
+
+}
+
 struct range_peer {
     std::string name;
 
@@ -48829,6 +48917,7 @@ struct range_peer {
     bool is_busy = false;
 
     steady_time again{};
+    detail::compare_request request = detail::compare_request::none;
 
     friend bool operator==(const range_peer&, const range_peer&) = default;
 };
@@ -48879,6 +48968,27 @@ public:
                 if (p.name == node) p.again = std::max(p.again, until);
     }
 
+    void request_all() {
+        for (held_range& r : ranges_)
+            for (range_peer& p : r.peers) p.request = request::waiting;
+    }
+
+    void postpone(const std::string& node) {
+        for (held_range& r : ranges_)
+            for (range_peer& p : r.peers)
+                if (p.name == node && p.request != request::none) p.request = request::overdue;
+    }
+
+    [[nodiscard]] bool has_requests() const noexcept { return count_of(request::none) < pairs(); }
+
+    [[nodiscard]] std::size_t waiting() const noexcept { return count_of(request::waiting); }
+
+    [[nodiscard]] std::size_t pairs() const noexcept {
+        std::size_t sum = 0;
+        for (const held_range& r : ranges_) sum += r.peers.size();
+        return sum;
+    }
+
     [[nodiscard]] bool is_complete(std::uint64_t token) const noexcept {
         return is_complete(token, token);
     }
@@ -48906,6 +49016,14 @@ public:
     }
 
 private:
+    using request = detail::compare_request;
+
+    [[nodiscard]] std::size_t count_of(request state) const noexcept {
+        std::size_t sum = 0;
+        for (const held_range& r : ranges_)
+            for (const range_peer& p : r.peers) sum += p.request == state ? 1 : 0;
+        return sum;
+    }
     [[nodiscard]] const held_range* at(std::uint64_t token) const noexcept {
         const auto next =
             std::upper_bound(ranges_.begin(), ranges_.end(), token,
@@ -49002,9 +49120,10 @@ inline void held_ranges::set_view(const ring_view& view) {
         r.is_shrinking = is_ours && will_lack_writes(view, first);
         const std::uint64_t last = r.last;
         if (is_ours || r.is_new) add(std::move(r));
-        if (last == end) return;
+        if (last == end) break;
         first = last + 1;
     }
+    if (old.has_requests()) request_all();
 }
 
 inline bool held_ranges::is_complete(std::uint64_t first, std::uint64_t last) const noexcept {
@@ -49019,6 +49138,7 @@ inline bool held_ranges::is_complete(std::uint64_t first, std::uint64_t last) co
 inline std::optional<held_ranges::comparison> held_ranges::take(steady_time now, bool only_urgent) {
     const auto begin = [&](held_range& r, range_peer& p) {
         p.is_busy = true;
+        if (p.request != request::none) p.request = request::in_flight;
         return comparison{r.first, r.last, p.name, !r.is_complete};
     };
     for (held_range& r : ranges_) {
@@ -49028,6 +49148,9 @@ inline std::optional<held_ranges::comparison> held_ranges::take(steady_time now,
             if (!p.is_busy && !(p.compared.has_value() && p.was_complete) && p.again <= now)
                 return begin(r, p);
     }
+    for (held_range& r : ranges_)
+        for (range_peer& p : r.peers)
+            if (p.request != request::none && !p.is_busy && p.again <= now) return begin(r, p);
     if (only_urgent) return std::nullopt;
     for (std::size_t tried = 0; tried <= ranges_.size(); ++tried) {
         if (next_ >= ranges_.size()) next_ = next_peer_ = 0;
@@ -49055,6 +49178,7 @@ inline void held_ranges::failed(const comparison& c, steady_time again) {
     range_peer* const p = find(c);
     if (p == nullptr) return;
     p->is_busy = false;
+    if (p->request == request::in_flight) p->request = request::none;
     p->again = again;
 }
 
@@ -49063,6 +49187,7 @@ inline void held_ranges::succeeded(const comparison& c, steady_time began, bool 
     range_peer* const p = find(c);
     if (p == nullptr) return;
     p->is_busy = false;
+    if (p->request == request::in_flight) p->request = request::none;
     p->compared = began;
     p->was_complete = was_complete;
     p->again = again;
@@ -50801,7 +50926,6 @@ private:
     [[nodiscard]] bool compares() const noexcept { return options_.compare_interval.count() > 0; }
     static item_set::item item_of(std::uint64_t token, std::uint64_t print) noexcept;
     void note_change(std::uint64_t token, std::uint64_t before, std::uint64_t after);
-    [[nodiscard]] std::size_t pairs() const;
     void ask_for_page(output& out);
     void on_comparison(const message& m, const range_comparison& c, const address& from,
                        steady_time now, output& out);
@@ -50858,7 +50982,7 @@ private:
     std::vector<delivery> deliveries_;
     std::vector<question> questions_;
     std::optional<steady_time> next_comparison_;
-    std::size_t hurried_ = 0;
+    steady_time next_turn_ = steady_time::min();
     bool is_indexed_ = false;
     bool is_copying_paused_ = false;
 
@@ -53101,7 +53225,6 @@ void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     for (const comparison& c : comparisons_) items_.cancel(c.search);
     comparisons_.clear();
     adopt_view();
-    hurried_ = std::min(hurried_, pairs());
     if (is_indexed_ && compares()) next_comparison_ = steady_time::min();
 
     hints_.remove_if(
@@ -53176,6 +53299,7 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
     for (comparison& c : comparisons_) {
         if (c.request != 0 && now < c.due) continue;
         if (c.request != 0 && c.attempts >= 5) {
+            ranges_.postpone(c.what.peer);
             end(c, false, now, out);
         } else {
             c.request = 0;
@@ -53184,11 +53308,12 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
     }
     drop_ended();
     if (is_copying_paused_ || !next_comparison_.has_value() || now < *next_comparison_) return;
+
+    const bool is_turn = !ranges_.has_requests() || !ranges_.is_ready() || now >= next_turn_;
     while (comparisons_.size() < options_.max_comparisons) {
 
-        const auto next = ranges_.take(now, !comparisons_.empty() && hurried_ == 0);
+        const auto next = ranges_.take(now, !comparisons_.empty() || !is_turn);
         if (!next.has_value()) break;
-        if (hurried_ > 0) --hurried_;
         const auto search = items_.reconcile(next->peer, next->first, next->last, now, found_);
         if (!search.has_value()) {
             ranges_.failed(*next, saturating_add(now, options_.compare_retry));
@@ -53197,24 +53322,22 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
         comparisons_.push_back({.what = *next, .search = *search, .began = now});
         pass_on(now, out);
     }
-    const bool is_urgent = !ranges_.is_ready() || hurried_ > 0;
-    auto pause = options_.compare_interval / static_cast<std::int64_t>(1 + pairs());
-    if (is_urgent) pause = std::min(pause, options_.compare_retry / 8);
-    next_comparison_ = saturating_add(now, std::max(pause, std::chrono::nanoseconds(1)));
+    const auto after = [now](std::chrono::nanoseconds pause) {
+        return saturating_add(now, std::max(pause, std::chrono::nanoseconds(1)));
+    };
+    if (is_turn)
+        next_turn_ =
+            after(options_.compare_interval / static_cast<std::int64_t>(1 + ranges_.pairs()));
+    next_comparison_ = next_turn_;
+    if (!ranges_.is_ready() || ranges_.has_requests())
+        next_comparison_ = std::min(next_turn_, after(options_.compare_retry / 8));
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::compare_now(steady_time now) {
     if (!compares() || !is_indexed_) return;
-    hurried_ = pairs();
+    ranges_.request_all();
     next_comparison_ = now;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-std::size_t basic_replica<Key, Value, Mistakes>::pairs() const {
-    std::size_t sum = 0;
-    for (const held_range& r : ranges_.all()) sum += r.peers.size();
-    return sum;
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -53245,6 +53368,7 @@ void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, 
                 go_on(*c, now, out);
                 break;
             case reconcile_news::failed:
+                ranges_.postpone(c->what.peer);
                 end(*c, false, now, out);
 
                 ranges_.avoid(c->what.peer, saturating_add(now, 2 * (now - c->began)));
@@ -53409,7 +53533,7 @@ void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, stead
     if (!is_good) return ranges_.failed(c.what, saturating_add(now, options_.compare_retry));
     ++counts_.compared;
     ranges_.succeeded(c.what, c.began, c.was_complete, saturating_add(now, options_.compare_retry));
-    if (ranges_.complete() < ranges_.size() || hurried_ > 0)
+    if (ranges_.complete() < ranges_.size() || ranges_.has_requests())
         next_comparison_ = now;
     tell_ready(out);
 }
@@ -53476,7 +53600,7 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
     s.ranges = ranges_.size();
     s.complete = ranges_.complete();
     s.keys = items_.status().items;
-    s.to_compare = hurried_;
+    s.to_compare = ranges_.waiting();
     s.other_cluster = items_.status().refused_other_cluster;
     return s;
 }

@@ -133,3 +133,66 @@ TEST_CASE("a g_set in a map is changed whole or not at all, whatever the functio
     }
     CHECK(wanted.size() > 256);
 }
+
+TEST_CASE("a map shows the old g_set until its update has succeeded") {
+    using set = crdt::g_set<number>;
+    for (const number size : {number{1}, number{1'000}}) {
+        INFO(size);
+        crdt::or_map<int, set> m;
+        set all;
+        for (number i = 0; i < size; ++i) (void)all.add(i);
+        REQUIRE(m.update(named(1), 0, [&](set& x) { x.merge(all); }).has_value());
+        const auto before = m;
+        crdt::or_map<int, set> copy;
+        CHECK_FALSE(m.update(named(1), 0, [&](set& x) {
+                         (void)x.add(size);
+                         CHECK_FALSE(m.find(0)->contains(size));
+                         copy = m;
+                         return crdt::crdt_errc::not_enough_quota;
+                     }).has_value());
+        CHECK(copy == before);
+        CHECK(m == before);
+
+        REQUIRE(m.update(named(1), 0, [&](set& x) {
+                     (void)x.add(size);
+                     x = set();
+                 }).has_value());
+        CHECK(m.find(0) == before.find(0));
+    }
+}
+
+TEST_CASE("a g_set that shares its elements is like one that does not") {
+    using set = crdt::g_set<number>;
+    std::mt19937_64 random(test::seed());
+    crdt::or_map<int, set> m;
+    set plain;
+    // Each version keeps the elements shared, and must stay as it was.
+    std::vector<std::pair<set, set>> versions;
+    for (int step = 0; step < 200; ++step) {
+        set more;
+        for (number n = step % 50 == 0 ? 300 : random() % 3; n > 0; --n)
+            (void)more.add(random() % 4000);
+        const number one = random() % 4000;
+        const auto change = [&](set& x) {
+            x.merge(more);
+            (void)x.add(one);
+        };
+        const set earlier = plain;
+        change(plain);
+        REQUIRE(m.update(named(1), 0, change).has_value());
+        set found = m.find(0).value();
+        REQUIRE(found == plain);
+        REQUIRE(found.size() == plain.size());
+        REQUIRE(encode(found) == encode(plain));
+        REQUIRE(found.contains(one));
+        REQUIRE(encode(found.delta_since(earlier)) == encode(plain.delta_since(earlier)));
+        if (!versions.empty()) {
+            const auto& [shared, own] = versions.back();
+            REQUIRE(shared <= found);
+            REQUIRE((found <= shared) == (plain == own));
+            REQUIRE(found.delta_since(shared) == plain.delta_since(own));
+        }
+        if (step % 100 < 70) versions.emplace_back(std::move(found), plain);
+    }
+    for (const auto& [shared, own] : versions) REQUIRE(encode(shared) == encode(own));
+}

@@ -89,6 +89,12 @@ def rows(table):
             yield from array(chunk)
 
 
+def g_set(value):
+    """The elements of a g_set. The recent ones of a set that shares its elements come last."""
+    yield from rows(value["elements_"]["base_"])
+    yield from rows(value["elements_"]["recent_"])
+
+
 def counters(table):
     """The replicas of a counter_table, each with its counter."""
     return zip(array(table["replicas_"]), array(table["counters_"]))
@@ -258,9 +264,9 @@ def extreme_register(value):
 
 
 def two_phase_set(value):
-    removed = {text(element) for element in rows(value["removed_"]["elements_"])}
+    removed = {text(element) for element in g_set(value["removed_"])}
     return Set("two_phase_set", (
-        element for element in rows(value["added_"]["elements_"]) if text(element) not in removed))
+        element for element in g_set(value["added_"]) if text(element) not in removed))
 
 
 def lww_map(value):
@@ -328,7 +334,7 @@ PRINTERS = {
     "causality::vector_clock": lambda v: Map("vector_clock", counters(v["events_"]["seen_"])),
     "causality::causal_context": causal_context,
 
-    "crdt::g_set": lambda v: Set("g_set", rows(v["elements_"])),
+    "crdt::g_set": lambda v: Set("g_set", g_set(v)),
     "crdt::two_phase_set": two_phase_set,
     "crdt::or_set": lambda v: Set("or_set", dot_table(store(v))),
     "crdt::rw_set": lambda v: Set("rw_set", rw_elements(store(v))),

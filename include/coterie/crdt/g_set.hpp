@@ -21,6 +21,7 @@
 
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/journal.hpp>
+#include <coterie/crdt/detail/layered_set.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/sorted_rows.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -37,7 +38,7 @@ class g_set : public detail::journaled<g_set<T>> {
 
 public:
     using value_type = T;
-    using const_iterator = detail::sorted_rows<T>::const_iterator;
+    using const_iterator = detail::layered_set<T>::const_iterator;
     using iterator = const_iterator;
 
     /// The number of the type in an envelope.
@@ -47,18 +48,18 @@ public:
     g_set add(T x) {
         g_set delta;
         if (contains(x)) return delta;
-        delta.elements_.append(T(x));
+        delta.elements_.insert(T(x));
         this->record(delta);
         elements_.insert(std::move(x));
         return delta;
     }
 
     /// Returns whether an element was added.
-    [[nodiscard]] bool contains(const T& x) const { return elements_.find(x) != nullptr; }
+    [[nodiscard]] bool contains(const T& x) const { return elements_.contains(x); }
 
     /// Returns the number of elements.
     [[nodiscard]] std::size_t size() const noexcept { return elements_.size(); }
-    [[nodiscard]] bool empty() const noexcept { return elements_.empty(); }
+    [[nodiscard]] bool empty() const noexcept { return size() == 0; }
 
     /// Returns an iterator to the first element. Elements are sorted.
     [[nodiscard]] const_iterator begin() const { return elements_.begin(); }
@@ -69,25 +70,20 @@ public:
     void merge(const g_set& other) {
         if (&other == this) return;
         this->record_merge(other);
-        auto news = other.without(*this);  // the copies that may throw are before all changes
-        elements_.join(std::move(news));
+        // The copies that may throw are before all changes.
+        elements_.join(other.elements_.without(elements_));
     }
 
     /// Returns the smallest state that brings `other` up to date with this one: the elements that it lacks.
     [[nodiscard]] g_set delta_since(const g_set& other) const {
         g_set delta;
-        delta.elements_ = without(other);
+        delta.elements_.join(elements_.without(other.elements_));
         return delta;
     }
 
     /// Returns whether `b` has all elements of `a`.
     friend bool operator<=(const g_set& a, const g_set& b) {
-        bool has_all = a.size() <= b.size();
-        if (!has_all) return false;
-        a.elements_.for_each_beside(b.elements_, [&has_all](const T&, const T* theirs) {
-            has_all = has_all && theirs != nullptr;
-        });
-        return has_all;
+        return a.elements_.is_subset_of(b.elements_);
     }
     friend bool operator==(const g_set&, const g_set&) = default;
 
@@ -100,20 +96,9 @@ private:
         same.elements_ = elements_.share();
         return same;
     }
-    void take_back(const g_set& delta) {
-        for (const T& x : delta) elements_.erase(x);
-    }
+    void compact() { elements_.compact(); }
 
-    /// The elements that another set has not.
-    [[nodiscard]] auto without(const g_set& other) const {
-        detail::sorted_rows<T> rest;
-        elements_.for_each_beside(other.elements_, [&rest](const T& x, const T* theirs) {
-            if (theirs == nullptr) rest.append(T(x));
-        });
-        return rest;
-    }
-
-    detail::sorted_rows<T> elements_;
+    detail::layered_set<T> elements_;
 };
 
 /// A set where a removed element never comes back.
@@ -189,6 +174,10 @@ private:
         same.removed_ = detail::container_access::share(removed_);
         return same;
     }
+    void compact() {
+        detail::container_access::compact(added_);
+        detail::container_access::compact(removed_);
+    }
 
     g_set<T> added_;
     g_set<T> removed_;
@@ -205,16 +194,17 @@ struct coterie::codec<coterie::crdt::g_set<T>> {
     }
     /// Errors: invalid_value if elements are not in order.
     static std::expected<crdt::g_set<T>, decode_error> decode(reader& r) {
-        crdt::g_set<T> x;
         auto elements = r.value<std::vector<T>>();
         (void)r.count_memory(elements.size(), 3 * sizeof(T));  // while a chunk grows
         if (!r.ok()) return std::unexpected(r.error());
+        crdt::detail::sorted_rows<T> rows;
         for (T& element : elements) {
-            if (!x.elements_.empty() && !(x.elements_.back() < element)) {
+            if (!rows.empty() && !(rows.back() < element))
                 return r.fail(decode_errc::invalid_value);
-            }
-            x.elements_.append(std::move(element));
+            rows.append(std::move(element));
         }
+        crdt::g_set<T> x;
+        x.elements_.join(std::move(rows));
         return r.result(std::move(x));
     }
 };

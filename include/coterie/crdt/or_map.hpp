@@ -214,11 +214,6 @@ private:
     template <class F>
     std::optional<crdt_errc> update_copy(const Replica& r, const Key& key, F& f, or_map& delta);
 
-    template <class F>
-    std::optional<crdt_errc> update_in_place(rows_type::place at,
-                                             const causality::dot<Replica>& event, F& f,
-                                             or_map& delta);
-
     /// Calls f while the map refuses changes, and merges what it returns. Returns: an error.
     template <class F>
     std::optional<crdt_errc> call(F& f, Value& value) {
@@ -363,13 +358,12 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
     const auto event = this->next_event(r);
     if (!event.has_value()) return event.error();
     const auto found = this->state_.store().find_entry(key);
+    if constexpr (detail::has_journal<Value>) {
+        if (found != nullptr && rows_type::read(*found).entries().size() == 1)
+            detail::container_access::compact(rows_type::edit(*found).only_value());
+    }
     const value_store none;
     const value_store& rows = found == nullptr ? none : rows_type::read(*found);
-    if constexpr (detail::undoable<Value>) {
-        // A log would need the old value whole.
-        if (this->log() == nullptr && rows.entries().size() == 1)
-            return update_in_place(found, *event, f, delta);
-    }
     Value value = value_of(rows);
     if (const auto error = call(f, value)) return error;
     if constexpr (detail::shareable<Value>) {
@@ -387,21 +381,6 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
         describe(key, rows, *event, value, delta);
         replace(key, found, rows, *event, std::move(value), delta);
     }
-    return std::nullopt;
-}
-
-// The delta has the whole value, as in update_copy, but shares it with the map.
-template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
-template <class F>
-std::optional<crdt_errc> or_map<Key, Value, Replica>::update_in_place(
-    rows_type::place at, const causality::dot<Replica>& event, F& f, or_map& delta) {
-    value_store& rows = rows_type::edit(*at);
-    detail::undoing<Value> work(rows.only_value());
-    if (const auto error = call(f, rows.only_value())) return error;
-    Value value = work.result();
-    describe(at->first, rows, event, value, delta);
-    work.keep();
-    replace(at->first, at, rows, event, std::move(value), delta);
     return std::nullopt;
 }
 

@@ -240,6 +240,12 @@ public:
         if (more_.has_value()) same.more_ = more_.share();
         return same;
     }
+    /// Returns whether a change would copy the rows.
+    [[nodiscard]] bool is_shared() const noexcept { return more_.is_shared(); }
+    /// Returns whether both share their chunks. Then they are equal.
+    [[nodiscard]] bool shares_with(const sorted_rows& other) const noexcept {
+        return more_.shares_with(other.more_);
+    }
 
     void clear() noexcept {
         first_.clear();

@@ -73,6 +73,11 @@ public:
         return other;
     }
 
+    [[nodiscard]] bool is_shared() const noexcept { return has_value() && !node_->owners.is_one(); }
+    [[nodiscard]] bool shares_with(const copy_on_write& other) const noexcept {
+        return has_value() && node_ == other.node_;
+    }
+
     /// Requires: has_value().
     [[nodiscard]] const T& read() const noexcept { return node_->value; }
 

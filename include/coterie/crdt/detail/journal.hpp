@@ -18,8 +18,6 @@ struct journal {
     Value delta;
     /// The value before it was first assigned to or moved from, since these calls have no delta.
     std::optional<Value> before;
-    /// What `delta` was at that time.
-    Value delta_before;
 };
 
 /// The base of a value that can have a journal. Copies do not have it.
@@ -45,8 +43,6 @@ private:
     friend Derived;
     template <class Value>
     friend class journaling;
-    template <class Value>
-    friend class undoing;
 
     journaled() = default;
     journaled(const journaled& /*other*/) noexcept {}
@@ -60,9 +56,8 @@ private:
         if (journal_ != nullptr) record(other.delta_since(static_cast<const Derived&>(*this)));
     }
     void keep_whole() {
-        if (journal_ == nullptr || journal_->before.has_value()) return;
-        journal_->delta_before = journal_->delta;
-        journal_->before.emplace(static_cast<const Derived&>(*this));
+        if (journal_ != nullptr && !journal_->before.has_value())
+            journal_->before.emplace(static_cast<const Derived&>(*this));
     }
 
     journal<Derived>* journal_ = nullptr;
@@ -84,43 +79,11 @@ struct container_access {
         }
     }
 
+    /// Makes later shares of a value cheaper, if it has a way to. The value stays equal.
     template <class Value>
-    static auto take_back(Value& value, const Value& delta) -> decltype(value.take_back(delta)) {
-        value.take_back(delta);
+    static void compact(Value& value) {
+        if constexpr (has_journal<Value> && requires { value.compact(); }) value.compact();
     }
-};
-
-/// A container whose changes can be undone from their delta, since they overwrite nothing.
-template <class Value>
-concept undoable = has_journal<Value> && requires(Value& x) { container_access::take_back(x, x); };
-
-/// Undoes what is done to a value until this ends, unless `keep` is called.
-template <class Value>
-class undoing {
-public:
-    explicit undoing(Value& value) : value_(&value) { value.journal_ = &journal_; }
-    undoing(const undoing&) = delete;
-    undoing& operator=(const undoing&) = delete;
-    ~undoing() {
-        if (value_ == nullptr) return;
-        value_->journal_ = nullptr;
-        const bool was_replaced = journal_.before.has_value();
-        if (was_replaced) *value_ = std::move(*journal_.before);
-        container_access::take_back(*value_, was_replaced ? journal_.delta_before : journal_.delta);
-    }
-
-    /// Returns the changed value. An assignment counts as a merge, since a replica only grows.
-    [[nodiscard]] Value result() const {
-        Value changed = container_access::share(*value_);
-        if (journal_.before.has_value()) changed.merge(*journal_.before);
-        return changed;
-    }
-
-    void keep() noexcept { std::exchange(value_, nullptr)->journal_ = nullptr; }
-
-private:
-    Value* value_;
-    journal<Value> journal_;
 };
 
 /// Gives a value a journal, until this ends.

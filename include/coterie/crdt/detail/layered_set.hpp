@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The sorted elements of a g_set, in two layers. While the base is shared with another set, a few new elements go into
+// a layer of their own. So an or_map updates a copy of a large value, and leaves the original intact, without copying
+// its elements. For the library's own headers.
+
+#include <cstddef>
+#include <utility>
+
+#include <coterie/crdt/sorted_rows.hpp>
+
+namespace coterie::inline v0::crdt::detail {
+
+/// A sorted set that only grows. A regular type. A change invalidates iterators and pointers.
+template <class T>
+class layered_set {
+    using layer = sorted_rows<T>;
+
+public:
+    class const_iterator;
+
+    [[nodiscard]] std::size_t size() const noexcept { return base_.size() + recent_.size(); }
+    [[nodiscard]] bool contains(const T& x) const {
+        return base_.find(x) != nullptr || is_recent(x);
+    }
+
+    [[nodiscard]] const_iterator begin() const { return const_iterator(*this); }
+    [[nodiscard]] const_iterator end() const { return const_iterator(); }
+
+    /// Adds an element. Requires: it is not there.
+    void insert(T&& x) { layer_for(1).insert(std::move(x)); }
+    /// Adds elements. Requires: none of them is there.
+    void join(layer&& more) {
+        if (!more.empty()) layer_for(more.size()).join(std::move(more));
+    }
+
+    /// Returns the elements that `other` lacks.
+    [[nodiscard]] layer without(const layered_set& other) const {
+        layer rest, recent;
+        for_each_missing(base_, other, [&rest](const T& x) { rest.append(T(x)); });
+        if (recent_.empty()) return rest;
+        for_each_missing(recent_, other, [&recent](const T& x) { recent.append(T(x)); });
+        rest.join(std::move(recent));
+        return rest;
+    }
+    [[nodiscard]] bool is_subset_of(const layered_set& other) const {
+        if (size() > other.size()) return false;
+        bool has_all = true;
+        const auto refute = [&has_all](const T&) { has_all = false; };
+        for_each_missing(base_, other, refute);
+        for_each_missing(recent_, other, refute);
+        return has_all;
+    }
+
+    /// Returns an equal set that shares most elements with this one.
+    [[nodiscard]] layered_set share() const {
+        layered_set same;
+        same.base_ = base_.share();
+        same.recent_ = recent_.share();
+        return same;
+    }
+    /// Moves the recent elements into the base, unless that would copy the base.
+    void compact() {
+        if (!base_.is_shared()) fold();
+    }
+
+    friend bool operator==(const layered_set& a, const layered_set& b) {
+        if (a.recent_.empty() && b.recent_.empty()) return a.base_ == b.base_;
+        return a.size() == b.size() && a.is_subset_of(b);
+    }
+
+private:
+    [[nodiscard]] bool is_recent(const T& x) const {
+        return !recent_.empty() && recent_.find(x) != nullptr;
+    }
+
+    template <class F>
+    static void for_each_missing(const layer& own, const layered_set& other, F f) {
+        if (own.shares_with(other.base_)) return;
+        own.for_each_beside(other.base_, [&](const T& x, const T* theirs) {
+            if (theirs == nullptr && !other.is_recent(x)) f(x);
+        });
+    }
+
+    /// Returns the layer for so many new elements. Each update copies the recent layer, and each fold copies a shared
+    /// base, so the sum is least if the recent layer holds up to the square root of the base.
+    [[nodiscard]] layer& layer_for(std::size_t count) {
+        const std::size_t recent = recent_.size() + count;
+        if (base_.is_shared() && recent <= base_.size() / recent) return recent_;
+        fold();
+        return base_;
+    }
+    void fold() {
+        if (recent_.empty()) return;
+        base_.join(std::move(recent_));
+        recent_ = layer();
+    }
+
+    layer base_;
+    layer recent_;  // It has no element of the base.
+};
+
+template <class T>
+class layered_set<T>::const_iterator {
+    using place = layer::const_iterator;
+
+public:
+    using value_type = T;
+    using difference_type = std::ptrdiff_t;
+    using reference = const T&;
+    using pointer = const T*;
+    using iterator_category = place::iterator_category;
+
+    const_iterator() = default;
+    explicit const_iterator(const layered_set& set)
+        : least_(set.base_.begin()), other_(set.recent_.begin()) {
+        order();
+    }
+
+    const T& operator*() const { return *least_; }
+    const T* operator->() const { return least_.operator->(); }
+    const_iterator& operator++() {
+        ++least_;
+        order();
+        return *this;
+    }
+    const_iterator operator++(int) {
+        const_iterator before = *this;
+        ++*this;
+        return before;
+    }
+    friend bool operator==(const const_iterator& a, const const_iterator& b) {
+        return a.least_ == b.least_;
+    }
+
+private:
+    void order() {
+        if (other_ != place() && (least_ == place() || *other_ < *least_))
+            std::swap(least_, other_);
+    }
+
+    place least_;
+    place other_;  // in the other layer
+};
+
+}  // namespace coterie::inline v0::crdt::detail
