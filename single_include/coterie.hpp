@@ -1772,13 +1772,14 @@ constexpr std::vector<T> reader::fixed_column() {
 template <class T>
 constexpr std::expected<T, decode_error> reader::read() {
     if (depth_ >= limits_.max_depth) set_error(decode_errc::limit_exceeded, offset_);
-    if (failed_) return std::unexpected(error_);
+
     ++depth_;
-    auto x = codec<T>::decode(*this);
+    auto x =
+        failed_ ? std::expected<T, decode_error>(std::unexpect, error_) : codec<T>::decode(*this);
     --depth_;
 
     if (!x.has_value()) set_error(x.error().code, x.error().offset);
-    if (failed_) return std::unexpected(error_);
+    if (failed_) x = std::unexpected(error_);
     return x;
 }
 
@@ -2178,7 +2179,8 @@ public:
     static std::expected<counter_table, decode_error> decode(reader& r, std::uint64_t most)
         requires encodable<Replica>
     {
-        counter_table table;
+        std::expected<counter_table, decode_error> result;
+        counter_table& table = *result;
         const std::size_t size = r.count();
         if (size > table.replicas_.capacity())
             table.replicas_.reserve(r.reservable(size, sizeof(Replica)));
@@ -2197,7 +2199,8 @@ public:
             if (r.ok() && counter > most) r.fail(decode_errc::limit_exceeded);
             table.counters_.push_back(counter);
         }
-        return r.result(std::move(table));
+        if (!r.ok()) result = std::unexpected(r.error());
+        return result;
     }
 
 private:
@@ -2610,7 +2613,8 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
     }
 
     static std::expected<context, decode_error> decode(reader& r) {
-        context c;
+        std::expected<context, decode_error> result;
+        context& c = *result;
         c.seen_ = r.value<causality::version_vector<Replica>>();
         const std::size_t size = r.count(2);
         c.cloud_.reserve(r.reservable(size, sizeof(range)));
@@ -2631,7 +2635,8 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
                 r.fail(decode_errc::limit_exceeded);
             c.cloud_.push_back({std::move(replica), before + distance, before + distance + more});
         }
-        return r.result(std::move(c));
+        if (!r.ok()) result = std::unexpected(r.error());
+        return result;
     }
 };
 
@@ -11101,8 +11106,11 @@ private:
             state.store() = store;
         }
 
-        using context = causality::causal_context<Replica>;
-        state.context = this->is_away() ? this->dots_of(store) : context(this->state_.context);
+        if (this->is_away()) {
+            state.context = this->dots_of(store);
+        } else {
+            state.context = this->state_.context;
+        }
         return found;
     }
 
@@ -11832,6 +11840,8 @@ public:
         rows_ += 1;
     }
 
+    void reserve(std::size_t blocks) { blocks_.reserve(blocks); }
+
     template <class F>
     void append(const Replica& r, std::uint64_t number, const block_mask& alive, F&& next) {
         order_.push_back(static_cast<std::uint32_t>(blocks_.size()));
@@ -12465,6 +12475,8 @@ bool decode_columns(reader& r, const causal_context<Replica>& context,
                     dot_columns<T, Replica>& columns) {
     std::optional<Replica> before;
     const std::size_t count = r.count(3);
+
+    columns.reserve(std::min<std::size_t>(count, 8));
     for (std::size_t i = 0; i < count && r.ok(); ++i) {
         auto replica = r.value<Replica>();
         if (r.ok() && before.has_value() && !(*before < replica)) {

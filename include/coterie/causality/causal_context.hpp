@@ -302,7 +302,8 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
     /// Errors: those of the parts; invalid_value where ranges are not in order, meet, or continue the
     /// vector; limit_exceeded where a counter is above max_counter.
     static std::expected<context, decode_error> decode(reader& r) {
-        context c;
+        std::expected<context, decode_error> result;
+        context& c = *result;
         c.seen_ = r.value<causality::version_vector<Replica>>();
         const std::size_t size = r.count(2);
         c.cloud_.reserve(r.reservable(size, sizeof(range)));
@@ -323,6 +324,7 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
                 r.fail(decode_errc::limit_exceeded);
             c.cloud_.push_back({std::move(replica), before + distance, before + distance + more});
         }
-        return r.result(std::move(c));
+        if (!r.ok()) result = std::unexpected(r.error());
+        return result;
     }
 };

@@ -162,7 +162,8 @@ public:
     static std::expected<counter_table, decode_error> decode(reader& r, std::uint64_t most)
         requires encodable<Replica>
     {
-        counter_table table;
+        std::expected<counter_table, decode_error> result;
+        counter_table& table = *result;
         const std::size_t size = r.count();  // a byte of each counter; a replica may have none
         if (size > table.replicas_.capacity())
             table.replicas_.reserve(r.reservable(size, sizeof(Replica)));
@@ -181,7 +182,8 @@ public:
             if (r.ok() && counter > most) r.fail(decode_errc::limit_exceeded);
             table.counters_.push_back(counter);
         }
-        return r.result(std::move(table));
+        if (!r.ok()) result = std::unexpected(r.error());
+        return result;
     }
 
 private:

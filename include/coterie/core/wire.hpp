@@ -577,13 +577,14 @@ constexpr std::vector<T> reader::fixed_column() {
 template <class T>
 constexpr std::expected<T, decode_error> reader::read() {
     if (depth_ >= limits_.max_depth) set_error(decode_errc::limit_exceeded, offset_);
-    if (failed_) return std::unexpected(error_);
+    // With one return statement, the compiler builds the value where the caller wants it.
     ++depth_;
-    auto x = codec<T>::decode(*this);
+    auto x =
+        failed_ ? std::expected<T, decode_error>(std::unexpect, error_) : codec<T>::decode(*this);
     --depth_;
     // A codec may return an error of its own, or forget to ask for one that happened.
     if (!x.has_value()) set_error(x.error().code, x.error().offset);
-    if (failed_) return std::unexpected(error_);
+    if (failed_) x = std::unexpected(error_);
     return x;
 }
 

@@ -126,6 +126,8 @@ public:
         order_.push_back(0);
         rows_ += 1;
     }
+    /// Makes room for so many blocks.
+    void reserve(std::size_t blocks) { blocks_.reserve(blocks); }
     /// Adds a block with the values that `next()` returns, one for each slot. Requires: the block has a slot,
     /// and comes after all others.
     template <class F>

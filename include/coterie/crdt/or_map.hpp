@@ -189,8 +189,11 @@ private:
             state.store() = store;
         }
         // During an update, the context of the map is with the lent value.
-        using context = causality::causal_context<Replica>;
-        state.context = this->is_away() ? this->dots_of(store) : context(this->state_.context);
+        if (this->is_away()) {
+            state.context = this->dots_of(store);
+        } else {
+            state.context = this->state_.context;
+        }
         return found;
     }
 

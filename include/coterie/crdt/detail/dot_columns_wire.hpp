@@ -97,6 +97,8 @@ bool decode_columns(reader& r, const causal_context<Replica>& context,
                     dot_columns<T, Replica>& columns) {
     std::optional<Replica> before;
     const std::size_t count = r.count(3);
+    // Each column has a block. Only a few are reserved, since their memory is not counted yet.
+    columns.reserve(std::min<std::size_t>(count, 8));
     for (std::size_t i = 0; i < count && r.ok(); ++i) {
         auto replica = r.value<Replica>();
         if (r.ok() && before.has_value() && !(*before < replica)) {
