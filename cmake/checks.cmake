@@ -100,9 +100,11 @@ add_custom_target(
     USES_TERMINAL VERBATIM
 )
 
+find_program(LINT_CLANG_TIDY clang-tidy-22)
+mark_as_advanced(LINT_CLANG_TIDY)
 add_custom_target(
     lint
-    COMMAND ${Python3_EXECUTABLE} ${tools}/lint.py --clang-tidy ${CLANG_TIDY} -- ${flags} ${warnings}
+    COMMAND ${Python3_EXECUTABLE} ${tools}/lint.py --clang-tidy ${LINT_CLANG_TIDY} -- ${flags} ${warnings}
     COMMENT "clang-tidy, flake8, mypy and shellcheck over the new files"
     USES_TERMINAL VERBATIM
 )

@@ -24,6 +24,19 @@ from remembered import Remembered, version_of
 MYPY = ["mypy", "--strict", "--allow-untyped-calls", "--no-warn-return-any", "--follow-imports=silent",
         "--cache-dir=/dev/null"]
 
+# clang-tidy 22 skips the declarations in system headers, which take most of the time of version 19. These are the
+# checks that it adds to the patterns of .clang-tidy. Without them, both versions run the same checks.
+NOT_IN_19 = (
+    *(f"bugprone-{name}" for name in (
+        "bitwise-pointer-cast", "capturing-this-in-member-variable", "command-processor",
+        "copy-constructor-mutates-argument", "default-operator-new-on-overaligned-type",
+        "derived-method-shadowing-base-method", "exception-copy-constructor-throws", "float-loop-counter",
+        "incorrect-enable-shared-from-this", "invalid-enum-default-initialization", "misleading-setter-of-reference",
+        "nondeterministic-pointer-iteration-order", "random-generator-seed", "raw-memory-call-on-non-trivial-type",
+        "std-namespace-modification", "tagged-union-member-count", "throwing-static-initialization",
+        "unchecked-string-to-number-conversion", "unintended-char-ostream-output")),
+    "readability-redundant-parentheses", "readability-redundant-typename")
+
 
 def problem_of(command: list[str], root: pathlib.Path) -> str | None:
     """What a command says, if it fails."""
@@ -47,7 +60,10 @@ def tidy(file: str, tool: str, flags: list[str], root: pathlib.Path) -> str | No
                                   capture_output=True, text=True).stdout
     configs = [root / folder / ".clang-tidy" for folder in pathlib.Path(file).parents]
     memory = Remembered("lint", __file__, version_of(tool), *(path.read_text() for path in configs if path.exists()))
-    return memory.judge(lambda: problem_of([tool, "--quiet", file, "--", *flags], root), (root / file).read_text(),
+    # A new header is linted as a file of its own, and an old one is exempt. Version 22 would report on both.
+    command = [tool, "--quiet", "--header-filter=", "--checks=" + ",".join(f"-{name}" for name in NOT_IN_19), file,
+               "--", *flags]
+    return memory.judge(lambda: problem_of(command, root), (root / file).read_text(),
                         *(text.replace(str(root), ".") for text in (preprocessed, *flags)))
 
 
@@ -70,7 +86,7 @@ def lint(root: pathlib.Path, files: list[str], tool: str, flags: list[str]) -> d
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--clang-tidy", default="clang-tidy-19")
+    parser.add_argument("--clang-tidy", default="clang-tidy-22")
     parser.add_argument("flags", nargs="*", help="flags for the compiler, after --")
     arguments = parser.parse_args()
     if shutil.which(arguments.clang_tidy) is None:

@@ -13,7 +13,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>

@@ -5,7 +5,6 @@
 
 #include <expected>
 #include <string>
-#include <vector>
 
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/raft_event.hpp>

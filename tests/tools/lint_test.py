@@ -9,12 +9,13 @@ import tempfile
 import unittest
 import unittest.mock
 
-from library import CLANG_TIDY
+import library  # noqa: F401 (it puts tools/ on the path)
 
 import headers
 import lint
 from new_files import new_files
 
+CLANG_TIDY = shutil.which("clang-tidy-22") or ""
 LONG_TEXT = "".join(f"line {number}\n" for number in range(50))
 
 
@@ -93,6 +94,12 @@ class Lint(unittest.TestCase):
         self.assertEqual(list(failed), [f"clang-tidy {name}" for name in faulty])
         for problem in failed.values():
             self.assertIn("modernize-use-nullptr", problem)
+
+    @unittest.skipUnless(CLANG_TIDY, "clang-tidy is not installed")
+    def test_an_old_header_stays_exempt_when_a_new_file_includes_it(self):
+        shutil.copy(headers.ROOT / ".clang-tidy", self.root / ".clang-tidy")
+        self.write("old.hpp", "inline int* null() { return 0; }\n")
+        self.assertEqual(self.failed({"new.cpp": '#include "old.hpp"\nint* same() { return null(); }\n'}), {})
 
 
 if __name__ == "__main__":
