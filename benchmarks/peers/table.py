@@ -43,6 +43,7 @@ RAFT_LOADS = (("commits, 1 at a time", 1, 16), ("commits, 64 at a time", 64, 16)
               ("commits, 1,024 at a time", 1024, 16), ("commits of 100 letters, 64 at a time", 64, 100))
 UUID_LIBRARIES = {"Boost.UUID": "CMake found no Boost with from_chars; ./dev installs one with micromamba",
                   "libuuid": "CMake did not find it (uuid-dev, pkg-config)"}
+TARGETS = {("Boost.UUID", "to_chars"): 1.0}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -50,6 +51,7 @@ class Row:
     work: str
     peer: str  # with its version
     unit: str  # "ns" for a cost; any other is that of a rate
+    target: float | None = None  # the least speedup
 
     def speedup(self, ours: float, theirs: float) -> float:
         return theirs / ours if self.unit == "ns" else ours / theirs
@@ -114,7 +116,8 @@ class Bench:
                 self.skipped[library] = why
             for name in names:
                 peer, work = name.split("/")
-                yield Row(f"UUID: {work}", peer, "ns"), ns[f"coterie/{work}"], ns[name]
+                target = TARGETS.get((library, work))
+                yield Row(f"UUID: {work}", peer, "ns", target), ns[f"coterie/{work}"], ns[name]
 
     def raft(self) -> Samples:
         if not self.has("etcd's Raft core", ["consensus_bench", "etcd_raft"], []):
@@ -188,17 +191,18 @@ def compiler_of(build: pathlib.Path) -> str:
 
 
 def print_table(results: dict[Row, list[tuple[float, float]]]) -> None:
-    table = [["work", "peer", "unit", "coterie", "the peer", "times as fast", "range"]]
+    table = [["work", "peer", "unit", "coterie", "the peer", "times as fast", "range", "target"]]
     for row, pairs in results.items():
         medians = [statistics.median(side) for side in zip(*pairs)]
         ratios = [row.speedup(*pair) for pair in pairs]
+        ratio = statistics.median(ratios)
+        target = "" if row.target is None else f"{row.target:.2f}{' MISSED' * (ratio < row.target)}"
         table.append([row.work, row.peer, row.unit, *(f"{x:,.1f}" if x < 1000 else f"{x:,.0f}" for x in medians),
-                      f"{statistics.median(ratios):.2f}",
-                      f"{min(ratios):.2f} to {max(ratios):.2f}" if len(ratios) > 1 else ""])
+                      f"{ratio:.2f}", f"{min(ratios):.2f} to {max(ratios):.2f}" if len(ratios) > 1 else "", target])
     widths = [max(map(len, column)) for column in zip(*table)]
     table.insert(1, ["-" * width for width in widths])
     for line in table:
-        cells = (f"{cell:{align}{width}}" for cell, align, width in zip(line, "<<<>>>>", widths))
+        cells = (f"{cell:{align}{width}}" for cell, align, width in zip(line, "<<<>>>><", widths))
         print(f"| {' | '.join(cells)} |")
 
 
