@@ -2110,7 +2110,7 @@ public:
 
     void merge(const counter_table& other) {
         const std::size_t n = size(), m = other.size();
-        if (m >= least_for_vector_code && same_replicas(other)) {
+        if (may_use_vector_code(other) && has_replicas_of(other)) {
             raise_counters(counters_.data(), other.counters_.data(), n);
             return;
         }
@@ -2139,15 +2139,7 @@ public:
     }
 
     friend std::partial_ordering compare(const counter_table& a, const counter_table& b) {
-        const counters_order order = a.size() >= least_for_vector_code && a.size() == b.size()
-                                         ? a.compare_equal_sizes(b)
-                                         : a.compare_by_name(b);
-        if (order.any_less) {
-            return order.any_greater ? std::partial_ordering::unordered
-                                     : std::partial_ordering::less;
-        }
-        return order.any_greater ? std::partial_ordering::greater
-                                 : std::partial_ordering::equivalent;
+        return a.may_use_vector_code(b) ? a.compare_equal_sizes(b) : a.compare_by_name(b);
     }
 
     template <class F>
@@ -2165,7 +2157,7 @@ public:
     }
 
     friend bool operator==(const counter_table& a, const counter_table& b) {
-        return a.same_replicas(b) && a.counters_ == b.counters_;
+        return a.size() == b.size() && a.has_replicas_of(b) && a.counters_ == b.counters_;
     }
 
     void encode(writer& w) const
@@ -2234,6 +2226,10 @@ private:
         counters_.insert(counters_.begin() + i, counter);
     }
 
+    [[nodiscard]] bool may_use_vector_code(const counter_table& other) const noexcept {
+        return size() >= least_for_vector_code && size() == other.size();
+    }
+
     [[gnu::noinline]] void merge_from(std::size_t j, const counter_table& other) {
         for (; j < other.size(); ++j) {
             const std::size_t i = find(other.replicas_[j]);
@@ -2258,13 +2254,21 @@ private:
         *this = std::move(merged);
     }
 
-    [[nodiscard, gnu::noinline]] counters_order compare_equal_sizes(
-        const counter_table& other) const {
-        return same_replicas(other)
-                   ? compare_counters(counters_.data(), other.counters_.data(), size())
-                   : compare_by_name(other);
+    [[nodiscard]] static std::partial_ordering ordering_of(counters_order order) noexcept {
+        if (order.any_less) {
+            return order.any_greater ? std::partial_ordering::unordered
+                                     : std::partial_ordering::less;
+        }
+        return order.any_greater ? std::partial_ordering::greater
+                                 : std::partial_ordering::equivalent;
     }
-    [[nodiscard, gnu::always_inline]] counters_order compare_by_name(
+
+    [[nodiscard, gnu::noinline]] std::partial_ordering compare_equal_sizes(
+        const counter_table& other) const {
+        if (!has_replicas_of(other)) return compare_by_name(other);
+        return ordering_of(compare_counters(counters_.data(), other.counters_.data(), size()));
+    }
+    [[nodiscard, gnu::noinline]] std::partial_ordering compare_by_name(
         const counter_table& other) const {
         const Replica *x = replicas_.data(), *y = other.replicas_.data();
         const std::uint64_t *p = counters_.data(), *q = other.counters_.data();
@@ -2288,11 +2292,10 @@ private:
                 ++y, ++q;
             }
         }
-        return {any_less || q != q_end, any_greater || p != p_end};
+        return ordering_of({any_less || q != q_end, any_greater || p != p_end});
     }
 
-    [[nodiscard]] bool same_replicas(const counter_table& other) const {
-        if (size() != other.size()) return false;
+    [[nodiscard, gnu::always_inline]] bool has_replicas_of(const counter_table& other) const {
         if constexpr (std::has_unique_object_representations_v<Replica> &&
                       std::is_trivially_copyable_v<Replica>) {
             return empty() || std::memcmp(replicas_.data(), other.replicas_.data(),

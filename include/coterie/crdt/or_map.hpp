@@ -91,6 +91,7 @@ public:
     ///
     /// The delta has all that f did, and changes no other key. f need not return anything. If it returns an error or
     /// throws, the map does not change. If it returns a value, that is merged. f may read other keys of the map.
+    /// If values are over dots, f must not read its own key in the map, and must not copy or encode the map.
     ///
     /// Requires: moving keys and elements does not throw. Errors: those of f; dots_exhausted; counter_overflow if a
     /// replica's share of a counter does not fit 64 bits; foreign_value or reused_dot if f merges, assigns or returns
