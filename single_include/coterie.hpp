@@ -8053,13 +8053,17 @@ public:
     }
 
     void append(Row&& x) {
-        if (chunk_at(chunks() - 1).size() >= most_in_chunk / 4 * 3) {
+        constexpr std::size_t full = most_in_chunk / 4 * 3;
+        if (!more_.has_value() && first_.size() < full) return first_.push_back(std::move(x));
+        tail& rest = more();
+        chunk* last = rest.chunks.empty() ? &first_ : &rest.chunks.back();
+        if (last->size() >= full) {
             chunk next;
-            next.reserve(most_in_chunk / 4 * 3);
-            more().chunks.push_back(std::move(next));
+            next.reserve(full);
+            last = &rest.chunks.emplace_back(std::move(next));
         }
-        chunk_at(chunks() - 1).push_back(std::move(x));
-        if (more_.has_value()) more_.edit().size += 1;
+        last->push_back(std::move(x));
+        rest.size += 1;
     }
 
     void reserve(std::size_t size) {
@@ -8252,24 +8256,24 @@ private:
     template <class Same>
     void join_all(sorted_rows&& more, Same& same) {
         sorted_rows both;
-        std::size_t i = 0, row = 0;
+        std::size_t i = 0;
+        Row* own = chunk_at(0).data();
+        Row* last = own + first_.size();
+        const auto take_own = [&] {
+            both.append(std::move(*own));
+            if (++own != last || ++i == chunks()) return;
+            own = chunk_at(i).data();
+            last = own + chunk_at(i).size();
+        };
         more.for_each_mutable([&](Row& x) {
-            for (; i < chunks(); ++i, row = 0) {
-                chunk& c = chunk_at(i);
-                while (row < c.size() && KeyOf()(c[row]) < KeyOf()(x)) {
-                    both.append(std::move(c[row++]));
-                }
-                if (row < c.size()) break;
-            }
-            if (i < chunks() && KeyOf()(chunk_at(i)[row]) == KeyOf()(x)) {
-                same(chunk_at(i)[row], std::move(x));
+            while (own != last && KeyOf()(*own) < KeyOf()(x)) take_own();
+            if (own != last && KeyOf()(*own) == KeyOf()(x)) {
+                same(*own, std::move(x));
             } else {
                 both.append(std::move(x));
             }
         });
-        for (; i < chunks(); ++i, row = 0) {
-            for (chunk& c = chunk_at(i); row < c.size(); ++row) both.append(std::move(c[row]));
-        }
+        while (own != last) take_own();
         *this = std::move(both);
     }
 
