@@ -1476,6 +1476,9 @@ public:
 private:
     friend class detail::layout_search;
 
+    template <class T, bool InPlace>
+    constexpr std::expected<T, decode_error> read_with_codec();
+
     constexpr std::uint64_t long_varint() noexcept;
     constexpr void set_error(decode_errc code, std::size_t offset) noexcept;
 
@@ -1772,15 +1775,27 @@ constexpr std::vector<T> reader::fixed_column() {
 template <class T>
 constexpr std::expected<T, decode_error> reader::read() {
     if (depth_ >= limits_.max_depth) set_error(decode_errc::limit_exceeded, offset_);
+    if (failed_) return std::unexpected(error_);
+    if consteval {
+        return read_with_codec<T, false>();
+    } else {
+        return read_with_codec<T, true>();
+    }
+}
 
+template <class T, bool InPlace>
+constexpr std::expected<T, decode_error> reader::read_with_codec() {
     ++depth_;
-    auto x =
-        failed_ ? std::expected<T, decode_error>(std::unexpect, error_) : codec<T>::decode(*this);
+    auto x = codec<T>::decode(*this);
     --depth_;
 
     if (!x.has_value()) set_error(x.error().code, x.error().offset);
     if (failed_) x = std::unexpected(error_);
-    return x;
+    if constexpr (InPlace) {
+        return x;
+    } else {
+        return decltype(x)(std::move(x));
+    }
 }
 
 template <std::default_initializable T>

@@ -262,6 +262,9 @@ public:
 private:
     friend class detail::layout_search;
 
+    template <class T, bool InPlace>
+    constexpr std::expected<T, decode_error> read_with_codec();
+
     constexpr std::uint64_t long_varint() noexcept;
     constexpr void set_error(decode_errc code, std::size_t offset) noexcept;
 
@@ -577,15 +580,29 @@ constexpr std::vector<T> reader::fixed_column() {
 template <class T>
 constexpr std::expected<T, decode_error> reader::read() {
     if (depth_ >= limits_.max_depth) set_error(decode_errc::limit_exceeded, offset_);
-    // With one return statement, the compiler builds the value where the caller wants it.
+    if (failed_) return std::unexpected(error_);
+    if consteval {
+        return read_with_codec<T, false>();
+    } else {
+        return read_with_codec<T, true>();
+    }
+}
+
+// With one return statement, the compiler builds the value where the caller wants it. In a constant expression g++ 12
+// destroys such a value too early, so there it is moved.
+template <class T, bool InPlace>
+constexpr std::expected<T, decode_error> reader::read_with_codec() {
     ++depth_;
-    auto x =
-        failed_ ? std::expected<T, decode_error>(std::unexpect, error_) : codec<T>::decode(*this);
+    auto x = codec<T>::decode(*this);
     --depth_;
     // A codec may return an error of its own, or forget to ask for one that happened.
     if (!x.has_value()) set_error(x.error().code, x.error().offset);
     if (failed_) x = std::unexpected(error_);
-    return x;
+    if constexpr (InPlace) {
+        return x;
+    } else {
+        return decltype(x)(std::move(x));
+    }
 }
 
 template <std::default_initializable T>
