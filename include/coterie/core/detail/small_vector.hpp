@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <new>  // IWYU pragma: keep (placement new)
 #include <type_traits>
 #include <utility>
@@ -144,11 +145,10 @@ private:
     template <class Reference, class Other>
     void construct_all(Other& other) {
         if constexpr (std::is_trivially_copyable_v<T>) {
-            // Without a count of each element, compilers make this one copy.
-            T* const to = data_;
-            const T* const from = other.data_;
-            for (std::size_t i = 0, n = other.size_; i < n; ++i) {
-                ::new (static_cast<void*>(to + i)) T(from[i]);
+            if (other.size_ == 1) {
+                ::new (static_cast<void*>(data_)) T(other.front());
+            } else if (other.size_ != 0) {
+                std::memcpy(static_cast<void*>(data_), other.data_, other.size_ * sizeof(T));
             }
             size_ = other.size_;
         } else {
