@@ -129,22 +129,20 @@ public:
 
     /// Adds a row at the end. Requires: its key is the largest.
     void append(Row&& x) {
-        constexpr std::size_t full = most_in_chunk / 4 * 3;
-        if (!more_.has_value() && first_.size() < full) return first_.push_back(std::move(x));
+        if (!more_.has_value() && first_.size() < most_appended)
+            return first_.push_back(std::move(x));
         tail& rest = more();
         chunk* last = rest.chunks.empty() ? &first_ : &rest.chunks.back();
-        if (last->size() >= full) {
+        if (last->size() >= most_appended) {
             chunk next;
-            next.reserve(full);
+            next.reserve(most_appended);
             last = &rest.chunks.emplace_back(std::move(next));
         }
         last->push_back(std::move(x));
         rest.size += 1;
     }
     /// Makes room for so many rows to be appended, or for the first chunk of them.
-    void reserve(std::size_t size) {
-        first_.reserve(size < most_in_chunk / 4 * 3 ? size : most_in_chunk / 4 * 3);
-    }
+    void reserve(std::size_t size) { first_.reserve(size < most_appended ? size : most_appended); }
 
     /// Takes out the row of a key, if it is there.
     template <class Key>
@@ -270,6 +268,8 @@ private:
     using chunk =
         std::conditional_t<is_boxed<Row>, coterie::detail::small_vector<Row, 1>, std::vector<Row>>;
     static constexpr std::size_t most_in_chunk = 128;
+    /// Appending leaves room in each chunk for later insertions.
+    static constexpr std::size_t most_appended = most_in_chunk / 4 * 3;
 
     struct place {
         std::size_t chunk;
