@@ -34,7 +34,7 @@ from typing import Any, TypeVar
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 from benchmarks.kv import compare  # noqa: E402
-from tools.bench_table import NANOSECONDS, machine  # noqa: E402
+from tools.bench_table import MISSED, NANOSECONDS, machine  # noqa: E402
 
 T = TypeVar("T")
 
@@ -196,7 +196,7 @@ def print_table(results: dict[Row, list[tuple[float, float]]]) -> None:
         medians = [statistics.median(side) for side in zip(*pairs)]
         ratios = [row.speedup(*pair) for pair in pairs]
         ratio = statistics.median(ratios)
-        target = "" if row.target is None else f"{row.target:.2f}{' MISSED' * (ratio < row.target)}"
+        target = "" if row.target is None else f"{row.target:.2f}{f' {MISSED}' * (ratio < row.target)}"
         table.append([row.work, row.peer, row.unit, *(f"{x:,.1f}" if x < 1000 else f"{x:,.0f}" for x in medians),
                       f"{ratio:.2f}", f"{min(ratios):.2f} to {max(ratios):.2f}" if len(ratios) > 1 else "", target])
     widths = [max(map(len, column)) for column in zip(*table)]
