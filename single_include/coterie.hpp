@@ -1226,11 +1226,10 @@ private:
     template <class Reference, class Other>
     void construct_all(Other& other) {
         if constexpr (std::is_trivially_copyable_v<T>) {
-
-            T* const to = data_;
-            const T* const from = other.data_;
-            for (std::size_t i = 0, n = other.size_; i < n; ++i) {
-                ::new (static_cast<void*>(to + i)) T(from[i]);
+            if (other.size_ == 1) {
+                ::new (static_cast<void*>(data_)) T(other.front());
+            } else if (other.size_ != 0) {
+                std::memcpy(static_cast<void*>(data_), other.data_, other.size_ * sizeof(T));
             }
             size_ = other.size_;
         } else {
@@ -8068,22 +8067,20 @@ public:
     }
 
     void append(Row&& x) {
-        constexpr std::size_t full = most_in_chunk / 4 * 3;
-        if (!more_.has_value() && first_.size() < full) return first_.push_back(std::move(x));
+        if (!more_.has_value() && first_.size() < most_appended)
+            return first_.push_back(std::move(x));
         tail& rest = more();
         chunk* last = rest.chunks.empty() ? &first_ : &rest.chunks.back();
-        if (last->size() >= full) {
+        if (last->size() >= most_appended) {
             chunk next;
-            next.reserve(full);
+            next.reserve(most_appended);
             last = &rest.chunks.emplace_back(std::move(next));
         }
         last->push_back(std::move(x));
         rest.size += 1;
     }
 
-    void reserve(std::size_t size) {
-        first_.reserve(size < most_in_chunk / 4 * 3 ? size : most_in_chunk / 4 * 3);
-    }
+    void reserve(std::size_t size) { first_.reserve(size < most_appended ? size : most_appended); }
 
     template <class Key>
     std::optional<Row> take(const Key& key) {
@@ -8199,6 +8196,8 @@ private:
     using chunk =
         std::conditional_t<is_boxed<Row>, coterie::detail::small_vector<Row, 1>, std::vector<Row>>;
     static constexpr std::size_t most_in_chunk = 128;
+
+    static constexpr std::size_t most_appended = most_in_chunk / 4 * 3;
 
     struct place {
         std::size_t chunk;
@@ -9414,23 +9413,32 @@ public:
 
     [[nodiscard]] std::uint64_t value_of(const Replica& r) const { return counts_.at(r); }
 
-    void merge(const g_counter& other) { counts_.merge(other.counts_); }
+    void merge(const g_counter& other) {
+        const std::uint64_t both = bound_ + other.bound_;
+        bound_ = both < bound_ ? no_bound : both;
+        counts_.merge(other.counts_);
+    }
 
     [[nodiscard]] g_counter delta_since(const g_counter& other) const {
         g_counter delta;
         delta.counts_ = counts_.larger_than(other.counts_);
+        delta.bound_ = delta.value();
         return delta;
     }
 
     friend bool operator<=(const g_counter& a, const g_counter& b) {
         return std::is_lteq(compare(a.counts_, b.counts_));
     }
-    friend bool operator==(const g_counter&, const g_counter&) = default;
+    friend bool operator==(const g_counter& a, const g_counter& b) {
+        return a.counts_ == b.counts_;
+    }
 
 private:
     friend struct codec<g_counter>;
     friend class pn_counter<Replica>;
     friend struct detail::counter_access;
+
+    static constexpr std::uint64_t no_bound = ~std::uint64_t{0};
 
     [[nodiscard]] detail::exact_sum sum() const noexcept {
         return detail::sum_of(counts_.counters());
@@ -9438,12 +9446,21 @@ private:
 
     [[nodiscard, gnu::always_inline]] bool count(const Replica& r, std::uint64_t n,
                                                  g_counter& delta) {
-        if (n > ~std::uint64_t{0} - value()) return false;
-        if (const std::uint64_t total = counts_.add(r, n)) delta.counts_.append(r, total);
+        if (n > no_bound - bound_) [[unlikely]] {
+            bound_ = value();
+            if (n > no_bound - bound_) return false;
+        }
+        bound_ += n;
+        if (const std::uint64_t total = counts_.add(r, n)) {
+            delta.counts_.append(r, total);
+            delta.bound_ = total;
+        }
         return true;
     }
 
     causality::detail::counter_table<Replica, 2> counts_;
+
+    std::uint64_t bound_ = 0;
 };
 
 }
@@ -9458,6 +9475,7 @@ struct coterie::codec<coterie::crdt::g_counter<Replica>> {
         if (!table.has_value()) return std::unexpected(table.error());
         counter c;
         c.counts_ = std::move(*table);
+        c.bound_ = c.value();
         return c;
     }
 };
@@ -10212,9 +10230,10 @@ struct counter_access {
     template <class Counter>
     static auto tables(Counter& c) {
         if constexpr (requires { c.counts_; }) {
+            if constexpr (!std::is_const_v<Counter>) c.bound_ = Counter::no_bound;
             return std::array{&c.counts_};
         } else {
-            return std::array{&c.up_.counts_, &c.down_.counts_};
+            return std::array{tables(c.up_)[0], tables(c.down_)[0]};
         }
     }
 };

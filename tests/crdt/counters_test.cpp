@@ -127,6 +127,25 @@ TEST_CASE("an amount is anything that converts to a number") {
     CHECK(crdt::pn_counter<>().increment(a, least).value().value() == least);
 }
 
+TEST_CASE("an increment finds the exact room, however the counts came into a counter") {
+    crdt::g_counter<> source;
+    (void)source.increment(a, all - 9);
+    const auto delta = source.increment(a, 4).value();
+
+    crdt::g_counter<> x;
+    SECTION("as a delta") { x = delta; }
+    SECTION("by a difference") { x = source.delta_since({}); }
+    SECTION("by decoding") { x = decode<crdt::g_counter<>>(encode(source)).value(); }
+    SECTION("by a merge") { x.merge(source); }
+    SECTION("by repeated merges") {
+        for (int i = 0; i < 3; ++i) x.merge(source);
+    }
+    CHECK(x == source);
+    CHECK(x.increment(b, 5).has_value());
+    CHECK(x.increment(c) == std::unexpected(crdt_errc::counter_overflow));
+    CHECK(x.value() == all);
+}
+
 TEST_CASE("counters do not wrap") {
     crdt::g_counter<> x;
     (void)x.increment(a, all - 1);

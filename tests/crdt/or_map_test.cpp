@@ -143,6 +143,15 @@ TEST_CASE("of a counter a remove takes what it has seen, by replica (riak_dt#98)
     CHECK(x.find("apples")->value() == 205);
 }
 
+TEST_CASE("a counter that is read from a map does not wrap") {
+    crdt::or_map<int, crdt::pn_counter<>> map;
+    constexpr auto almost_all = ~std::uint64_t{0} - 1;
+    REQUIRE(map.update(a, 1, [&](auto& c) { return c.decrement(a, almost_all); }).has_value());
+    auto counter = map.find(1).value();
+    CHECK(counter.decrement(b, 2) == std::unexpected(crdt_errc::counter_overflow));
+    CHECK(counter.decrement(b, 1).has_value());
+}
+
 TEST_CASE("counts whose remove has not arrived are counted beside those after it") {
     using amounts = crdt::or_map<std::string, crdt::g_counter<>>;
     amounts x, y;

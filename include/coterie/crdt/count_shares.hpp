@@ -15,6 +15,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <type_traits>
 #include <utility>
 
 #include <coterie/crdt/detail/copy_on_write.hpp>
@@ -25,14 +26,15 @@
 
 namespace coterie::inline v0::crdt::detail {
 
-/// The tables of a counter.
+/// The tables of a counter. A counter that may be written through them loses the bound of its value.
 struct counter_access {
     template <class Counter>
     static auto tables(Counter& c) {
         if constexpr (requires { c.counts_; }) {
+            if constexpr (!std::is_const_v<Counter>) c.bound_ = Counter::no_bound;
             return std::array{&c.counts_};
         } else {
-            return std::array{&c.up_.counts_, &c.down_.counts_};
+            return std::array{tables(c.up_)[0], tables(c.down_)[0]};
         }
     }
 };

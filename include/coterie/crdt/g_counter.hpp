@@ -39,8 +39,8 @@ class pn_counter;
 
 /// A counter that only grows.
 ///
-/// A regular type; a lattice. Complexity: linear in the number of replicas; the merge of a delta is logarithmic. Only
-/// a new replica may allocate. Thread safety: that of a value.
+/// A regular type; a lattice. Complexity: linear in the number of replicas; an increment (amortised) and the merge of a
+/// delta are logarithmic. Only a new replica may allocate. Thread safety: that of a value.
 template <causality::replica_name Replica = causality::replica_id>
 class g_counter {
 public:
@@ -72,12 +72,17 @@ public:
     [[nodiscard]] std::uint64_t value_of(const Replica& r) const { return counts_.at(r); }
 
     /// Brings all increments of another state into this one.
-    void merge(const g_counter& other) { counts_.merge(other.counts_); }
+    void merge(const g_counter& other) {
+        const std::uint64_t both = bound_ + other.bound_;
+        bound_ = both < bound_ ? no_bound : both;
+        counts_.merge(other.counts_);
+    }
 
     /// Returns the smallest state that brings `other` up to date with this one: the counts that are larger here.
     [[nodiscard]] g_counter delta_since(const g_counter& other) const {
         g_counter delta;
         delta.counts_ = counts_.larger_than(other.counts_);
+        delta.bound_ = delta.value();
         return delta;
     }
 
@@ -85,12 +90,16 @@ public:
     friend bool operator<=(const g_counter& a, const g_counter& b) {
         return std::is_lteq(compare(a.counts_, b.counts_));
     }
-    friend bool operator==(const g_counter&, const g_counter&) = default;
+    friend bool operator==(const g_counter& a, const g_counter& b) {
+        return a.counts_ == b.counts_;
+    }
 
 private:
     friend struct codec<g_counter>;
     friend class pn_counter<Replica>;
     friend struct detail::counter_access;
+
+    static constexpr std::uint64_t no_bound = ~std::uint64_t{0};
 
     [[nodiscard]] detail::exact_sum sum() const noexcept {
         return detail::sum_of(counts_.counters());
@@ -99,12 +108,21 @@ private:
     /// Adds to the count of `r`, and makes an empty counter the delta. Returns: whether the value fits.
     [[nodiscard, gnu::always_inline]] bool count(const Replica& r, std::uint64_t n,
                                                  g_counter& delta) {
-        if (n > ~std::uint64_t{0} - value()) return false;
-        if (const std::uint64_t total = counts_.add(r, n)) delta.counts_.append(r, total);
+        if (n > no_bound - bound_) [[unlikely]] {
+            bound_ = value();
+            if (n > no_bound - bound_) return false;
+        }
+        bound_ += n;
+        if (const std::uint64_t total = counts_.add(r, n)) {
+            delta.counts_.append(r, total);
+            delta.bound_ = total;
+        }
         return true;
     }
 
     causality::detail::counter_table<Replica, 2> counts_;
+    /// An upper bound of the value, so that an increment rarely has to sum the counts to rule out an overflow.
+    std::uint64_t bound_ = 0;
 };
 
 }  // namespace coterie::inline v0::crdt
@@ -120,6 +138,7 @@ struct coterie::codec<coterie::crdt::g_counter<Replica>> {
         if (!table.has_value()) return std::unexpected(table.error());
         counter c;
         c.counts_ = std::move(*table);
+        c.bound_ = c.value();
         return c;
     }
 };
