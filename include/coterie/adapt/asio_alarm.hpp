@@ -11,10 +11,9 @@
 #include <optional>
 #include <utility>
 
-#include <asio/error_code.hpp>
-
 #include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
+#include <coterie/adapt/detail/asio_library.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>
@@ -25,10 +24,19 @@
 #include <cstddef>
 #include <cstdint>
 
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/buffer.hpp>
+#include <boost/asio/posix/basic_stream_descriptor.hpp>
+#else
 #include <asio/buffer.hpp>
 #include <asio/posix/basic_stream_descriptor.hpp>
+#endif
+#else
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/steady_timer.hpp>
 #else
 #include <asio/steady_timer.hpp>
+#endif
 #endif
 
 namespace coterie::inline v0::adapt::detail {
@@ -46,7 +54,7 @@ public:
     bool open() {
         const int fd = ::timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
         if (fd < 0) return false;
-        asio::error_code error;
+        asio_error_code error;
         descriptor_.assign(fd, error);
         return !error;
     }
@@ -67,11 +75,11 @@ public:
     void wait(Handler woke) {
         descriptor_.async_read_some(
             asio::buffer(&expirations_, sizeof expirations_),
-            [woke = std::move(woke)](asio::error_code, std::size_t) { woke(); });
+            [woke = std::move(woke)](asio_error_code, std::size_t) { woke(); });
     }
 
     void close() {
-        asio::error_code ignored;
+        asio_error_code ignored;
         descriptor_.close(ignored);
     }
 
@@ -100,7 +108,7 @@ public:
     void wait(Handler woke) {
         const steady_time now = boottime_clock::now();
         timer_.expires_after(std::clamp(when_, now, now + std::chrono::seconds(1)) - now);
-        timer_.async_wait([this, woke = std::move(woke)](asio::error_code) {
+        timer_.async_wait([this, woke = std::move(woke)](asio_error_code) {
             if (when_ <= boottime_clock::now()) when_ = steady_time::max();
             woke();
         });

@@ -9,13 +9,18 @@
 #include <span>
 #include <utility>
 
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/buffer.hpp>
+#include <boost/asio/ip/address_v6.hpp>
+#include <boost/asio/socket_base.hpp>
+#else
 #include <asio/buffer.hpp>
-#include <asio/error.hpp>
-#include <asio/error_code.hpp>
 #include <asio/ip/address_v6.hpp>
 #include <asio/socket_base.hpp>
+#endif
 
 #include <coterie/adapt/asio_sockets.hpp>
+#include <coterie/adapt/detail/asio_library.hpp>
 #include <coterie/core/callback.hpp>
 
 namespace coterie::inline v0::adapt::detail {
@@ -30,7 +35,7 @@ public:
     /// Takes a bound socket.
     datagram_socket(udp_socket socket, arrived on_packet)
         : socket_(std::move(socket)), on_packet_(std::move(on_packet)) {
-        asio::error_code ignored;  // the system may allow less
+        asio_error_code ignored;  // the system may allow less
         socket_.set_option(asio::socket_base::receive_buffer_size(1 << 21), ignored);
         socket_.set_option(asio::socket_base::send_buffer_size(1 << 21), ignored);
         socket_.non_blocking(true, ignored);
@@ -39,15 +44,14 @@ public:
 
     /// Begins to receive.
     void receive() {
-        socket_.async_receive_from(asio::buffer(packet_), from_,
-                                   [self = shared_from_this()](asio::error_code e, std::size_t n) {
-                                       self->receive(e, n);
-                                   });
+        socket_.async_receive_from(
+            asio::buffer(packet_), from_,
+            [self = shared_from_this()](asio_error_code e, std::size_t n) { self->receive(e, n); });
     }
 
     /// Sends a packet. Returns: false where the system has no room for it at present.
     bool send(const udp::endpoint& to, std::span<const std::byte> packet) {
-        asio::error_code error;
+        asio_error_code error;
         socket_.send_to(asio::buffer(packet.data(), packet.size()), to, 0, error);
         return error != asio::error::would_block && error != asio::error::no_buffer_space;
     }
@@ -64,12 +68,12 @@ public:
     }
 
     void close() {
-        asio::error_code ignored;
+        asio_error_code ignored;
         socket_.close(ignored);
     }
 
 private:
-    void receive(asio::error_code error, std::size_t size) {
+    void receive(asio_error_code error, std::size_t size) {
         if (!socket_.is_open()) return;
         // An error is about an earlier packet that did not reach its address.
         if (!error) on_packet_(from_, std::span(packet_).first(size));

@@ -13,14 +13,19 @@
 #include <utility>
 #include <vector>
 
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/buffer.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>  // IWYU pragma: keep
+#else
 #include <asio/buffer.hpp>
-#include <asio/error.hpp>
-#include <asio/error_code.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>  // IWYU pragma: keep
+#endif
 
 #include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
+#include <coterie/adapt/detail/asio_library.hpp>
 #include <coterie/core/bits.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
@@ -44,13 +49,13 @@ public:
     /// Connects, calls `connected`, and receives.
     void connect(const asio::ip::tcp::endpoint& to, callback<void()> connected) {
         auto done = [self = shared_from_this(),
-                     connected = std::move(connected)](asio::error_code e) mutable {
+                     connected = std::move(connected)](asio_error_code e) mutable {
             if (self->is_closed_) return;
             if (e) return self->end(e);
             self->receive();
             connected();
         };
-        const asio::error_code error = open_socket(socket_, to.protocol());
+        const asio_error_code error = open_socket(socket_, to.protocol());
         if (!error) return socket_.async_connect(to, std::move(done));
         // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
         asio::post(socket_.get_executor(), [f = std::move(done), error]() mutable { f(error); });
@@ -58,7 +63,7 @@ public:
 
     /// Begins to receive on a socket that is connected.
     void receive() {
-        asio::error_code ignored;
+        asio_error_code ignored;
         socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
         socket_.non_blocking(true, ignored);
         arrived_.resize(first_size);
@@ -82,7 +87,7 @@ public:
     void flush() {
         if (is_writing_ || next_.empty()) return;
         std::swap(next_, writing_);
-        asio::error_code error;
+        asio_error_code error;
         written_ = socket_.write_some(asio::buffer(writing_), error);
         sent_ += written_;
         if (written_ == writing_.size()) return release(writing_);
@@ -104,12 +109,12 @@ public:
     [[nodiscard]] std::optional<steady_time> frame_since() const noexcept { return frame_since_; }
 
     /// Why `ended` was called; message_size for a frame that is too large.
-    [[nodiscard]] asio::error_code error() const noexcept { return error_; }
+    [[nodiscard]] asio_error_code error() const noexcept { return error_; }
 
     /// Ends the connection.
     void close() {
         is_closed_ = true;
-        asio::error_code ignored;
+        asio_error_code ignored;
         socket_.close(ignored);
     }
 
@@ -124,7 +129,7 @@ private:
         if (buffer.capacity() > kept) buffer = std::vector<std::byte>();
     }
 
-    void end(asio::error_code why) {
+    void end(asio_error_code why) {
         error_ = why;
         on_.ended();
     }
@@ -132,10 +137,10 @@ private:
     void read() {
         socket_.async_read_some(
             asio::buffer(arrived_.data() + end_, arrived_.size() - end_),
-            [self = shared_from_this()](asio::error_code e, std::size_t n) { self->read(e, n); });
+            [self = shared_from_this()](asio_error_code e, std::size_t n) { self->read(e, n); });
     }
 
-    void read(asio::error_code error, std::size_t size) {
+    void read(asio_error_code error, std::size_t size) {
         if (is_closed_) return;
         if (error) return end(error);
         has_received_ = true;
@@ -176,10 +181,10 @@ private:
     void write() {
         socket_.async_write_some(
             asio::buffer(writing_.data() + written_, writing_.size() - written_),
-            [self = shared_from_this()](asio::error_code e, std::size_t n) { self->wrote(e, n); });
+            [self = shared_from_this()](asio_error_code e, std::size_t n) { self->wrote(e, n); });
     }
 
-    void wrote(asio::error_code error, std::size_t size) {
+    void wrote(asio_error_code error, std::size_t size) {
         if (is_closed_) return;
         if (error) return end(error);
         written_ += size;
@@ -195,7 +200,7 @@ private:
     std::size_t max_frame_;
     handlers on_;
     bool is_closed_ = false;
-    asio::error_code error_;
+    asio_error_code error_;
 
     std::vector<std::byte> arrived_;
     std::size_t end_ = 0;  // of what has come

@@ -34,12 +34,19 @@
 #include <utility>
 #include <vector>
 
-#include <asio/error_code.hpp>
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/udp.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/thread_pool.hpp>
+#else
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 #include <asio/ip/udp.hpp>
 #include <asio/post.hpp>
 #include <asio/thread_pool.hpp>
+#endif
 
 #include <coterie/adapt/asio_alarm.hpp>
 #include <coterie/adapt/asio_datagram_links.hpp>
@@ -48,6 +55,7 @@
 #include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/adapt/asio_stream_links.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
+#include <coterie/adapt/detail/asio_library.hpp>
 #include <coterie/adapt/message_queue.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/posix_files.hpp>
@@ -227,7 +235,7 @@ auto basic_asio_host<Seal>::open(asio::io_context& io, asio_host_options options
     auto bound = detail::bind(on, at);
     if (!bound.has_value())
         return fail(asio_host_errc::cannot_bind, options.listen + ": " + bound.error().message());
-    asio::error_code ignored;
+    detail::asio_error_code ignored;
     options.listen = detail::endpoint_text(bound->datagrams.local_endpoint(ignored));
     if (options.advertise.empty()) options.advertise = options.listen;
     std::unique_ptr<basic_asio_host> opened(new basic_asio_host(

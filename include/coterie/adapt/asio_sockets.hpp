@@ -20,11 +20,21 @@
 #include <utility>
 #include <vector>
 
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/basic_datagram_socket.hpp>
+#include <boost/asio/basic_socket_acceptor.hpp>
+#include <boost/asio/basic_stream_socket.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/address.hpp>
+#include <boost/asio/ip/basic_resolver.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/ip/udp.hpp>
+#include <boost/asio/socket_base.hpp>
+#include <boost/asio/strand.hpp>
+#else
 #include <asio/basic_datagram_socket.hpp>
 #include <asio/basic_socket_acceptor.hpp>
 #include <asio/basic_stream_socket.hpp>
-#include <asio/error.hpp>
-#include <asio/error_code.hpp>
 #include <asio/io_context.hpp>
 #include <asio/ip/address.hpp>
 #include <asio/ip/basic_resolver.hpp>
@@ -32,9 +42,11 @@
 #include <asio/ip/udp.hpp>
 #include <asio/socket_base.hpp>
 #include <asio/strand.hpp>
+#endif
 
 #include <coterie/adapt/broken_pipe.hpp>
 #include <coterie/adapt/detail/address_text.hpp>  // IWYU pragma: export
+#include <coterie/adapt/detail/asio_library.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/detail/platform.hpp>
 
@@ -51,7 +63,7 @@ using asio::ip::udp;
 inline std::optional<udp::endpoint> parse_endpoint(std::string_view text) {
     const std::optional<host_and_port> parts = split_address(text);
     if (!parts.has_value()) return std::nullopt;
-    asio::error_code error;
+    asio_error_code error;
     const asio::ip::address address = asio::ip::make_address(parts->host, error);
     if (error) return std::nullopt;
     return udp::endpoint(address, parts->port);
@@ -65,13 +77,13 @@ inline std::string endpoint_text(const udp::endpoint& at) {
 
 /// Gives a closed socket the descriptor that a system call has just returned, or returns the error of that call.
 template <class Socket>
-asio::error_code adopt(Socket& socket, const typename Socket::protocol_type& protocol, int fd) {
+asio_error_code adopt(Socket& socket, const typename Socket::protocol_type& protocol, int fd) {
     if (fd < 0) return {errno, asio::error::get_system_category()};
 #if !COTERIE_DETAIL_LINUX
     ::fcntl(fd, F_SETFD, FD_CLOEXEC);
 #endif
     never_signal_broken_pipe(fd);
-    asio::error_code error;
+    asio_error_code error;
     socket.assign(protocol, fd, error);
     if (error) ::close(fd);
     return error;
@@ -79,7 +91,7 @@ asio::error_code adopt(Socket& socket, const typename Socket::protocol_type& pro
 
 /// Opens a closed socket or acceptor with close-on-exec.
 template <class Socket>
-asio::error_code open_socket(Socket& socket, const typename Socket::protocol_type& protocol) {
+asio_error_code open_socket(Socket& socket, const typename Socket::protocol_type& protocol) {
 #if COTERIE_DETAIL_LINUX
     const int type = protocol.type() | SOCK_CLOEXEC;
 #else
@@ -90,8 +102,8 @@ asio::error_code open_socket(Socket& socket, const typename Socket::protocol_typ
 
 /// Opens an acceptor for `accept_socket`, binds it and listens.
 template <class Acceptor>
-asio::error_code listen_at(Acceptor& acceptor, const asio::ip::tcp::endpoint& at) {
-    asio::error_code error = open_socket(acceptor, at.protocol());
+asio_error_code listen_at(Acceptor& acceptor, const asio::ip::tcp::endpoint& at) {
+    asio_error_code error = open_socket(acceptor, at.protocol());
     if (!error) acceptor.set_option(asio::socket_base::reuse_address(true), error);
     if (!error) acceptor.non_blocking(true, error);
     if (!error) acceptor.bind(at, error);
@@ -102,7 +114,7 @@ asio::error_code listen_at(Acceptor& acceptor, const asio::ip::tcp::endpoint& at
 /// Accepts a connection with close-on-exec, once the acceptor is readable. If the peer has given up meanwhile, the
 /// socket stays closed and there is no error.
 template <class Acceptor, class Socket>
-asio::error_code accept_socket(Acceptor& acceptor, Socket& socket) {
+asio_error_code accept_socket(Acceptor& acceptor, Socket& socket) {
     asio::ip::tcp::endpoint peer;
     auto size = static_cast<socklen_t>(peer.capacity());
 #if COTERIE_DETAIL_LINUX
@@ -122,10 +134,10 @@ struct bound_sockets {
 };
 
 /// Binds both. Port 0 stands for one that is free for both.
-inline std::expected<bound_sockets, asio::error_code> bind(const strand& on,
-                                                           const udp::endpoint& at) {
+inline std::expected<bound_sockets, asio_error_code> bind(const strand& on,
+                                                          const udp::endpoint& at) {
     constexpr int tries = 16;
-    asio::error_code error;
+    asio_error_code error;
     for (int i = 0; i < tries; ++i) {
         bound_sockets bound{tcp_acceptor(on), udp_socket(on)};
         error = listen_at(bound.acceptor, {at.address(), at.port()});
@@ -159,7 +171,7 @@ public:
         resolver_.async_resolve(
             parts->host, std::to_string(parts->port),
             [this, is_over = is_over_, text = std::move(text), done = std::move(done)](
-                asio::error_code error, const udp::resolver::results_type& results) mutable {
+                asio_error_code error, const udp::resolver::results_type& results) mutable {
                 if (*is_over) return;
                 under_way_.erase(text);
                 std::vector<udp::endpoint> endpoints;

@@ -21,10 +21,15 @@
 #include <string>
 #include <utility>
 
-#include <asio/error_code.hpp>
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/socket_base.hpp>
+#include <boost/asio/steady_timer.hpp>
+#else
 #include <asio/ip/tcp.hpp>
 #include <asio/socket_base.hpp>
 #include <asio/steady_timer.hpp>
+#endif
 
 #include <coterie/adapt/asio_host_options.hpp>
 #include <coterie/adapt/asio_network.hpp>
@@ -33,6 +38,7 @@
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/chosen_seal.hpp>
 #include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/adapt/detail/asio_library.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/server.hpp>
 #include <coterie/core/callback.hpp>
@@ -145,7 +151,7 @@ private:
           retry_(on),
           next_check_(on) {}
 
-    asio::error_code listen(const asio::ip::tcp::endpoint& at);
+    detail::asio_error_code listen(const asio::ip::tcp::endpoint& at);
     void accept();
     void accepted(detail::tcp_socket socket);
     bool has_room();
@@ -194,8 +200,8 @@ inline auto store_server::open(const executor_type& on, store_server_options opt
     return made;
 }
 
-inline asio::error_code store_server::listen(const asio::ip::tcp::endpoint& at) {
-    asio::error_code error = detail::listen_at(acceptor_, at);
+inline detail::asio_error_code store_server::listen(const asio::ip::tcp::endpoint& at) {
+    detail::asio_error_code error = detail::listen_at(acceptor_, at);
     if (error) return error;
     const auto bound = acceptor_.local_endpoint(error);
     options_.listen = detail::endpoint_text({bound.address(), bound.port()});
@@ -204,14 +210,14 @@ inline asio::error_code store_server::listen(const asio::ip::tcp::endpoint& at) 
 
 inline void store_server::accept() {
     acceptor_.async_wait(
-        asio::socket_base::wait_read, [this, life = life_](asio::error_code error) {
+        asio::socket_base::wait_read, [this, life = life_](detail::asio_error_code error) {
             if (*life == nullptr || !acceptor_.is_open()) return;
             detail::tcp_socket socket(on_);
             if (!error) error = detail::accept_socket(acceptor_, socket);
             if (socket.is_open()) accepted(std::move(socket));
             if (!error) return accept();
             retry_.expires_after(std::chrono::milliseconds(100));  // no descriptor is left, perhaps
-            retry_.async_wait([this, life](asio::error_code stopped) {
+            retry_.async_wait([this, life](detail::asio_error_code stopped) {
                 if (*life != nullptr && !stopped) accept();
             });
         });
@@ -254,7 +260,7 @@ inline void store_server::check_streams() {
             stream->check_alive(check_, now);
         }
     next_check_.expires_after(interval);
-    next_check_.async_wait([this, life = life_](asio::error_code stopped) {
+    next_check_.async_wait([this, life = life_](detail::asio_error_code stopped) {
         if (*life != nullptr && !stopped) check_streams();
     });
 }
@@ -270,7 +276,7 @@ inline void store_server::end(clients::iterator which) {
 }
 
 inline void store_server::close() {
-    asio::error_code ignored;
+    detail::asio_error_code ignored;
     acceptor_.close(ignored);
     retry_.cancel();
     next_check_.cancel();

@@ -21,17 +21,22 @@
 #include <utility>
 #include <vector>
 
-#include <asio/error.hpp>
-#include <asio/error_code.hpp>
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>  // IWYU pragma: keep
+#include <boost/asio/steady_timer.hpp>
+#else
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>  // IWYU pragma: keep
 #include <asio/steady_timer.hpp>
+#endif
 
 #include <coterie/adapt/asio_frame_socket.hpp>
 #include <coterie/adapt/asio_network.hpp>
 #include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/chosen_seal.hpp>
+#include <coterie/adapt/detail/asio_library.hpp>
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/session.hpp>
@@ -122,7 +127,7 @@ public:
             if (!is_probe) return say_hello();
             const auto pause = times_.connect_timeout / 10;
             pause_.expires_after(pause);
-            pause_.async_wait([self = shared_from_this(), pause](asio::error_code) {
+            pause_.async_wait([self = shared_from_this(), pause](detail::asio_error_code) {
                 if (self->at_ != stage::greeting) return;
                 self->foreign_until_ = boottime_clock::now() + pause;
                 self->say_hello();
@@ -131,7 +136,7 @@ public:
     }
 
     /// What the system has said about its end, if anything.
-    [[nodiscard]] asio::error_code error() const noexcept { return socket_->error(); }
+    [[nodiscard]] detail::asio_error_code error() const noexcept { return socket_->error(); }
     [[nodiscard]] bool is_open() const noexcept { return at_ == stage::open; }
     /// Bytes that the system has taken so far, and those that wait for it.
     [[nodiscard]] std::uint64_t sent() const noexcept { return socket_->sent(); }

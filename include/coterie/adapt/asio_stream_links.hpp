@@ -20,13 +20,17 @@
 #include <utility>
 #include <vector>
 
-#include <asio/error_code.hpp>
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/post.hpp>
+#else
 #include <asio/post.hpp>
+#endif
 
 #include <coterie/adapt/asio_frame_socket.hpp>
 #include <coterie/adapt/asio_network.hpp>
 #include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
+#include <coterie/adapt/detail/asio_library.hpp>
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/message_queue.hpp>
 #include <coterie/adapt/packet_seal.hpp>
@@ -85,7 +89,7 @@ public:
     void start() { accept(boottime_clock::now()); }
 
     void close() {
-        asio::error_code ignored;
+        asio_error_code ignored;
         acceptor_.close(ignored);
         resolver_.cancel();
         for (const auto& l : links_) l->socket->close();
@@ -169,12 +173,12 @@ private:
         is_accepting_ = accepts_.try_take(now);
         if (!is_accepting_) return net_.wake_by(accepts_.ready_at(now));
         acceptor_.async_wait(tcp_acceptor::wait_read,
-                             [this, is_destroyed = is_destroyed_](asio::error_code error) {
+                             [this, is_destroyed = is_destroyed_](asio_error_code error) {
                                  if (!*is_destroyed && acceptor_.is_open()) accept_waiting(error);
                              });
     }
 
-    void accept_waiting(asio::error_code error) {
+    void accept_waiting(asio_error_code error) {
         const steady_time now = boottime_clock::now();
         tcp_socket socket(net_.on());
         if (!error) error = accept_socket(acceptor_, socket);

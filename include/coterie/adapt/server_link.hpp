@@ -19,13 +19,19 @@
 #include <utility>
 #include <vector>
 
-#include <asio/error.hpp>
-#include <asio/error_code.hpp>
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>  // IWYU pragma: keep
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/strand.hpp>
+#else
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>  // IWYU pragma: keep
 #include <asio/steady_timer.hpp>
 #include <asio/strand.hpp>
+#endif
 
 #include <coterie/adapt/asio_network.hpp>
 #include <coterie/adapt/asio_sockets.hpp>
@@ -33,6 +39,7 @@
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/chosen_seal.hpp>
 #include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/adapt/detail/asio_library.hpp>
 #include <coterie/adapt/store_link.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/core/assert.hpp>
@@ -202,7 +209,7 @@ private:
         connect_next(c, reason);
     }
 
-    [[nodiscard]] std::string explain(stream_end why, asio::error_code error) const {
+    [[nodiscard]] std::string explain(stream_end why, detail::asio_error_code error) const {
         switch (why) {
             case stream_end::lost: break;
             case stream_end::timed_out: return "the connection timed out";
@@ -234,7 +241,7 @@ private:
     void check_later() {
         if (std::exchange(will_check_, true)) return;
         timer_.expires_after(times_.check_interval());
-        timer_.async_wait([this](asio::error_code) {
+        timer_.async_wait([this](detail::asio_error_code) {
             will_check_ = false;
             const steady_time now = boottime_clock::now();
             if (check_.is_due(now, times_.check_interval()))

@@ -19,8 +19,13 @@
 #include <variant>
 #include <vector>
 
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/post.hpp>
+#else
 #include <asio/post.hpp>
+#endif
 
+#include <coterie/adapt/detail/asio_library.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/hash_key.hpp>

@@ -6,10 +6,13 @@
 
 #ifdef COTERIE_BOOST_ASIO
 #include <boost/asio/error.hpp>  // IWYU pragma: export
+#include <boost/system/error_code.hpp>
 #else
 #include <asio/error.hpp>  // IWYU pragma: export
 #include <asio/error_code.hpp>
 #endif
+
+#include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
 
 namespace coterie::inline v0::adapt {
 
