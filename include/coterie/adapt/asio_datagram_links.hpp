@@ -129,7 +129,7 @@ private:
         if (!reply_.empty()) put(from, reply_);
         if (!r.has_value()) {
             // A seed may lead back here, and is then greeted now and again.
-            if (r.error() != session_errc::same_name) net_.count_bad(packet, r.error());
+            if (r.error() != session_errc::same_name) net_.count_bad(from, packet, r.error());
             return;
         }
         l.has_heard = true;
@@ -213,7 +213,7 @@ private:
         if (now - p.datagrams_since >= net_.options().connect_timeout) {
             for (; !p.waiting_datagrams.empty(); p.waiting_datagrams.pop())
                 ++net_.status().unreachable;
-            return;
+            return net_.log_unreachable(p);
         }
         if (now >= p.reaching.next) {
             const std::string address = p.address(p.reaching.count);

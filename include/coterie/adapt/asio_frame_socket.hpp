@@ -108,6 +108,13 @@ public:
     /// Since when the frame that is arriving is under way.
     [[nodiscard]] std::optional<steady_time> frame_since() const noexcept { return frame_since_; }
 
+    /// Returns the address of the other end, or 0.0.0.0:0 if the connection has ended.
+    [[nodiscard]] udp::endpoint remote() const {
+        asio_error_code ignored;
+        const auto at = socket_.remote_endpoint(ignored);
+        return {at.address(), at.port()};
+    }
+
     /// Why `ended` was called; message_size for a frame that is too large.
     [[nodiscard]] asio_error_code error() const noexcept { return error_; }
 

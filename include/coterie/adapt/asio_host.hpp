@@ -63,6 +63,7 @@
 #include <coterie/core/callback_slot.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/host_observer.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
@@ -119,6 +120,7 @@ public:
 
 private:
     using peer_type = detail::peer<Seal>;
+    using drop = coterie::detail::host_drop;
 
     /// What the sockets tell the host.
     struct network_of_host final : detail::network<Seal> {
@@ -134,6 +136,15 @@ private:
         }
         void change_stream(peer_type& of, stream_state state) override {
             self.host::change_stream(std::string(of.name), state);
+        }
+        void log_bad_packet(const detail::udp::endpoint& from, session_errc why,
+                            bool is_foreign) override {
+            if (!self.has_log()) return;
+            self.log_drop(nullptr, is_foreign ? drop::foreign_handshake : drop::bad_packet,
+                          detail::endpoint_text(from), is_foreign ? nullptr : describe(why));
+        }
+        void log_unreachable(const peer_type& who) override {
+            self.log_drop(nullptr, drop::unreachable, who.name);
         }
         void wake_by(steady_time when) override { self.wake_by(when); }
 
@@ -298,7 +309,10 @@ void basic_asio_host<Seal>::transmit(const std::string& to, channel via,
     if (is_closed_) return;
     const bool is_own = to == name();
     peer_type* const peer = is_own ? nullptr : network_.find(to);
-    if (peer == nullptr && !is_own) return void(++network_.status().unknown_peer);
+    if (peer == nullptr && !is_own) {
+        ++network_.status().unknown_peer;
+        return log_drop(nullptr, drop::unknown_peer, to);
+    }
     if (packet.size() > network_.options().max_message) {
         ++network_.status().too_large;
         return change_stream(to, stream_state::too_large);

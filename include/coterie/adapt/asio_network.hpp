@@ -130,6 +130,10 @@ public:
     virtual void meet(peer_type& who, std::uint64_t boot) = 0;
     /// See `host::change_stream`. A peer that is not linked may be forgotten meanwhile.
     virtual void change_stream(peer_type& of, stream_state state) = 0;
+    /// Tells the host's log that a packet from an address was refused.
+    virtual void log_bad_packet(const udp::endpoint& from, session_errc why, bool is_foreign) = 0;
+    /// Tells the host's log that datagrams were dropped because their peer did not respond.
+    virtual void log_unreachable(const peer_type& who) = 0;
     /// `upkeep` is to be called then, or earlier.
     virtual void wake_by(steady_time when) = 0;
 
@@ -159,12 +163,13 @@ public:
     }
 
     /// Counts a packet that a session has refused.
-    void count_bad(std::span<const std::byte> packet, session_errc why) noexcept {
+    void count_bad(const udp::endpoint& from, std::span<const std::byte> packet, session_errc why) {
         ++status_.bad_packets;
         const bool is_foreign =
-            why == session_errc::broken_seal || why == session_errc::unknown_key;
-        if (is_foreign && static_cast<packet_type>(packet[0]) == packet_type::hello)
-            ++status_.foreign_handshakes;
+            (why == session_errc::broken_seal || why == session_errc::unknown_key) &&
+            static_cast<packet_type>(packet[0]) == packet_type::hello;
+        if (is_foreign) ++status_.foreign_handshakes;
+        log_bad_packet(from, why, is_foreign);
     }
 
     /// The node of that name, or null.

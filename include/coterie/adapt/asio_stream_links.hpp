@@ -230,7 +230,7 @@ private:
         net_.status().bytes_received += frame.size();
         const auto r = l.talk.receive(frame, reply_);
         if (!r.has_value()) {
-            net_.count_bad(frame, r.error());
+            net_.count_bad(l.socket->remote(), frame, r.error());
             return end(l);
         }
         if (r->kind == packet_kind::payload) return receive_payload(l, r->payload);

@@ -32,7 +32,9 @@
 #include <coterie/core/callback_slot.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/host_observer.hpp>
 #include <coterie/core/detail/type_tag.hpp>
+#include <coterie/core/error.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>  // IWYU pragma: export
 #include <coterie/core/host_traits.hpp>  // IWYU pragma: export
@@ -62,7 +64,10 @@ public:
 
     host(const host&) = delete;
     host& operator=(const host&) = delete;
-    virtual ~host() { end_protocols(); }
+    virtual ~host() {
+        end_protocols();
+        delete observer_;
+    }
 
     /// Returns the name that peers use for this node.
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
@@ -139,12 +144,21 @@ protected:
     /// Destroys the protocols. A derived host calls it before it is destroyed itself. Requires: no write is under way.
     void end_protocols() noexcept;
 
+    /// Tells the log, if there is one, that something from or for a peer was dropped.
+    void log_drop(const detail::any_hosted* p, detail::host_drop why, const std::string& peer,
+                  const char* reason = nullptr) {
+        if (observer_ != nullptr) observer_->dropped(p, why, peer, reason);
+    }
+    /// Returns true if the host has a log.
+    [[nodiscard]] bool has_log() const noexcept { return observer_ != nullptr; }
+
     /// True if `transmit` gets a description of each message.
     bool wants_labels_ = false;
 
 private:
     template <hostable_protocol P>
     friend class hosted;
+    friend detail::host_access;
 
     // What a derived host does:
 
@@ -189,6 +203,7 @@ private:
     std::vector<timer> timers_;  // the next one last
     callback_slot<const std::string&> peer_handler_;
     std::optional<steady_time> alarm_;
+    detail::host_observer* observer_ = nullptr;  // set by adapt::on_log
 };
 
 // --- details: hosted -------------------------------------------------------------------------------
@@ -326,11 +341,19 @@ void hosted<P>::receive(const std::string& from, channel via, reader& r) {
     }
     std::expected<message, decode_error> m =
         r.ok() ? codec_type::decode(r, version) : std::unexpected(r.error());
-    if (!m.has_value() || !r.finish()) return void(++host_->status_.undecodable);
+    if (!m.has_value() || !r.finish()) {
+        ++host_->status_.undecodable;
+        return host_->log_drop(this, detail::host_drop::undecodable, from);
+    }
     ++host_->status_.received;
     remember_version(from, newest);
     call([&](P& p, steady_time now, output& out) {
-        if (!p.receive(from, *m, now, out).has_value()) ++host_->status_.refused;
+        const auto taken = p.receive(from, *m, now, out);
+        if (taken.has_value()) return;
+        ++host_->status_.refused;
+        const char* reason = nullptr;
+        if constexpr (described_enum<typename P::error>) reason = describe(taken.error());
+        host_->log_drop(this, detail::host_drop::refused, from, reason);
     });
 }
 
@@ -339,6 +362,7 @@ void hosted<P>::receive(const std::string& from, channel via, reader& r) {
 template <hostable_protocol P>
 void hosted<P>::refuse_version(const std::string& from, channel via) {
     ++host_->status_.undecodable;
+    host_->log_drop(this, detail::host_drop::other_version, from);
     {
         const detail::flag_scope carrying(is_carrying_out_);
         (void)begin_packet(no_message);
@@ -407,6 +431,9 @@ void hosted<P>::carry_out() {
             if constexpr (requires { done_.addresses; }) {
                 for (const peer_address& a : done_.addresses) host_->learn(a.peer, a.address);
             }
+            if (host_->has_log())
+                for (const auto& e : done_.events)
+                    detail::observe(*host_->observer_, *this, e.event);
             detail::pass_or_hold(done_.messages, durable_, held_messages_,
                                  [this](const auto& m) { send(m); });
             detail::pass_or_hold(done_.events, durable_, held_events_,
@@ -432,6 +459,7 @@ void hosted<P>::persist() {
             std::vector<std::byte> bytes;
             writer w(bytes);
             encode_newest(w, out_.snapshot->snapshot);
+            if (host_->has_log()) host_->observer_->took_snapshot(*this, bytes.size());
             log_->add_snapshot(out_.snapshot->covers, std::move(bytes));
             out_.snapshot.reset();
         }
@@ -565,9 +593,12 @@ inline bool host::receive(const std::string& from, channel via, std::span<const 
     detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;
     if (p == nullptr) {
         ++(r.ok() ? status_.unknown_protocol : status_.undecodable);
+        log_drop(p, r.ok() ? detail::host_drop::unknown_protocol : detail::host_drop::undecodable,
+                 from);
     } else if (p->log_ != nullptr && (p->log_->waiting_bytes() > max_waiting_records ||
                                       p->held() > max_waiting_answers)) {
         ++status_.overloaded;
+        log_drop(p, detail::host_drop::overloaded, from);
         return false;
     } else {
         p->receive(from, via, r);
@@ -576,11 +607,13 @@ inline bool host::receive(const std::string& from, channel via, std::span<const 
 }
 
 inline void host::meet(const std::string& peer) {
+    if (has_log()) observer_->met(peer);
     for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->met(peer);
     peer_handler_(peer);
 }
 
 inline void host::change_stream(const std::string& peer, stream_state state) {
+    if (has_log()) observer_->stream_changed(peer, state);
     for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->stream_changed(peer, state);
 }
 
@@ -603,6 +636,7 @@ inline void host::on_alarm() {
         f();
     }
     for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->wake();
+    if (has_log()) observer_->woke();
     arm();
 }
 
@@ -626,6 +660,8 @@ inline void host::store(detail::any_hosted& p) {
 
 inline void host::finish_store(detail::any_hosted& p,
                                const std::expected<void, record_log_error>& result) {
+    if (has_log() && (p.problem_.has_value() || !result.has_value()))
+        observer_->wrote(p, result.has_value() ? nullptr : &result.error());
     p.problem_ = result.has_value() ? std::nullopt : std::optional(result.error());
     if (!result.has_value() && can_repeat(result.error().code)) {
         return after(disk_full_retry, [this, &p] {

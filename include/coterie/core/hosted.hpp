@@ -18,6 +18,7 @@
 #include <coterie/core/callback_slot.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/host_observer.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>
@@ -59,6 +60,7 @@ protected:
 
 private:
     friend host;
+    friend host_access;
 
     virtual void wake() = 0;
     virtual void receive(const std::string& from, channel via, reader& r) = 0;
@@ -80,13 +82,28 @@ inline constexpr decode_limits own_limits{.max_bytes = ~std::size_t{0},
                                           .max_memory = ~std::size_t{0},
                                           .written_by = wire_release::commit_ec43dc4};
 
+/// The base class by which a protocol adds functions to `hosted`: see detail/request_callbacks.hpp.
+template <class P, class Hosted>
+struct requests_of {
+    struct type {};
+};
+template <class P, class Hosted>
+    requires requires { typename P::template hosted_requests<Hosted>; }
+struct requests_of<P, Hosted> {
+    using type = typename P::template hosted_requests<Hosted>;
+};
+
+template <class Hosted, class Event>
+class request_callbacks;
+
 }  // namespace detail
 
 /// A protocol that runs on a host. The host owns it.
 ///
+/// Some protocols add functions with callbacks: see consensus::replicated_requests and replication::map_requests.
 /// Thread safety: none. All calls belong to the host's thread, or strand.
 template <hostable_protocol P>
-class hosted final : public detail::any_hosted {
+class hosted final : public detail::any_hosted, public detail::requests_of<P, hosted<P>>::type {
 public:
     using message = typename P::message;
     using output = typename P::output;
@@ -104,6 +121,7 @@ public:
 
 private:
     friend host;
+    friend detail::request_callbacks<hosted, event>;
     static constexpr bool is_persistent = persistent_protocol<P>;
     using codec_type = versioned_codec<message>;
 
@@ -130,7 +148,12 @@ private:
     void persist();
     void send(const outgoing<std::string, message>& m);
     writer begin_packet(std::uint8_t version);
-    void tell(const outgoing_event<event>& e) { handler_(e.event); }
+    void tell(const outgoing_event<event>& e) {
+        if constexpr (requires { this->take_response(e.event); }) {
+            if (this->take_response(e.event)) return;
+        }
+        handler_(e.event);
+    }
     void refuse_version(const std::string& from, channel via);
     [[nodiscard]] std::uint8_t version_for(const std::string& peer) const;
     void remember_version(const std::string& peer, std::uint8_t newest);
