@@ -28,7 +28,7 @@ struct dot {
     constexpr void append_to(Out& out) const
         requires text_form<Replica>
     {
-        replica.append_to(out);
+        with_text(replica, [&out](auto text) { out.append(text); });
         out.append(":");
         coterie::detail::append_decimal(out, counter);
     }

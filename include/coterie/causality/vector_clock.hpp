@@ -36,6 +36,11 @@ namespace coterie::inline v0::causality {
 template <replica_name Replica = replica_id>
 class vector_clock {
 public:
+    /// A read-only forward iterator. A change of the clock invalidates it.
+    using const_iterator = version_vector<Replica>::const_iterator;
+    /// \copydoc const_iterator
+    using iterator = const_iterator;
+
     /// Says that two of these may be unordered, so that no CRDT sorts by them.
     static constexpr bool is_totally_ordered = false;
 
@@ -61,6 +66,11 @@ public:
 
     /// Returns the events that come before this stamp or at it, as a version vector.
     [[nodiscard]] const version_vector<Replica>& events() const noexcept { return events_; }
+
+    /// Iterates over the pairs of a replica and its counter, in the order of the replicas.
+    [[nodiscard]] const_iterator begin() const noexcept { return events_.begin(); }
+    /// \copydoc begin
+    [[nodiscard]] const_iterator end() const noexcept { return events_.end(); }
 
     friend std::partial_ordering operator<=>(const vector_clock& a, const vector_clock& b) {
         return a.events_ <=> b.events_;

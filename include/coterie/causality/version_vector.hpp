@@ -25,6 +25,7 @@
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline v0::causality {
@@ -36,7 +37,14 @@ namespace coterie::inline v0::causality {
 /// have the same replicas. Thread safety: that of a value.
 template <replica_name Replica = replica_id>
 class version_vector {
+    struct cursor;
+
 public:
+    /// A read-only forward iterator. A change of the vector invalidates it.
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+    /// \copydoc const_iterator
+    using iterator = const_iterator;
+
     /// Says that two of these may be unordered, so that no CRDT sorts by them.
     static constexpr bool is_totally_ordered = false;
 
@@ -68,6 +76,11 @@ public:
         return seen_.counters();
     }
 
+    /// Iterates over the pairs of a replica and its counter, in the order of the replicas.
+    [[nodiscard]] const_iterator begin() const noexcept { return const_iterator({&seen_, 0}); }
+    /// \copydoc begin
+    [[nodiscard]] const_iterator end() const noexcept { return const_iterator({&seen_, size()}); }
+
     /// Removes a replica, as if no event of it had been seen. Use it for replicas that are retired everywhere.
     void forget(const Replica& r) { seen_.erase(r); }
 
@@ -78,6 +91,17 @@ public:
 
 private:
     friend struct codec<version_vector>;
+
+    struct cursor {
+        const detail::counter_table<Replica>* table;
+        std::size_t at;
+
+        [[nodiscard]] std::pair<const Replica&, std::uint64_t> get() const {
+            return {table->replicas()[at], table->counters()[at]};
+        }
+        void next() { ++at; }
+        bool operator==(const cursor&) const = default;
+    };
 
     detail::counter_table<Replica> seen_;
 };

@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/journal.hpp>
 #include <coterie/crdt/detail/layered_set.hpp>
@@ -106,7 +107,14 @@ private:
 /// A regular type; a lattice. Complexity: as g_set. Thread safety: that of a value.
 template <std::totally_ordered T>
 class two_phase_set : public detail::journaled<two_phase_set<T>> {
+    struct cursor;
+
 public:
+    /// A read-only forward iterator. A change of the set invalidates it.
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+    /// \copydoc const_iterator
+    using iterator = const_iterator;
+
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::two_phase_set;
 
@@ -139,6 +147,13 @@ public:
                             std::back_inserter(all));
         return all;
     }
+
+    /// Iterates over the elements, in sorted order.
+    [[nodiscard]] const_iterator begin() const {
+        return const_iterator(cursor{this, added_.begin()}.skip_removed());
+    }
+    /// \copydoc begin
+    [[nodiscard]] const_iterator end() const { return const_iterator({this, added_.end()}); }
 
     /// Returns the number of elements. Complexity: linear.
     [[nodiscard]] std::size_t size() const { return elements().size(); }
@@ -178,6 +193,22 @@ private:
         detail::container_access::compact(added_);
         detail::container_access::compact(removed_);
     }
+
+    struct cursor {
+        const two_phase_set* set;
+        g_set<T>::const_iterator at;
+
+        [[nodiscard]] const T& get() const { return *at; }
+        void next() {
+            ++at;
+            skip_removed();
+        }
+        cursor& skip_removed() {
+            while (at != set->added_.end() && set->removed_.contains(*at)) ++at;
+            return *this;
+        }
+        bool operator==(const cursor&) const = default;
+    };
 
     g_set<T> added_;
     g_set<T> removed_;

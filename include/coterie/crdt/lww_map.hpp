@@ -23,6 +23,7 @@
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/content_count.hpp>
+#include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/journal.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
@@ -41,8 +42,14 @@ template <std::totally_ordered Key, std::totally_ordered Value,
           causality::replica_name Replica = causality::replica_id>
 class lww_map : public detail::journaled<lww_map<Key, Value, Timestamp, Replica>> {
     static_assert(detail::check_order<Key>() && detail::check_time_order<Timestamp>());
+    struct cursor;
 
 public:
+    /// A read-only forward iterator. A change of the map invalidates it.
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+    /// \copydoc const_iterator
+    using iterator = const_iterator;
+
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::lww_map;
 
@@ -91,6 +98,13 @@ public:
         }
     }
 
+    /// Iterates over the pairs of a key and its value, in the order of the keys. Removed keys are skipped.
+    [[nodiscard]] const_iterator begin() const {
+        return const_iterator(cursor{rows_.begin()}.skip_removed());
+    }
+    /// \copydoc begin
+    [[nodiscard]] const_iterator end() const { return const_iterator(); }
+
     /// Forgets removes that were made before a time.
     ///
     /// Requires: every replica has seen them, and all assignments before them. Otherwise an older assignment that
@@ -134,6 +148,24 @@ private:
 
     struct key_of {
         const Key& operator()(const row& x) const noexcept { return x.key; }
+    };
+
+    struct cursor {
+        detail::sorted_rows<row, key_of>::const_iterator at;
+
+        [[nodiscard]] std::pair<const Key&, const Value&> get() const {
+            // NOLINTNEXTLINE(bugprone-unchecked-optional-access): rows without a value are skipped
+            return {at->key, *at->value};
+        }
+        void next() {
+            ++at;
+            skip_removed();
+        }
+        cursor& skip_removed() {
+            while (at != decltype(at)() && !at->value) ++at;
+            return *this;
+        }
+        bool operator==(const cursor&) const = default;
     };
 
     /// Of two assignments to one key: whether x is before y. Removes are before values of the same time.

@@ -8,6 +8,7 @@
 //   auto delta = cart.update(me, "apples", [&](auto& amount) { return amount.increment(me, 3); });
 //   cart.remove(me, "pears");
 //   if (const auto apples = cart.find("apples")) ...
+//   for (const auto& [item, amount] : cart) ...
 //
 // If two replicas create a key at the same time, they have created one value, with the changes of both. All values
 // share the causal context of the map, so a removed key leaves nothing behind.
@@ -34,6 +35,7 @@
 
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/causal_value.hpp>
 #include <coterie/crdt/count_shares.hpp>
@@ -76,8 +78,14 @@ class or_map
           detail::keyed_stores<Key, typename detail::store_for<Value, Replica>::type, Replica>,
           Replica> {
     static_assert(detail::check_order<Key>());
+    struct cursor;
 
 public:
+    /// A read-only forward iterator. A change of the map invalidates it.
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+    /// \copydoc const_iterator
+    using iterator = const_iterator;
+
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::or_map;
 
@@ -145,7 +153,8 @@ public:
         const auto* const entry = this->state_.store().find_entry(key);
         if (entry == nullptr) return std::nullopt;
         if constexpr (detail::causal<Value>) {
-            return causal_value_of(*entry);
+            // During an update, the context of the map is with the lent value.
+            return causal_value_of(*entry, !this->is_away());
         } else {
             return value_of(rows_type::read(*entry));
         }
@@ -160,6 +169,18 @@ public:
         std::vector<Key> all;
         for (const auto& e : this->state_.store().entries()) all.push_back(e->first);
         return all;
+    }
+
+    /// Iterates over the pairs of a key and a copy of its value, in the order of the keys.
+    ///
+    /// The values are for reading. A value over dots has only the events of its own elements, because a copy of the
+    /// map's context for each key would make a loop quadratic. Use `find` for a value to change, merge or compare.
+    [[nodiscard]] const_iterator begin() const {
+        return const_iterator({this, this->state_.store().entries().begin()});
+    }
+    /// \copydoc begin
+    [[nodiscard]] const_iterator end() const {
+        return const_iterator({this, this->state_.store().entries().end()});
     }
 
     /// Returns the number of keys.
@@ -180,7 +201,24 @@ private:
     using value_store = detail::store_for<Value, Replica>::type;
     using rows_type = detail::keyed_stores<Key, value_store, Replica>;
 
-    [[nodiscard]] std::optional<Value> causal_value_of(const rows_type::entry& entry) const {
+    struct cursor {
+        const or_map* map;
+        decltype(std::declval<const rows_type&>().entries().begin()) at;
+
+        [[nodiscard]] std::pair<const Key&, Value> get() const {
+            const auto& entry = **at;
+            if constexpr (detail::causal<Value>) {
+                return {entry.first, *map->causal_value_of(entry, false)};
+            } else {
+                return {entry.first, map->value_of(rows_type::read(entry))};
+            }
+        }
+        void next() { ++at; }
+        bool operator==(const cursor&) const = default;
+    };
+
+    [[nodiscard]] std::optional<Value> causal_value_of(const rows_type::entry& entry,
+                                                       bool with_whole_context) const {
         std::optional<Value> found(std::in_place);
         auto& state = detail::causal_access::state(*found);
         const value_store& store = rows_type::read(entry);
@@ -189,11 +227,10 @@ private:
         } else {
             state.store() = store;
         }
-        // During an update, the context of the map is with the lent value.
-        if (this->is_away()) {
-            state.context = this->dots_of(store);
-        } else {
+        if (with_whole_context) {
             state.context = this->state_.context;
+        } else {
+            state.context = this->dots_of(store);
         }
         return found;
     }

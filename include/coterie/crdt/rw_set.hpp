@@ -25,6 +25,7 @@
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/crdt/causal_value.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/dot_store.hpp>
@@ -43,8 +44,14 @@ class rw_set : public detail::causal_value<
                    rw_set<T, Replica>,
                    detail::keyed_stores<T, detail::dot_values<bool, Replica>, Replica>, Replica> {
     static_assert(detail::check_order<T>());
+    struct cursor;
 
 public:
+    /// A read-only forward iterator. A change of the set invalidates it.
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+    /// \copydoc const_iterator
+    using iterator = const_iterator;
+
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::rw_set;
 
@@ -127,12 +134,34 @@ public:
         return all;
     }
 
+    /// Iterates over the elements, in sorted order.
+    [[nodiscard]] const_iterator begin() const {
+        return const_iterator(cursor{this->state_.store().entries().begin()}.skip_removed());
+    }
+    /// \copydoc begin
+    [[nodiscard]] const_iterator end() const { return const_iterator(); }
+
     /// Returns the number of elements. Complexity: linear.
     [[nodiscard]] std::size_t size() const { return elements().size(); }
 
 private:
     using marks_type = detail::dot_values<bool, Replica>;
     using rows_type = detail::keyed_stores<T, marks_type, Replica>;
+
+    struct cursor {
+        decltype(std::declval<const rows_type&>().entries().begin()) at;
+
+        [[nodiscard]] const T& get() const { return (*at)->first; }
+        void next() {
+            ++at;
+            skip_removed();
+        }
+        cursor& skip_removed() {
+            while (at != decltype(at)() && !is_in((*at)->second)) ++at;
+            return *this;
+        }
+        bool operator==(const cursor&) const = default;
+    };
 
     static bool is_in(const marks_type& marks) {
         return std::ranges::all_of(marks.entries(), [](const auto& e) { return e.value; });

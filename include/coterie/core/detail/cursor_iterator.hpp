@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Makes a forward iterator of a cursor, which has `get()`, `next()` and `==`. The CRDTs and clocks do not store the
+// pairs that their ranges yield, so `get()` may return a temporary.
+
+#include <cstddef>
+#include <type_traits>
+#include <vector>  // IWYU pragma: keep
+
+#include <coterie/core/detail/platform.hpp>
+
+namespace coterie::inline v0::detail {
+
+/// A read-only forward iterator.
+template <class Cursor>
+class cursor_iterator {
+public:
+    using difference_type = std::ptrdiff_t;
+    using reference = decltype(Cursor().get());
+    using value_type = std::remove_cvref_t<reference>;
+    // NOLINTBEGIN(misc-include-cleaner): <vector> has the tags too, and <iterator> costs 3,000 lines
+    using iterator_concept = std::forward_iterator_tag;
+    // The algorithms from before C++20 expect a true reference from a forward iterator.
+    using iterator_category =
+        std::conditional_t<std::is_reference_v<reference>, std::forward_iterator_tag,
+                           std::input_iterator_tag>;
+    // NOLINTEND(misc-include-cleaner)
+
+    /// Keeps a temporary element alive for `->`.
+    struct pointer {
+        reference element;
+        auto operator->() const noexcept { return &element; }
+    };
+
+    cursor_iterator() = default;
+    explicit cursor_iterator(const Cursor& at) : at_(at) {}
+
+    reference operator*() const { return at_.get(); }
+    pointer operator->() const { return {at_.get()}; }
+    cursor_iterator& operator++() {
+        at_.next();
+        return *this;
+    }
+    cursor_iterator operator++(int) {
+        cursor_iterator before = *this;
+        at_.next();
+        return before;
+    }
+    friend bool operator==(const cursor_iterator&, const cursor_iterator&) = default;
+
+private:
+    Cursor at_{};
+};
+
+}  // namespace coterie::inline v0::detail

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: BSL-1.0
+
+#include <cstdint>
+#include <map>
+#include <ranges>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/causality/vector_clock.hpp>
+#include <coterie/causality/version_vector.hpp>
+#include <coterie/crdt/g_set.hpp>
+#include <coterie/crdt/lww_map.hpp>
+#include <coterie/crdt/or_map.hpp>
+#include <coterie/crdt/or_set.hpp>
+#include <coterie/crdt/pn_counter.hpp>
+#include <coterie/crdt/rw_set.hpp>
+
+#include "support/catch.hpp"
+
+using namespace coterie;
+
+namespace {
+
+constexpr causality::replica_id ann{1, 1};
+
+template <class Element, std::ranges::forward_range Range>
+std::vector<Element> copy_of(const Range& range) {
+    return std::vector<Element>(range.begin(), range.end());
+}
+
+}  // namespace
+
+TEST_CASE("a vector clock and a version vector are ranges of replicas and counters") {
+    causality::vector_clock<std::string> clock;
+    CHECK(clock.begin() == clock.end());
+    for (const char* name : {"bob", "ann", "bob"}) REQUIRE(clock.increment(name));
+
+    std::string text;
+    for (const auto& [name, counter] : clock) text += name + std::to_string(counter);
+    CHECK(text == "ann1bob2");
+    using entry = std::pair<std::string, std::uint64_t>;
+    CHECK(copy_of<entry>(clock.events()) == std::vector<entry>{{"ann", 1}, {"bob", 2}});
+
+    auto at = clock.begin();
+    CHECK(at++->first == "ann");
+    CHECK(at->second == 2);
+    CHECK(*std::views::keys(clock).begin() == "ann");
+}
+
+TEST_CASE("an or_map is a range of keys and values") {
+    crdt::or_map<int, crdt::pn_counter<>> map;
+    CHECK(map.begin() == map.end());
+    // So many keys lie in several chunks.
+    std::map<int, std::int64_t> expected, found;
+    for (int key = 300; key > 0; --key) {
+        REQUIRE(map.update(ann, key, [key](auto& n) { return n.decrement(ann, key); }));
+        expected[key] = -key;
+    }
+    map.remove(ann, 7);
+    expected.erase(7);
+
+    std::vector<int> keys;
+    for (const auto& [key, n] : map) {
+        keys.push_back(key);
+        found[key] = n.value();
+    }
+    CHECK(found == expected);
+    CHECK(keys == map.keys());
+}
+
+TEST_CASE("a loop over an or_map yields sets with their own events, which outlive a change") {
+    crdt::or_map<int, crdt::or_set<int>> map;
+    for (const int x : {10, 20, 11})
+        REQUIRE(map.update(ann, x / 10, [x](auto& set) { return set.add(ann, x); }));
+    const auto pairs = copy_of<std::pair<int, crdt::or_set<int>>>(map);
+    REQUIRE(pairs.size() == 2);
+    CHECK(pairs[1].second.context().contains({ann, 2}));
+    CHECK_FALSE(pairs[1].second.context().contains({ann, 1}));
+    CHECK(map.find(2).value_or(crdt::or_set<int>()).context().contains({ann, 1}));
+
+    REQUIRE(map.update(ann, 1, [](auto& set) { return set.remove(ann, 10); }));
+    CHECK(copy_of<int>(pairs[0].second) == std::vector{10, 11});
+    CHECK(copy_of<int>(map.begin()->second) == std::vector{11});
+}
+
+TEST_CASE("a loop skips what was removed from an lww_map, an rw_set and a two_phase_set") {
+    crdt::lww_map<int, int, int> map;
+    crdt::rw_set<int> rw;
+    crdt::two_phase_set<int> two_phase;
+    const auto remove = [&](int x) {
+        map.remove(ann, 2, x);
+        REQUIRE(rw.remove(ann, x));
+        two_phase.remove(x);
+    };
+    for (int x = 6; x > 0; --x) {
+        map.assign(ann, 1, x, 10 * x);
+        REQUIRE(rw.add(ann, x));
+        two_phase.add(x);
+    }
+    for (const int x : {1, 3, 4, 6}) remove(x);
+    CHECK(copy_of<std::pair<int, int>>(map) == std::vector<std::pair<int, int>>{{2, 20}, {5, 50}});
+    CHECK(&map.begin()->second == map.find(2));
+    CHECK(copy_of<int>(rw) == std::vector{2, 5});
+    CHECK(copy_of<int>(two_phase) == std::vector{2, 5});
+
+    for (const int x : {2, 5}) remove(x);
+    CHECK(map.begin() == map.end());
+    CHECK(rw.begin() == rw.end());
+    CHECK(two_phase.begin() == two_phase.end());
+}
