@@ -11,7 +11,7 @@
 //   call() ? breaker.on_success(*permit, later) : breaker.on_failure(*permit, later);
 //
 // A probe holds its place for `probe_lease` at most. The breaker ignores results that come after that, and results of
-// calls that began before the last change of state.
+// calls that began before the last change of state. watched_breaker.hpp has breakers that report each change.
 // Source: Nygard, "Release It!"; the windows and rates are those of resilience4j.
 
 #include <atomic>
@@ -113,12 +113,23 @@ struct breaker_permit {
 
 namespace detail {
 
+/// Reports no changes of state. watched_breaker.hpp has the alternative.
+struct unwatched {
+    static void push(breaker_state /*from*/, breaker_state /*to*/) noexcept {}
+    static void deliver(auto& /*lock*/) noexcept {}
+};
+
 /// A circuit breaker for one thread or for many.
-template <call_window Window, class Sharing>
+template <call_window Window, class Sharing, class Changes = unwatched>
 class basic_circuit_breaker {
 public:
     explicit basic_circuit_breaker(const breaker_options<Window>& o = {})
-        : options_(coterie::detail::checked(o)), window_(o.window) {
+        : basic_circuit_breaker(o, unwatched()) {}
+
+    /// Makes a watched breaker, which calls `on_change` with the old and the new state. See watched_breaker.hpp.
+    template <class Callback>
+    basic_circuit_breaker(const breaker_options<Window>& o, Callback on_change)
+        : options_(coterie::detail::checked(o)), window_(o.window), changes_(std::move(on_change)) {
         if (options_.minimum_calls > window_.capacity()) {
             options_.minimum_calls = window_.capacity();
         }
@@ -146,6 +157,23 @@ public:
 
     /// Gives a permit back without a result: there was no call, or it says nothing about the service.
     void release(const breaker_permit& p) noexcept;
+
+    /// Opens the breaker until reset(). It admits no probes, and ignores the results of calls in flight.
+    void force_open() noexcept {
+        locked([&] {
+            refuse_until(steady_time::max());
+            change_to(breaker_state::open);
+            return 0;
+        });
+    }
+
+    /// Closes the breaker and empties its window. It ignores the results of calls in flight.
+    void reset() noexcept {
+        locked([&] {
+            change_to(breaker_state::closed);
+            return 0;
+        });
+    }
 
     /// Returns the state that the next call will find. Leases of probes are not considered.
     [[nodiscard]] breaker_state state(steady_time now) const noexcept {
@@ -204,6 +232,7 @@ private:
     // The word changes under the lock only.
     [[no_unique_address]] Sharing::lock lock_;
     typename Sharing::template guarded<probe_slots> probes_;
+    [[no_unique_address]] Changes changes_;
 };
 
 }  // namespace detail
@@ -226,19 +255,22 @@ using atomic_circuit_breaker = detail::basic_circuit_breaker<Window, detail::sha
 
 namespace detail {
 
-template <call_window Window, class Sharing>
+template <call_window Window, class Sharing, class Changes>
 template <class Change>
-auto basic_circuit_breaker<Window, Sharing>::locked(Change change) noexcept {
+auto basic_circuit_breaker<Window, Sharing, Changes>::locked(Change change) noexcept {
     lock_.acquire();
     const auto result = change();
+    changes_.deliver(lock_);
     lock_.release();
     return result;
 }
 
 /// Closing begins a period of the window.
-template <call_window Window, class Sharing>
-void basic_circuit_breaker<Window, Sharing>::change_to(breaker_state next) noexcept {
-    std::uint64_t generation = generation_of(word_.load(std::memory_order_relaxed));
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::change_to(breaker_state next) noexcept {
+    const std::uint64_t word = word_.load(std::memory_order_relaxed);
+    changes_.push(state_of(word), next);
+    std::uint64_t generation = generation_of(word);
     if (next == breaker_state::closed) {
         generation = ((generation >> change_bits) + 1) << change_bits;
         window_.clear(period_of(generation));
@@ -248,23 +280,24 @@ void basic_circuit_breaker<Window, Sharing>::change_to(breaker_state next) noexc
     word_.store(generation << 2 | static_cast<std::uint64_t>(next), std::memory_order_release);
 }
 
-template <call_window Window, class Sharing>
-void basic_circuit_breaker<Window, Sharing>::open(steady_time now) noexcept {
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::open(steady_time now) noexcept {
     refuse_until(saturating_add(now, options_.open_for));
     change_to(breaker_state::open);
 }
 
-template <call_window Window, class Sharing>
-bool basic_circuit_breaker<Window, Sharing>::is_too_bad(const call_tally& t,
-                                                        std::uint32_t of) const noexcept {
+template <call_window Window, class Sharing, class Changes>
+bool basic_circuit_breaker<Window, Sharing, Changes>::is_too_bad(const call_tally& t,
+                                                                 std::uint32_t of) const noexcept {
     using coterie::detail::reaches_share;
     return reaches_share(t.failures, options_.failure_rate, of) ||
            reaches_share(t.slow, options_.slow_rate, of);
 }
 
-template <call_window Window, class Sharing>
-void basic_circuit_breaker<Window, Sharing>::settle(const breaker_permit& p, steady_time now,
-                                                    bool has_failed) noexcept {
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::settle(const breaker_permit& p,
+                                                             steady_time now,
+                                                             bool has_failed) noexcept {
     const std::uint64_t word = word_.load(std::memory_order_acquire);
     if (generation_of(word) != p.generation) return;
     const bool is_slow = now >= saturating_add(p.began, options_.slow_after);
@@ -278,9 +311,10 @@ void basic_circuit_breaker<Window, Sharing>::settle(const breaker_permit& p, ste
     });
 }
 
-template <call_window Window, class Sharing>
-void basic_circuit_breaker<Window, Sharing>::settle_probe(const breaker_permit& p, steady_time now,
-                                                          bool has_failed, bool is_slow) noexcept {
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::settle_probe(const breaker_permit& p,
+                                                                   steady_time now, bool has_failed,
+                                                                   bool is_slow) noexcept {
     locked([&] {
         if (generation_of(word_.load(std::memory_order_relaxed)) != p.generation) return 0;
         probe_slots& probes = probes_.write();
@@ -296,9 +330,9 @@ void basic_circuit_breaker<Window, Sharing>::settle_probe(const breaker_permit& 
     });
 }
 
-template <call_window Window, class Sharing>
-std::expected<breaker_permit, breaker_errc> basic_circuit_breaker<Window, Sharing>::try_probe(
-    steady_time now) noexcept {
+template <call_window Window, class Sharing, class Changes>
+std::expected<breaker_permit, breaker_errc>
+basic_circuit_breaker<Window, Sharing, Changes>::try_probe(steady_time now) noexcept {
     return locked([&]() -> std::expected<breaker_permit, breaker_errc> {
         std::uint64_t word = word_.load(std::memory_order_relaxed);
         // Meanwhile another thread's probe may have closed it.
@@ -322,8 +356,8 @@ std::expected<breaker_permit, breaker_errc> basic_circuit_breaker<Window, Sharin
     });
 }
 
-template <call_window Window, class Sharing>
-void basic_circuit_breaker<Window, Sharing>::release(const breaker_permit& p) noexcept {
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::release(const breaker_permit& p) noexcept {
     if (p.lease == 0) return;
     locked([&] {
         if (generation_of(word_.load(std::memory_order_relaxed)) != p.generation) return false;
