@@ -35,6 +35,13 @@ struct too_late<gate_error<E>> {
     }
 };
 
+template <class E>
+struct error_hook<gate_error<E>> {
+    static constexpr void tell(auto& observer, const gate_error<E>& e, const failed_attempt& a) {
+        if (e.error) error_hook<E>::tell(observer, *e.error, a);
+    }
+};
+
 /// What the caller makes of an error, made of what a call through gates fails with.
 template <class Classify>
 struct classify_guarded {

@@ -47,7 +47,7 @@ template <template <class...> class Task, class Result, backoff_policy Backoff, 
             co_return detail::succeeded<detail::retried<Result>>(result);
         }
         const failure f = classify(std::as_const(result.error()));
-        auto next = state.on_failure(here.clock.now(), f.what, f.retry_after, here.random);
+        auto next = detail::report(state, here, result.error(), f);
         if (next.has_value()) {
             const bool is_awake = co_await here.sleeper.sleep_until(*next);
             next = state.on_wake(here.clock.now(), is_awake, f.what);

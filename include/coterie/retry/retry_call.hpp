@@ -53,6 +53,21 @@ struct failure {
         : what(e), retry_after(after) {}
 };
 
+/// The second argument of an observer's hook `on_error(error, failed_attempt)`.
+///
+/// The hook is optional. It gets each error of the operation that converts to its first parameter, after `on_retry` or
+/// `on_stop`.
+struct failed_attempt {
+    /// The first attempt is number 1.
+    std::uint32_t number;
+    /// The class that `classify` gave the error.
+    error_class what;
+    /// The backoff before the next attempt; empty if there is none.
+    std::optional<std::chrono::nanoseconds> delay;
+
+    friend bool operator==(const failed_attempt&, const failed_attempt&) = default;
+};
+
 /// The last error of a call, and why there was no further attempt.
 template <class E>
 struct retry_error {
@@ -101,6 +116,26 @@ struct too_late {
     }
 };
 
+/// Passes an error to the observer. The library's wrappers specialise this to pass on the error that they hold.
+template <class E>
+struct error_hook {
+    static constexpr void tell(auto& observer, const E& error, const failed_attempt& a) {
+        if constexpr (requires { observer.on_error(error, a); }) observer.on_error(error, a);
+    }
+};
+
+/// Reports a failed attempt to the state and the observer. Returns: when to try again, or why not.
+template <class E>
+constexpr std::expected<steady_time, stop_reason> report(auto& state, const auto& here,
+                                                         const E& error, const failure& f) {
+    const steady_time now = here.clock.now();
+    failed_attempt failed{state.attempts(), f.what, std::nullopt};
+    const auto next = state.on_failure(now, f.what, f.retry_after, here.random);
+    if (next.has_value()) failed.delay = *next - now;
+    error_hook<E>::tell(here.observer, error, failed);
+    return next;
+}
+
 /// The value of a result, in another kind of result.
 template <class To, class Result>
 constexpr To succeeded(Result& result) {
@@ -142,7 +177,7 @@ template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, cl
             return detail::succeeded<detail::retried<decltype(result)>>(result);
         }
         const failure f = classify(std::as_const(result.error()));
-        auto next = state.on_failure(here.clock.now(), f.what, f.retry_after, here.random);
+        auto next = detail::report(state, here, result.error(), f);
         if (next.has_value()) {
             const bool is_awake = here.sleeper.sleep_until(*next);
             next = state.on_wake(here.clock.now(), is_awake, f.what);

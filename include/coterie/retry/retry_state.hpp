@@ -112,6 +112,8 @@ concept budget = requires(B& b, steady_time now, error_class e) {
 };
 
 /// Observes nothing. An observer of your own has the same hooks, for metrics.
+///
+/// To see the errors themselves, add the hook `on_error(error, failed_attempt)` of retry_call.hpp.
 struct no_observer {
     /// Attempt number `attempt`, from 1, failed. The next one begins after `delay`.
     static constexpr void on_retry(std::uint32_t /*attempt*/, error_class,
