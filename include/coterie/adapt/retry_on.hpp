@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Retries a function that throws. The template arguments name the exceptions to retry. The call returns the value of
+// the function, or rethrows its last exception. The thread sleeps between the attempts.
+//
+//   const auto page = adapt::retry_on<http_error>(policy, [&] { return get(url); });
+//   adapt::retry_on<http_error>(policy, [&] { put(url, page); }, classify,
+//                               adapt::retry_options{.until = until, .gates = guards, .budget = budget});
+//
+// asio_retry.hpp has the same for Asio's coroutines. For a function that returns std::expected, see
+// retry/retry_call.hpp.
+
+#include <exception>
+#include <expected>
+#include <stdexcept>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+#include <coterie/adapt/detail/retry_parts.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/sleeper.hpp>
+#include <coterie/retry/backoff.hpp>      // IWYU pragma: export
+#include <coterie/retry/deadline.hpp>     // IWYU pragma: export
+#include <coterie/retry/error.hpp>        // IWYU pragma: export
+#include <coterie/retry/pipeline.hpp>     // IWYU pragma: export
+#include <coterie/retry/retry_call.hpp>   // IWYU pragma: export
+#include <coterie/retry/retry_state.hpp>  // IWYU pragma: export
+
+namespace coterie::inline v0::adapt {
+
+/// The deadline, gates, budget and observer of one call.
+///
+/// The budget, the observer and the protections behind the gates must outlive the call.
+template <class Gates = retry::pipeline<>, retry::budget Budget = retry::no_budget,
+          retry::observer Observer = retry::no_observer>
+struct retry_options {
+    /// No attempt starts after the deadline. By default there is none.
+    retry::deadline
+        until{};  // NOLINT(readability-redundant-member-init): for -Wmissing-field-initializers
+    /// The retry::pipeline that each attempt passes. By default it has no gates.
+    Gates gates = Gates();
+    /// The retry budget. By default only the policy limits retries.
+    Budget& budget = retry::detail::endless_budget;
+    /// The hooks for logs and metrics. By default there are none.
+    Observer& observer = retry::detail::nobody;
+};
+
+/// The exception of a call whose operation never ran, because a gate refused it or the deadline left no time.
+class call_refused : public std::runtime_error {
+public:
+    explicit call_refused(retry::gate_kind by)
+        : std::runtime_error(std::string("no attempt was made: refused by the ") + describe(by)),
+          refused_by_(by) {}
+
+    /// Returns the gate that refused, or `retry::refused_by_deadline`.
+    [[nodiscard]] retry::gate_kind refused_by() const noexcept { return refused_by_; }
+
+private:
+    retry::gate_kind refused_by_;
+};
+
+namespace detail {
+
+/// Returns the value of a call. Otherwise throws `last`, or call_refused if the operation never ran.
+template <class Result>
+Result::value_type value_or_throw(Result& result, const std::exception_ptr& last) {
+    if (result.has_value()) return *std::move(result);
+    if (last) std::rethrow_exception(last);
+    throw call_refused(result.error().error.refused_by);
+}
+
+}  // namespace detail
+
+/// Calls a function, and retries it if it throws one of `Exceptions`, with your clock, sleeper and generator.
+///
+/// The arguments after `gates` are those of retry::pipeline::call(). See the short form below for the rest.
+template <class... Exceptions, class... Gates, retry::backoff_policy Backoff, class... Parts,
+          class Operation, class Classify = retry::error_class>
+auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<Backoff>& policy,
+              retry::deadline until, const retry::retry_environment<Parts...>& here,
+              Operation&& operation, Classify&& classify = retry::error_class::transient) {
+    using value = detail::attempt_result<Operation>;
+    using error = detail::caught<Exceptions...>;
+    // The result alone is not enough: it loses the exception if a gate refuses the retry.
+    std::exception_ptr last;
+    const auto attempt = [&](retry::attempt a) -> std::expected<value, error> {
+        try {
+            if constexpr (std::is_void_v<value>) {
+                detail::start_attempt(operation, a);
+                return {};
+            } else {
+                return detail::start_attempt(operation, a);
+            }
+        } catch (...) {
+            last = std::current_exception();
+            return std::unexpected(error::current());
+        }
+    };
+    auto result = gates.call(policy, until, here, attempt,
+                             [&](const error& e) { return detail::failure_of(classify, e); });
+    return detail::value_or_throw(result, last);
+}
+
+/// Calls a function, and retries it if it throws one of `Exceptions`.
+///
+/// `operation` takes a retry::attempt or nothing. `classify` is the class of all these exceptions, or a function that
+/// returns a retry::failure for one. The call uses the steady clock, and the operating system seeds its jitter.
+///
+/// Returns: the value of the operation, which may be void. Errors: rethrows the last exception if there is no further
+/// attempt, and an exception of another type at once. Throws call_refused if the operation never ran.
+template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
+          class Classify = retry::error_class, class Options = retry_options<>>
+auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
+              Classify&& classify = retry::error_class::transient, const Options& options = {}) {
+    steady_clock clock;
+    blocking_sleeper sleeper;
+    detail::lazy_rng random;
+    const retry::retry_environment here{clock, sleeper, random, options.budget, options.observer};
+    return adapt::retry_on<Exceptions...>(options.gates, policy, options.until, here, operation,
+                                          classify);
+}
+
+}  // namespace coterie::inline v0::adapt

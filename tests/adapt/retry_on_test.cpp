@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: BSL-1.0
+#include <chrono>
+#include <cstdint>
+#include <exception>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include <coterie/adapt/detail/retry_parts.hpp>
+#include <coterie/adapt/retry_on.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/core/sleeper.hpp>
+#include <coterie/retry/circuit_breaker.hpp>
+#include <coterie/retry/retry_budget.hpp>
+
+#include "support/catch.hpp"
+
+using namespace coterie;
+using retry::error_class;
+using std::chrono::hours;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+namespace {
+
+constexpr retry::retry_policy<retry::constant_backoff<>> at_once{.max_attempts = 3};
+
+struct http_error : std::runtime_error {
+    explicit http_error(int s) : std::runtime_error(std::to_string(s)), status(s) {}
+    int status;
+};
+
+struct status_log : retry::no_observer {
+    void on_error(const http_error& e, retry::failed_attempt a) {
+        statuses.push_back(e.status);
+        attempts.push_back(a);
+    }
+    std::vector<int> statuses;
+    std::vector<retry::failed_attempt> attempts;
+};
+
+void always_fails(retry::attempt a) { throw http_error(500 + static_cast<int>(a.number)); }
+
+/// Returns the exception of type `E` that `f` throws.
+template <class E>
+std::optional<E> thrown_by(const auto& f) {
+    try {
+        f();
+    } catch (const E& e) {
+        return e;
+    }
+    return std::nullopt;
+}
+
+/// Returns the status of the http_error that `f` throws, or 0.
+int status_of(const auto& f) { return thrown_by<http_error>(f).value_or(http_error(0)).status; }
+
+}  // namespace
+
+TEST_CASE("retry_on returns the value of the first attempt that does not throw") {
+    int calls = 0;
+    const auto value = adapt::retry_on<http_error>(at_once, [&] {
+        if (++calls < 3) throw http_error(503);
+        return std::make_unique<int>(7);
+    });
+    CHECK(*value == 7);
+    CHECK(calls == 3);
+
+    adapt::retry_on<http_error>(at_once, [&] {
+        if (++calls < 5) throw http_error(503);
+    });
+    CHECK(calls == 5);
+}
+
+TEST_CASE("retry_on rethrows the last exception with its dynamic type") {
+    CHECK(status_of([] { adapt::retry_on<std::exception>(at_once, always_fails); }) == 503);
+}
+
+TEST_CASE("retry_on retries only the exceptions that it names") {
+    std::uint32_t calls = 0;
+    const auto operation = [&](retry::attempt a) {
+        calls = a.number;
+        if (a.number == 1) throw http_error(503);
+        if (a.number == 2) throw 42;
+        throw std::logic_error("a bug");
+    };
+    constexpr retry::retry_policy<retry::constant_backoff<>> policy{.max_attempts = 9};
+    CHECK(thrown_by<int>([&] { adapt::retry_on<http_error>(policy, operation); }) == 42);
+    CHECK(calls == 2);
+    CHECK_THROWS_AS((adapt::retry_on<http_error, int>(policy, operation)), std::logic_error);
+    CHECK(calls == 3);
+    CHECK(status_of([&] {
+              adapt::retry_on<http_error>(policy, operation, error_class::ambiguous);
+          }) == 503);
+    CHECK(calls == 1);
+}
+
+TEST_CASE("the classifier and the observer of retry_on see the exception itself") {
+    constexpr retry::retry_policy<retry::constant_backoff<>> policy{
+        .backoff = {milliseconds(10)}, .max_attempts = 9, .retry_after_spread = 0};
+    manual_steady_clock clock(steady_time(hours(1)));
+    manual_sleeper sleeper(clock);
+    rng random(1);
+    retry::no_budget budget;
+    status_log log;
+    const retry::retry_environment here{clock, sleeper, random, budget, log};
+    const auto classify = [](const http_error& e) -> retry::failure {
+        if (e.status == 502) return {error_class::throttled, seconds(2)};
+        return e.status == 501 ? error_class::transient : error_class::permanent;
+    };
+    CHECK(status_of([&] {
+              adapt::retry_on<http_error>(retry::pipeline<>(), policy, {}, here, always_fails,
+                                          classify);
+          }) == 503);
+    CHECK(log.statuses == std::vector{501, 502, 503});
+    CHECK(log.attempts ==
+          std::vector<retry::failed_attempt>{{1, error_class::transient, milliseconds(10)},
+                                             {2, error_class::throttled, seconds(2)},
+                                             {3, error_class::permanent, std::nullopt}});
+    CHECK(clock.now() == steady_time(hours(1) + milliseconds(2010)));
+}
+
+TEST_CASE("retry_on throws call_refused only if the operation never ran") {
+    retry::circuit_breaker<> breaker({.minimum_calls = 2, .open_for = hours(24)});
+    status_log log;
+    const adapt::retry_options guarded{.gates = retry::pipeline{retry::breaker_gate{breaker}},
+                                       .observer = log};
+    const auto call = [&] {
+        adapt::retry_on<http_error>(at_once, always_fails, error_class::transient, guarded);
+    };
+    // Two failures open the breaker, which then refuses the third attempt.
+    CHECK(status_of(call) == 502);
+    const auto open = thrown_by<adapt::call_refused>(call);
+    CHECK((open && open->refused_by() == retry::gate_kind::breaker));
+    CHECK_THROWS_WITH(call(), "no attempt was made: refused by the circuit breaker");
+    CHECK(log.statuses == std::vector{501, 502});
+
+    const adapt::retry_options late{.until = retry::deadline(steady_clock::now())};
+    CHECK_THROWS_WITH(
+        adapt::retry_on<http_error>(at_once, always_fails, error_class::transient, late),
+        "no attempt was made: refused by the deadline");
+}
+
+TEST_CASE("retry_on rethrows the last exception when the budget is spent") {
+    retry::quota_budget budget({.tokens = 5, .retry_cost = 5});
+    const auto call = [&] {
+        adapt::retry_on<http_error>(at_once, always_fails, error_class::transient,
+                                    adapt::retry_options{.budget = budget});
+    };
+    CHECK(status_of(call) == 502);
+    CHECK(status_of(call) == 501);
+}
+
+TEST_CASE("each call of retry_on has jitter of its own") {
+    adapt::detail::lazy_rng one;
+    adapt::detail::lazy_rng other;
+    CHECK(one() != other());
+}
