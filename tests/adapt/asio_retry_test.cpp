@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: BSL-1.0
+#include <chrono>
+#include <exception>
+#include <expected>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+// This header comes before Asio's, so that it can enable the coroutines of Asio 1.22 for clang.
+#include <coterie/adapt/asio_retry.hpp>
+
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/awaitable.hpp>
+#include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/cancellation_signal.hpp>
+#include <boost/asio/cancellation_type.hpp>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/redirect_error.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <boost/system/system_error.hpp>
+#else
+#include <asio/awaitable.hpp>
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/cancellation_signal.hpp>
+#include <asio/cancellation_type.hpp>
+#include <asio/co_spawn.hpp>  // IWYU pragma: keep
+#include <asio/io_context.hpp>
+#include <asio/redirect_error.hpp>
+#include <asio/steady_timer.hpp>
+#include <asio/this_coro.hpp>
+#include <asio/use_awaitable.hpp>
+#include <system_error>
+#endif
+
+#include <coterie/adapt/detail/asio_library.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/retry/call_window.hpp>
+#include <coterie/retry/circuit_breaker.hpp>
+
+#include "support/catch.hpp"
+
+using namespace coterie;
+using retry::error_class;
+using std::chrono::hours;
+using std::chrono::milliseconds;
+
+namespace {
+
+#ifdef COTERIE_BOOST_ASIO
+namespace net = boost::asio;
+using net_error = boost::system::system_error;
+#else
+namespace net = ::asio;
+using net_error = std::system_error;
+#endif
+
+using policy = retry::retry_policy<retry::constant_backoff<>>;
+constexpr policy quick{.backoff = {milliseconds(1)}, .max_attempts = 3};
+constexpr policy patient{.backoff = {hours(24)}, .max_attempts = 3};
+
+struct event_log : retry::no_observer {
+    void on_error(const std::exception& e, retry::failed_attempt) { events.emplace_back(e.what()); }
+    void on_error(int status, retry::failed_attempt) { events.push_back(std::to_string(status)); }
+    void on_stop(unsigned, error_class, retry::stop_reason r) { events.emplace_back(describe(r)); }
+    std::vector<std::string> events;
+};
+
+using strings = std::vector<std::string>;
+
+/// Runs one coroutine, with a breaker and an observer for its calls.
+struct service {
+    void start(net::awaitable<void> task) {
+        const auto done = [this](const std::exception_ptr& thrown) {
+            try {
+                if (thrown) std::rethrow_exception(thrown);
+                outcome = "returned";
+            } catch (const net_error& e) {
+                outcome = e.code() == net::error::operation_aborted ? "aborted" : e.what();
+            } catch (const std::exception& e) {
+                outcome = e.what();
+            }
+        };
+        outcome = "waiting";
+        // NOLINTNEXTLINE(misc-include-cleaner): the check asks for an internal header of Asio.
+        net::co_spawn(io, std::move(task), net::bind_cancellation_slot(signal.slot(), done));
+    }
+    std::string run(net::awaitable<void> task) {
+        start(std::move(task));
+        io.restart();
+        io.run();
+        return outcome;
+    }
+    /// Cancels the task at its first wait.
+    std::string cancel(net::awaitable<void> task) {
+        start(std::move(task));
+        io.poll();
+        REQUIRE(outcome == "waiting");
+        signal.emit(net::cancellation_type::terminal);
+        io.run();
+        return outcome;
+    }
+
+    retry::circuit_breaker<> breaker{{.minimum_calls = 4, .open_for = hours(24)}};
+    event_log log;
+    adapt::retry_options<retry::pipeline<retry::breaker_gate<retry::circuit_breaker<>>>,
+                         retry::no_budget, event_log>
+        options{.gates = retry::pipeline{retry::breaker_gate{breaker}}, .observer = log};
+    net::cancellation_signal signal;
+    net::io_context io;
+    std::string outcome;
+};
+
+/// An operation that throws a number of times, and may wait for a day first.
+struct throwing {
+    unsigned failures = 0;
+    bool hangs = false;
+
+    net::awaitable<void> operator()(retry::attempt a) const {
+        net::steady_timer timer(co_await net::this_coro::executor, hangs ? hours(24) : hours(0));
+        co_await timer.async_wait(net::use_awaitable);
+        if (a.number <= failures) throw std::runtime_error("failure " + std::to_string(a.number));
+    }
+};
+
+using reply = std::expected<std::unique_ptr<int>, int>;
+
+/// The same with std::expected. It ignores the error of its wait.
+struct returning {
+    unsigned failures = 0;
+    bool hangs = false;
+
+    net::awaitable<reply> operator()(retry::attempt a) const {
+        if (hangs) {
+            net::steady_timer timer(co_await net::this_coro::executor, hours(24));
+            adapt::detail::asio_error_code ignored;
+            co_await timer.async_wait(net::redirect_error(net::use_awaitable, ignored));
+        }
+        if (a.number <= failures) co_return std::unexpected(500 + static_cast<int>(a.number));
+        co_return std::make_unique<int>(7);
+    }
+};
+
+net::awaitable<void> call(service& s, policy p, throwing operation) {
+    return adapt::async_retry_on<std::exception>(p, operation, error_class::transient, s.options);
+}
+
+net::awaitable<void> call(service& s, policy p, returning operation) {
+    const auto classify = [](int status) {
+        return status == 502 ? error_class::ambiguous : error_class::transient;
+    };
+    const auto result = co_await adapt::async_retry(p, operation, classify, s.options);
+    if (result) {
+        s.log.events.push_back("value " + std::to_string(**result));
+        co_return;
+    }
+    const auto& [last, reason, attempts, may_be_done] = result.error();
+    s.log.events.push_back((last.error ? std::to_string(*last.error) : describe(last.refused_by)) +
+                           " after " + std::to_string(attempts) + ": " + describe(reason) +
+                           (may_be_done ? "?" : ""));
+}
+
+}  // namespace
+
+TEST_CASE("async_retry_on retries, rethrows the last exception, and names a refusal") {
+    service s;
+    CHECK(s.run(call(s, quick, throwing{1})) == "returned");
+    CHECK(s.log.events == strings{"failure 1"});
+    // The second failure of this call opens the breaker.
+    CHECK(s.run(call(s, quick, throwing{9})) == "failure 2");
+    CHECK(s.run(call(s, quick, throwing{0})) ==
+          "no attempt was made: refused by the circuit breaker");
+    s.breaker.reset();
+    CHECK(s.run(call(s, quick, throwing{9})) == "failure 3");
+}
+
+TEST_CASE("async_retry_on returns a value, and does not retry other exceptions") {
+    service s;
+    int calls = 0;
+    const auto operation = [&]() -> net::awaitable<std::unique_ptr<int>> {
+        if (++calls == 1) throw std::runtime_error("again");
+        if (calls == 3) throw std::logic_error("a bug");
+        co_return std::make_unique<int>(7);
+    };
+    int value = 0;
+    const auto task = [&]() -> net::awaitable<void> {
+        value = *co_await adapt::async_retry_on<std::runtime_error>(quick, operation);
+    };
+    CHECK(s.run(task()) == "returned");
+    CHECK(value == 7);
+    CHECK(s.run(task()) == "a bug");
+    CHECK(calls == 3);
+}
+
+TEST_CASE("async_retry_on owns its operation") {
+    service s;
+    const auto make_call = [] {
+        auto operation = [left = std::make_unique<int>(2)]() -> net::awaitable<void> {
+            if (--*left > 0) throw std::runtime_error("again");
+            co_return;
+        };
+        return adapt::async_retry_on<std::runtime_error>(quick, std::move(operation));
+    };
+    CHECK(s.run(make_call()) == "returned");
+}
+
+TEST_CASE("async_retry returns the value or the last error") {
+    service s;
+    CHECK(s.run(call(s, quick, returning{1})) == "returned");
+    CHECK(s.log.events == strings{"501", "value 7"});
+    s.run(call(s, quick, returning{9}));
+    CHECK(s.log.events.back() == "502 after 2: may have been done, not idempotent?");
+    s.run(call(s, quick, returning{0}));
+    CHECK(s.log.events.back() == "circuit breaker after 1: refused by the client");
+    s.options.until = retry::deadline(steady_clock::now());
+    s.run(call(s, quick, returning{0}));
+    CHECK(s.log.events.back() == "deadline after 0: not before the deadline");
+}
+
+TEST_CASE("a cancellation ends the backoff of a coroutine") {
+    service s;
+    CHECK(s.cancel(call(s, patient, returning{9})) == "aborted");
+    CHECK(s.log.events == strings{"501", "cancelled"});
+    CHECK(s.breaker.tally(steady_clock::now()) == retry::call_tally{1, 1, 0});
+}
+
+TEST_CASE("a cancelled attempt is not retried, and is no failure of the service") {
+    service s;
+    SECTION("it throws") { CHECK(s.cancel(call(s, quick, throwing{9, true})) == "aborted"); }
+    SECTION("it returns an error") {
+        CHECK(s.cancel(call(s, quick, returning{9, true})) == "aborted");
+    }
+    CHECK(s.log.events == strings{"cancelled"});
+    CHECK(s.breaker.tally(steady_clock::now()) == retry::call_tally{});
+}
+
+TEST_CASE("an attempt that succeeds despite a cancellation returns its value") {
+    service s;
+    CHECK(s.cancel(call(s, quick, returning{0, true})) == "returned");
+    CHECK(s.log.events == strings{"value 7"});
+}
+
+TEST_CASE("a coroutine that was cancelled before makes no attempt") {
+    service s;
+    const auto task = [&]() -> net::awaitable<void> {
+        co_await net::this_coro::throw_if_cancelled(false);
+        co_await returning{0, true}({});
+        co_await call(s, quick, returning{0});
+    };
+    CHECK(s.cancel(task()) == "aborted");
+    CHECK(s.log.events.empty());
+}
