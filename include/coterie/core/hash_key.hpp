@@ -75,7 +75,7 @@ private:
 /// Equal values have equal hashes with the same key. Integers, enums and values of up to 32 fixed bytes (ids, by their
 /// `bytes()`) are multiplied by both halves of the key. Texts and longer bytes go through SipHash-1-3. Pairs, tuples,
 /// optionals, variants and ordered containers are hashed by their parts. Other types are hashed by their member
-/// `hash(key)`, or else by std::hash. Only that last way differs between platforms.
+/// `hash(key)`, by their COTERIE_FIELDS, or else by std::hash. Only that last way differs between platforms.
 /// Returns: 64 bits, each of which depends on the key. Complexity: linear in the size of the values. Thread safety:
 /// any.
 template <class... T>
@@ -224,6 +224,13 @@ concept hashes_itself = requires(const T& x, const hash_key& key) {
     { x.hash(key) } -> std::same_as<std::uint64_t>;
 };
 
+/// A struct with COTERIE_FIELDS. core/fields.hpp defines `hashed_fields`, which returns its encoding.
+template <class T>
+concept hashed_by_its_fields =
+    std::same_as<decltype(&T::coterie_check_fields), void (T::*)() const>;
+template <class T>
+struct hashed_fields;
+
 template <class T>
 concept hashed_by_its_bytes = requires(const T& x) {
     { x.bytes() } -> hashed_as_bytes;
@@ -265,8 +272,9 @@ inline constexpr bool has_portable_alternatives<Variant<T...>> = (has_portable_h
 
 template <class T, bool Portable>
 constexpr bool has_keyed_hash() {
-    if constexpr (hashed_as_word<T> || hashes_itself<T> || hashed_by_its_bytes<T> ||
-                  hashed_as_bytes<T> || (hashed_as_variant<T> && !Portable)) {
+    if constexpr (hashed_as_word<T> || hashes_itself<T> || hashed_by_its_fields<T> ||
+                  hashed_by_its_bytes<T> || hashed_as_bytes<T> ||
+                  (hashed_as_variant<T> && !Portable)) {
         return true;
     } else if constexpr (hashed_as_range<T>) {
         return has_keyed_hash<typename T::value_type, Portable>();
@@ -307,6 +315,8 @@ constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
         h.absorb(static_cast<std::uint64_t>(x));
     } else if constexpr (hashes_itself<T>) {
         h.absorb(x.hash(key));
+    } else if constexpr (hashed_by_its_fields<T>) {
+        h.absorb(siphash<1, 3>(key, hashed_fields<T>::bytes(x)));
     } else if constexpr (hashed_by_its_bytes<T>) {
         absorb(h, key, x.bytes());
     } else if constexpr (hashed_as_words<T>) {

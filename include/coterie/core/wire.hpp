@@ -18,7 +18,7 @@
 //
 // A reader keeps its first error, and returns zeros and empty spans from then on. So a decoder reads everything and
 // asks once, at the end. Integers are LEB128 varints (signed ones zigzag) or little-endian words. Floating-point
-// numbers have no codec: -0.0 == 0.0, and NaN equals nothing. Encode their bits if you need them.
+// numbers get a codec from core/fields.hpp, whose COTERIE_FIELDS also replaces a codec like the one above.
 //
 // A decoder also reads what earlier releases wrote. Such a value may encode to other bytes today: see `wire_release`.
 
@@ -129,6 +129,7 @@ struct decode_limits {
 namespace detail {
 
 class layout_search;
+struct wire_access;
 
 /// An unsigned integer that has a fixed size on the wire. Not bool, whose bytes are 0 and 1 alone, and
 /// nothing beyond 64 bits, which some compilers call integral as well.
@@ -183,6 +184,8 @@ public:
     }
 
 private:
+    friend struct detail::wire_access;
+
     std::vector<std::byte>* out_;
 };
 
@@ -261,6 +264,7 @@ public:
 
 private:
     friend class detail::layout_search;
+    friend struct detail::wire_access;
 
     template <class T, bool InPlace>
     constexpr std::expected<T, decode_error> read_with_codec();
@@ -287,7 +291,7 @@ private:
 ///
 /// There are codecs for integers, bool and std::string. There are also codecs for std::vector, std::array, std::pair
 /// and std::optional of types with a codec. Every type with a fixed array of bytes has one too, such as ids: it needs
-/// a member `bytes()` and a static `from_bytes`.
+/// a member `bytes()` and a static `from_bytes`. core/fields.hpp adds structs, enums and the other standard types.
 template <class T>
 struct codec;
 
@@ -835,6 +839,15 @@ struct codec<std::vector<T>> {
             auto element = r.read<T>();
             if (!element.has_value()) return std::unexpected(element.error());
             if (r.offset() == begin && !detail::decode_no_bytes(r)) break;
+            if constexpr (!std::is_nothrow_move_constructible_v<T>) {
+                // The vector would grow by copying such elements, which doubles the memory that they own.
+                if (x.size() == x.capacity()) {
+                    std::vector<T> larger;
+                    larger.reserve(2 * x.size());
+                    for (T& old : x) larger.push_back(std::move(old));
+                    x.swap(larger);
+                }
+            }
             x.push_back(*std::move(element));
         }
         return r.result(std::move(x));

@@ -1,0 +1,386 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// COTERIE_FIELDS and the codecs of core/fields.hpp. The expected bytes follow from docs/wire-format.md, and never change.
+
+#include <coterie/core/fields.hpp>
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <expected>
+#include <forward_list>
+#include <limits>
+#include <list>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <unordered_map>
+#include <unordered_set>
+#include <variant>
+#include <vector>
+
+#include <coterie/consensus/replicated.hpp>
+#include <coterie/core/hash_key.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/core/text.hpp>
+#include <coterie/crdt/envelope.hpp>
+#include <coterie/crdt/or_set.hpp>
+#include <coterie/sim/host.hpp>
+#include <coterie/sim/world.hpp>
+
+#include "core/bytes.hpp"
+#include "support/allocation_counter.hpp"
+#include "support/catch.hpp"
+#include "support/seed.hpp"
+
+// A file that defines a macro is a translation unit of its own. This file must be one, because wire_test.cpp checks
+// which types have no codec without core/fields.hpp.
+#define CHECK_BYTES(hex, ...) CHECK(round_trip(__VA_ARGS__) == to_hex(from_hex(hex)))
+
+using coterie::decode;
+using coterie::decode_errc;
+using coterie::encodable;
+using coterie::encode;
+using coterie::hash_of;
+using coterie::test::from_hex;
+using coterie::test::to_hex;
+
+namespace {
+
+struct order {
+    std::string item = "tea";
+    std::uint32_t amount = 1;
+    COTERIE_FIELDS(item, amount)
+    bool operator==(const order&) const = default;
+};
+
+// This is `order` in a later version of the program.
+struct later_order {
+    std::string item = "tea";
+    std::uint32_t amount = 1;
+    std::int32_t priority = 5;
+    COTERIE_FIELDS(item, amount, priority)
+    bool operator==(const later_order&) const = default;
+};
+
+enum class colour : std::uint8_t {
+    red,
+    green
+};
+enum class level {
+    low = -1,
+    high = 300
+};
+
+struct everything {
+    std::map<std::string, order> orders;
+    std::set<colour> colours;
+    std::list<double> prices;
+    std::deque<char> letters;
+    std::forward_list<level> levels;
+    std::unordered_map<int, float> weights;
+    std::vector<std::variant<std::monostate, order, int>> choices;
+    std::tuple<bool, std::optional<order>> extra;
+    std::chrono::sys_seconds at;
+    COTERIE_FIELDS(orders, colours, prices, letters, levels, weights, choices, extra, at)
+    bool operator==(const everything&) const = default;
+};
+
+everything sample() {
+    return {.orders = {{"a", {.item = "x", .amount = 2}}, {"b", {}}},
+            .colours = {colour::green, colour::red},
+            .prices = {1.5},
+            .letters = {'h', '\xff'},
+            .levels = {level::low, level::high},
+            .weights = {{1, 1.0F}, {-1, 2.0F}},
+            .choices = {std::monostate(), order(), 7},
+            .extra = {true, order{.item = ""}},
+            .at = std::chrono::sys_seconds(std::chrono::seconds(64))};
+}
+
+struct tree {
+    std::vector<tree> children;
+    COTERIE_FIELDS(children)
+};
+
+struct no_fields {
+    COTERIE_FIELDS()
+    bool operator==(const no_fields&) const = default;
+};
+
+// It has the members by which a container is recognised, and a field that is named like the member `hash(key)`.
+template <class T>
+class stack {
+public:
+    using value_type = T;
+    void push_back(T x) { items_.push_back(x); }
+    [[nodiscard]] auto begin() const { return items_.begin(); }
+    [[nodiscard]] auto end() const { return items_.end(); }
+    [[nodiscard]] std::size_t size() const { return items_.size(); }
+    COTERIE_FIELDS(items_, hash)
+    bool operator==(const stack&) const = default;
+
+    std::uint8_t hash = 9;
+
+private:
+    std::vector<T> items_;
+};
+
+struct stock {
+    using command = order;
+    using answer = std::uint32_t;
+    answer apply(const order& x) { return amounts[x.item] += x.amount; }
+
+    std::map<std::string, std::uint32_t> amounts;
+    COTERIE_FIELDS(amounts)
+};
+
+enum class own_enum : std::uint8_t {
+    one = 1
+};
+
+}  // namespace
+
+template <>
+struct coterie::codec<own_enum> {
+    static void encode(writer& w, own_enum) { w.string("one"); }
+    static std::expected<own_enum, decode_error> decode(reader& r) {
+        if (r.string() != "one") return r.fail(decode_errc::invalid_value);
+        return own_enum::one;
+    }
+};
+
+namespace {
+
+/// Returns the encoding in hexadecimal, if it decodes to the same value.
+template <class T>
+std::string round_trip(const T& x) {
+    const auto bytes = encode(x);
+    const auto back = decode<T>(bytes);
+    return back.has_value() && *back == x ? to_hex(bytes) : "no round trip";
+}
+
+template <class T>
+std::string error_of(std::string_view hex) {
+    const auto x = decode<T>(from_hex(hex));
+    return x.has_value() ? "no error" : coterie::to_string(x.error());
+}
+
+}  // namespace
+
+TEST_CASE("fields: a struct is a count and its fields, without trailing defaults") {
+    CHECK_BYTES("02 0161 ac02", order{.item = "a", .amount = 300});
+    CHECK_BYTES("02 03746561 00", order{.amount = 0});
+    CHECK_BYTES("01 0161", order{.item = "a"});
+    CHECK_BYTES("00", order{});
+    CHECK_BYTES("00", no_fields{});
+
+    stack<int> numbers;
+    numbers.push_back(1);
+    CHECK_BYTES("01 0102", numbers);
+    numbers.hash = 4;
+    CHECK_BYTES("02 0102 04", numbers);
+}
+
+TEST_CASE("fields: the standard types have fixed bytes") {
+    CHECK_BYTES(
+        "09"
+        "02 0161 02017802 0162 00"
+        "02 00 01"
+        "01 000000000000f83f"
+        "02 68 ff"
+        "02 01 d804"
+        "02 01 00000040 02 0000803f"
+        "03 0000 0100 020e"
+        "01 01 0100"
+        "8001",
+        sample());
+    CHECK_BYTES("03 02 02 04", std::multiset<int>{2, 1, 1});
+    // The order is that of the bytes, and 256 begins with a lower byte than 129.
+    CHECK_BYTES("03 05 8002 8101", std::unordered_set<unsigned>{129, 5, 256});
+    CHECK_BYTES("01 ab", std::vector<std::byte>{std::byte{0xab}});
+    CHECK_BYTES("036f6e65", own_enum::one);
+}
+
+TEST_CASE("fields: both zeros have one encoding, and so have all NaNs") {
+    constexpr double nan = std::numeric_limits<double>::quiet_NaN();
+    CHECK_BYTES("0000000000000000", -0.0);
+    CHECK_BYTES("000080ff", -std::numeric_limits<float>::infinity());
+    CHECK(to_hex(encode(nan)) == "000000000000f87f");
+    CHECK(to_hex(encode(-nan)) == "000000000000f87f");
+    CHECK(error_of<double>("0000000000000080") == "invalid value at byte 0");
+    CHECK(error_of<double>("010000000000f87f") == "invalid value at byte 0");
+}
+
+TEST_CASE("fields: a field can be added") {
+    const order old{.item = "a", .amount = 2};
+    const later_order same{.item = "a", .amount = 2, .priority = 5};
+    CHECK(decode<later_order>(encode(old)).value() == same);
+    CHECK(encode(same) == encode(old));
+    CHECK(hash_of({1, 2}, same) == hash_of({1, 2}, old));
+
+    CHECK_BYTES("03 03746561 01 00", later_order{.priority = 0});
+    CHECK(error_of<order>("03 03746561 01 00") == "unsupported format version at byte 0");
+}
+
+TEST_CASE("fields: the hash is that of the encoding") {
+    STATIC_REQUIRE(coterie::keyed_hashable<everything>);
+    STATIC_REQUIRE(coterie::detail::has_portable_hash<everything>);
+    const order x{.item = "a", .amount = 300};
+    CHECK(hash_of({1, 2}, x) == hash_of({1, 2}, from_hex("02 0161 ac02")));
+    CHECK(hash_of({1, 2}, x) != hash_of({1, 3}, x));
+    // Stored keys are placed by this number.
+    CHECK(hash_of({}, x) == 0x1C5FE93AA4D353A6);
+}
+
+TEST_CASE("fields: a struct is an element of a CRDT") {
+    coterie::crdt::or_set<order> cart;
+    REQUIRE(cart.add(coterie::causality::replica_id{1, 1}, order{.amount = 3}).has_value());
+    const auto back =
+        coterie::crdt::open<coterie::crdt::or_set<later_order>>(coterie::crdt::seal(cart));
+    REQUIRE(back.has_value());
+    CHECK(back->contains(later_order{.amount = 3}));
+    CHECK_FALSE(back->contains(later_order{}));
+}
+
+TEST_CASE("fields: structs are the command and the state of Raft") {
+    using shared_stock = coterie::consensus::replicated<stock>;
+    std::multiset<std::uint32_t> answers;
+    coterie::sim::world world(1);
+    coterie::sim::host_network net(world);
+    const auto run_node = [&answers](coterie::host& node) {
+        auto& shared =
+            *node.add("stock", shared_stock({.name = node.name(), .first_voters = {"a", "b", "c"}}))
+                 .value();
+        shared.on_event([&answers](const shared_stock::event& e) {
+            if (e.what == shared_stock::event::answered) answers.insert(e.answer);
+        });
+        node.after(std::chrono::seconds(2), [&shared] {
+            const auto number = shared.call([](auto& protocol, auto now, auto& out) {
+                return protocol.submit(order{.amount = 7}, now, out);
+            });
+            CHECK(number.has_value());
+        });
+    };
+    for (const char* name : {"a", "b", "c"}) net.add(name, run_node);
+    world.run_for(std::chrono::seconds(5));
+    CHECK(answers == std::multiset<std::uint32_t>{7, 14, 21});
+}
+
+TEST_CASE("fields: types that would lose data have no codec") {
+    struct derived : order {
+        int more = 0;
+    };
+    struct derived_map : std::map<int, int> {
+        int more = 0;
+    };
+    enum plain {  // NOLINT(performance-enum-size): it must have no underlying type
+        first
+    };
+    STATIC_REQUIRE_FALSE(encodable<derived>);
+    STATIC_REQUIRE_FALSE(encodable<derived_map>);
+    STATIC_REQUIRE_FALSE(encodable<plain>);
+    STATIC_REQUIRE_FALSE(encodable<std::map<int, int*>>);
+    STATIC_REQUIRE_FALSE(encodable<std::string_view>);
+    STATIC_REQUIRE_FALSE(encodable<long double>);
+}
+
+TEST_CASE("fields: bad bytes give the reason and the offset") {
+    CHECK(error_of<order>("02 0161") == "input ends inside a value at byte 3");
+    CHECK(error_of<order>("02 0161 01") == "invalid value at byte 3");
+    CHECK(error_of<order>("02 0161 8080808010") == "integer out of range at byte 3");
+    CHECK(error_of<std::set<int>>("02 04 02") == "invalid value at byte 2");
+    CHECK(error_of<std::set<int>>("02 02 02") == "invalid value at byte 2");
+    CHECK(error_of<std::map<int, int>>("02 0200 0202") == "invalid value at byte 3");
+    CHECK(error_of<std::unordered_set<int>>("02 04 02") == "invalid value at byte 2");
+    CHECK(error_of<std::unordered_map<int, int>>("02 0200 0202") == "invalid value at byte 3");
+    CHECK(error_of<std::variant<int, bool>>("02 00") == "unsupported format version at byte 0");
+    CHECK(error_of<std::list<int>>("ffffffff0f") == "limit exceeded at byte 0");
+    CHECK(error_of<std::list<int>>("7f 00") == "input ends inside a value at byte 0");
+    // Each level is a struct and a vector, of one byte each.
+    const std::vector<std::byte> deep(100'000, std::byte{1});
+    CHECK(coterie::to_string(decode<tree>(deep).error()) == "limit exceeded at byte 64");
+}
+
+TEST_CASE("fields: a truncated encoding is refused, and a changed one is refused or canonical") {
+    const auto bytes = encode(sample());
+    for (std::size_t size = 0; size < bytes.size(); ++size) {
+        const auto x = decode<everything>(std::span(bytes).first(size));
+        REQUIRE_FALSE(x.has_value());
+        REQUIRE(x.error().code == decode_errc::truncated);
+    }
+
+    std::size_t accepted = 0;
+    const auto try_input = [&](const std::vector<std::byte>& input) {
+        const auto x = decode<everything>(input);
+        if (x.has_value()) ++accepted;
+        if (x.has_value() ? encode(*x) != input : x.error().offset > input.size())
+            FAIL(to_hex(input));
+    };
+    for (std::size_t at = 0; at < bytes.size(); ++at) {
+        auto input = bytes;
+        for (unsigned value = 0; value < 256; ++value) {
+            input[at] = static_cast<std::byte>(value);
+            try_input(input);
+        }
+    }
+    coterie::rng random(coterie::test::seed());
+    for (int round = 0; round < 5000; ++round) {
+        auto input = bytes;
+        const auto place = [&] {
+            return input.begin() + coterie::uniform_between(random, 0, int(input.size()) - 1);
+        };
+        input.erase(place());
+        input.insert(place(), static_cast<std::byte>(coterie::uniform_below(random, 4)));
+        try_input(input);
+    }
+    CHECK(accepted > 1000);
+}
+
+#if COTERIE_COUNTS_ALLOCATIONS
+
+namespace {
+
+// One byte stands for each of these, and their default values allocate.
+struct heavy {
+    std::string text = std::string(4000, 'x');
+    std::deque<int> queue;
+    COTERIE_FIELDS(text, queue)
+};
+
+template <class T>
+void check_memory_limit() {
+    constexpr std::size_t limit = 1 << 20;
+    for (const std::size_t count : {10U, 100U, 1000U, 10'000U, 100'000U}) {
+        auto bytes = encode(count);
+        bytes.resize(bytes.size() + count);
+        std::optional<decode_errc> error;
+        const auto used = coterie::test::allocations_of([&] {
+            const auto x = decode<T>(bytes, {.max_memory = limit});
+            if (!x.has_value()) error = x.error().code;
+        });
+        CHECK(used.peak <= std::ptrdiff_t{limit});
+        if (count == 10) CHECK_FALSE(error.has_value());
+        if (count == 100'000) CHECK(error == decode_errc::memory_exceeded);
+    }
+}
+
+}  // namespace
+
+TEST_CASE("fields: decoding keeps to the memory limit") {
+    check_memory_limit<std::vector<heavy>>();
+    check_memory_limit<std::vector<std::deque<int>>>();
+    check_memory_limit<std::list<std::deque<int>>>();
+    check_memory_limit<std::deque<std::optional<std::array<int, 500>>>>();
+    check_memory_limit<std::multiset<int>>();
+    check_memory_limit<std::unordered_multiset<int>>();
+}
+
+#endif
