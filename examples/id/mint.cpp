@@ -235,8 +235,7 @@ int mint_snowflakes(const mint_request& r) {
         return complain(fmt::format("--mark {}: cannot be written: {}", r.mark, *why), bad_input);
     if (r.is_new_mark && !adapt::file_mark::create(r.mark).has_value())
         return complain(fmt::format("--mark {}: cannot be made", r.mark), 1);
-    id::snowflake_generator<Layout, system_clock, id::static_lease, adapt::file_mark> ids(
-        lease, options, {}, adapt::file_mark(r.mark));
+    id::snowflake_generator ids(Layout{}, lease, adapt::file_mark(r.mark), options);
     return print_from<snowflake>(r.count, ids);
 }
 

@@ -6,8 +6,8 @@
 //
 //   adapt::file_mark::create("/var/lib/orders/worker-3.mark");   // once, when the worker is set up
 //
-//   id::snowflake_generator<id::layouts::discord, system_clock, id::static_lease, adapt::file_mark> ids(
-//       id::static_lease(3), {}, {}, adapt::file_mark("/var/lib/orders/worker-3.mark"));
+//   id::snowflake_generator ids(id::layouts::discord{}, id::static_lease(3),
+//                               adapt::file_mark("/var/lib/orders/worker-3.mark"));
 //
 // If the mark is missing, that is an error, and there are no ids. Otherwise a volume that is not mounted yet would look
 // like a worker that has never made any. So only `create` makes a file, and `store` replaces one.

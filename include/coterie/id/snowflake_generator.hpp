@@ -160,6 +160,18 @@ public:
                                  Clock clock = Clock(), Mark mark = Mark(),
                                  Sleeper sleeper = Sleeper());
 
+    /// Starts after a high-water mark, and deduces all template arguments:
+    ///
+    ///   id::snowflake_generator ids(id::layouts::twitter{}, id::static_lease(3), adapt::file_mark("3.mark"));
+    ///
+    /// The generator owns temporaries, and copies a static_lease or a mark whose `store` is const, such as a file_mark.
+    /// It keeps a reference to any other lease or mark, which must outlive it.
+    template <class LayoutTag>
+        requires std::is_same_v<LayoutTag, Layout>
+    snowflake_generator(LayoutTag, Lease lease, Mark mark, const snowflake_options& options = {})
+        : snowflake_generator(std::forward<Lease>(lease), options, Clock(),
+                              std::forward<Mark>(mark)) {}
+
     snowflake_generator(const snowflake_generator&) = delete;
     snowflake_generator& operator=(const snowflake_generator&) = delete;
 
@@ -391,6 +403,25 @@ private:
 };
 
 // --- details ---------------------------------------------------------------------------------------
+
+namespace detail {
+
+/// A copy of a lease would miss its renewals, but a static_lease has none.
+template <class Lease, class Value = std::remove_cvref_t<Lease>>
+using deduced_lease = std::conditional_t<std::is_same_v<Value, static_lease>, Value, Lease>;
+
+/// A mark whose `store` is const only refers to its storage, so a copy writes to the same place.
+template <class Mark, class Value = std::remove_cvref_t<Mark>>
+using deduced_mark =
+    std::conditional_t<high_water_mark<const Value> && std::is_copy_constructible_v<Value>, Value,
+                       Mark>;
+
+}  // namespace detail
+
+template <snowflake_layout Layout, lease_source Lease, high_water_mark Mark>
+snowflake_generator(Layout, Lease&&, Mark&&, const snowflake_options& = {})
+    -> snowflake_generator<Layout, system_clock, detail::deduced_lease<Lease>,
+                           detail::deduced_mark<Mark>>;
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
