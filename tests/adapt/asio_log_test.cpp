@@ -19,7 +19,7 @@
 #include "support/host_protocols.hpp"
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::milliseconds;
 
 TEST_CASE("both sides log a handshake with another cluster name") {
     const channel via = GENERATE(channel::datagram, channel::stream);
@@ -32,7 +32,7 @@ TEST_CASE("both sides log a handshake with another cluster name") {
     const auto a = adapt::asio_host::open(io, {.name = "a",
                                                .listen = "127.0.0.1:0",
                                                .peers = {{"b", b->address()}},
-                                               .connect_timeout = 500ms})
+                                               .connect_timeout = milliseconds(500)})
                        .value();
     const auto keep_in = [](std::vector<std::string>& log) {
         return [&log](adapt::log_level level, std::string_view text) {
@@ -50,7 +50,7 @@ TEST_CASE("both sides log a handshake with another cluster name") {
     send("nobody");
     for (int i = 0; i < 300 && (caller.size() < 2 || called.empty()); ++i) {
         send("b");
-        io.run_for(100ms);
+        io.run_for(milliseconds(100));
     }
 
     REQUIRE(caller.size() >= 2);

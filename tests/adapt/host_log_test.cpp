@@ -24,7 +24,8 @@
 #include "support/host_protocols.hpp"
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
 
 namespace {
 
@@ -61,7 +62,7 @@ struct logged {
         (*this)["a"].find<test::postbox>(protocol)->call([&](auto&, steady_time, auto& out) {
             out.messages.push_back({.to = "b", .message = {.content = content}});
         });
-        world.run_for(100ms);
+        world.run_for(milliseconds(100));
     }
 };
 
@@ -80,7 +81,7 @@ struct flag_reader : test::quiet_protocol {
 TEST_CASE("the log has Raft's elections, leaders, members and snapshots") {
     logged run;
     for (const char* name : {"a", "b", "c"}) run.add(name, test::add_sum);
-    run.world.run_for(5s);
+    run.world.run_for(seconds(5));
     const std::string first = run.sum("a").protocol().log().leader();
     REQUIRE(!first.empty());
     CHECK(run.count(first, "info sum: started an election") == 1);
@@ -91,7 +92,7 @@ TEST_CASE("the log has Raft's elections, leaders, members and snapshots") {
     }
 
     run.world.crash(*run.world.find(first));
-    run.world.run_for(10s);
+    run.world.run_for(seconds(10));
     const std::string second = run.sum(first == "a" ? "b" : "a").protocol().log().leader();
     REQUIRE(!second.empty());
     CHECK(run.count(second, "warning sum: no leader in term 1") == 1);
@@ -101,17 +102,17 @@ TEST_CASE("the log has Raft's elections, leaders, members and snapshots") {
         run.sum(second).call([](auto& s, steady_time now, auto& out) {
             REQUIRE(s.submit(1, now, out).has_value());
         });
-        run.world.run_for(100ms);
+        run.world.run_for(milliseconds(100));
     }
     CHECK(run.count(second, "info sum: saving a snapshot of ") > 0);
     run.world.restart(*run.world.find(first));
-    run.world.run_for(10s);
+    run.world.run_for(seconds(10));
     CHECK(run.count(first, "info sum: installed a snapshot from the leader") == 1);
 
     run.sum(second).call([](auto& s, steady_time now, auto& out) {
         REQUIRE(s.change_member(consensus::change_kind::add_learner, "d", now, out).has_value());
     });
-    run.world.run_for(1s);
+    run.world.run_for(seconds(1));
     CHECK(run.count(first, "info sum: members: voters=(a b c) learners=(d)") == 1);
 }
 
@@ -125,7 +126,7 @@ TEST_CASE("the log has the faults that Raft reports, and not its routine events"
                 out.events.push_back({.event = {.what = what, .node = "b"}});
         });
     });
-    run.world.run_for(1s);
+    run.world.run_for(seconds(1));
     CHECK(run.logs["a"] ==
           lines{"error log: member b: it has lost its disk; replace it",
                 "error log: member b: it has lost durable entries",
@@ -138,9 +139,9 @@ TEST_CASE("the log has SWIM's members, from the chosen level up") {
     run.add("a", test::add_swim);
     run.add("b", test::add_swim, adapt::log_level::warning);
     run.add("c", test::add_swim);
-    run.world.run_for(3s);
+    run.world.run_for(seconds(3));
     run.world.crash(*run.world.find("c"));
-    run.world.run_for(30s);
+    run.world.run_for(seconds(30));
     std::ranges::sort(run.logs["a"]);
     CHECK(run.logs["a"] == lines{"info members: member b joined", "info members: member c joined",
                                  "warning members: member c failed",
@@ -159,11 +160,11 @@ TEST_CASE("the log has refused messages, and suppresses repetitions for ten seco
         REQUIRE(node.add("post", test::postbox()).has_value());
         REQUIRE(node.add("other", flag_reader()).has_value());
     });
-    run.world.run_for(1s);
+    run.world.run_for(seconds(1));
     for (int i = 0; i < 20; ++i) run.send("post", "refuse me");
     run.send("other", "text");
     run.send("missing", "text");
-    run.world.run_for(10s);
+    run.world.run_for(seconds(10));
     run.send("post", "refuse me");
     const lines expected{"warning post: refused a message from a",
                          "warning other: dropped a message from a: it cannot be decoded",
@@ -181,20 +182,20 @@ TEST_CASE("a name cannot add a line to the log") {
     logged run;
     run.add("a", test::add_swim);
     run.add("b\nerror", test::add_swim);
-    run.world.run_for(3s);
+    run.world.run_for(seconds(3));
     CHECK(run.logs["a"] == lines{"info members: member b\\nerror joined"});
 }
 
 TEST_CASE("the log has a full disk, its recovery, and a disk that fails") {
     logged run;
     for (const char* name : {"a", "b", "c"}) run.add(name, test::add_sum);
-    run.world.run_for(5s);
+    run.world.run_for(seconds(5));
     const auto write_with = [&run](const sim::disk_profile& profile) {
         run["a"].machine().disk().set_profile(profile);
         run.sum("b").call([](auto& s, steady_time now, auto& out) {
             REQUIRE(s.submit(1, now, out).has_value());
         });
-        run.world.run_for(3s);
+        run.world.run_for(seconds(3));
     };
     write_with({.capacity = 0});
     CHECK(run.count("a", "error sum: cannot write records, and will retry: ") == 1);
@@ -215,7 +216,7 @@ TEST_CASE("a log does not change a simulation") {
                 test::add_swim(node);
             });
         }
-        world.run_for(20s);
+        world.run_for(seconds(20));
         return world.program<sim::host>(0)->status_text();
     };
     CHECK(run(true) == run(false));

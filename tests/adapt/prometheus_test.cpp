@@ -15,7 +15,7 @@
 #include "support/host_protocols.hpp"
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::seconds;
 
 namespace {
 
@@ -48,7 +48,7 @@ struct scraped {
             REQUIRE(node.add("x=1 y", odd_status()).has_value());
             REQUIRE(node.add("z", odd_status()).has_value());
         });
-        world.run_for(5s);
+        world.run_for(seconds(5));
         leader =
             world.program<sim::host>(0)->find<test::shared_sum>("sum")->protocol().log().leader();
         REQUIRE(!leader.empty());

@@ -17,7 +17,7 @@
 // disk delays no timer and no datagram.
 //
 // `asio_host` has no key, so it listens on loopback only, unless the options allow more. With a key, take
-// basic_asio_host<sodium_seal>.
+// basic_asio_host<sodium_seal>. For Boost.Asio, define COTERIE_BOOST_ASIO in all translation units.
 
 #include <algorithm>
 #include <array>
