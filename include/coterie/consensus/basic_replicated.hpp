@@ -22,6 +22,7 @@
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
+#include <coterie/consensus/replicated_requests.hpp>  // IWYU pragma: export
 #include <coterie/consensus/session_command.hpp>
 #include <coterie/consensus/session_table.hpp>
 #include <coterie/core/clock.hpp>
@@ -153,6 +154,9 @@ public:
     /// The result of a call that can be refused.
     template <class T>
     using result = std::expected<T, raft_errc>;
+    /// On a host, `submit` and `read` also take a callback.
+    template <class Hosted>
+    using hosted_requests = replicated_requests<Hosted, Machine, event>;
 
     /// Requires: names and limits as raft_identity and replicated_options say; an equal `machine` on all nodes.
     explicit basic_replicated(const raft_identity& identity, replicated_options options = {},

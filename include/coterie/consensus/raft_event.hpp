@@ -71,6 +71,11 @@ enum class raft_errc : std::uint8_t {
     no_quorum,
     /// A codec does not decode a command that it has encoded, or the stored state. To do: correct the value or the codec.
     unreadable,
+    // Of a request with a callback.
+    /// The command was applied once or not at all, and the cluster no longer knows which. To do: read the state.
+    lost,
+    /// No leader has confirmed the read, as during an election or in a minority. To do: try again soon.
+    no_leader,
 };
 
 [[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
@@ -92,6 +97,8 @@ enum class raft_errc : std::uint8_t {
         case raft_errc::contradiction: return "message that no correct node sends";
         case raft_errc::no_quorum: return "too few of the remaining voters respond";
         case raft_errc::unreadable: return "its codec does not decode it";
+        case raft_errc::lost: return "the command may or may not have been applied";
+        case raft_errc::no_leader: return "no leader has confirmed the read";
     }
     return "unknown raft error";
 }

@@ -9,13 +9,13 @@
 //       using answer = std::int64_t;
 //       answer apply(command by) { return value += by; }
 //       std::int64_t value = 0;
-//   };                                                              // and a codec, for snapshots
+//       COTERIE_FIELDS(value)                                       // core/fields.hpp: a codec, for snapshots
+//   };
 //
 //   void run_node(host& node) {
 //       auto& count = *node.add("count", consensus::replicated<counter>({.name = node.name(),
 //                                                                       .first_voters = {"a", "b", "c"}})).value();
-//       count.on_event([](const auto& e) { ... });                 // answered: e.answer
-//       count.call([](auto& c, steady_time now, auto& out) { return c.submit(1, now, out); });
+//       count.submit(1, [](std::expected<std::int64_t, consensus::raft_errc> value) { ... });
 //   }
 //
 // It is built on consensus/raft.hpp. Each node is a client with a session in the replicated state. So a command that is

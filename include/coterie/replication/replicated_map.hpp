@@ -6,8 +6,8 @@
 //
 //   using names = replication::replicated_map<std::string, replication::last_writer_wins<std::string>>;
 //   auto& map = *node.add("names", names(node, ring)).value();
-//   map.on_event(replication::store_driver(map, store, [](const auto& answer) { ... }));
-//   map.call([](names& m, steady_time now, auto& out) { (void)m.write("colour", "red", {}, now, out); });
+//   map.on_event(replication::store_driver(map, store));
+//   map.write("colour", "red", [](auto written) { ... });
 //
 // It is a `coordinator` and a `replica`. Their headers list all options and events.
 
@@ -22,6 +22,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/replication/coordinator.hpp>
+#include <coterie/replication/map_requests.hpp>  // IWYU pragma: export
 #include <coterie/replication/replica.hpp>
 #include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/ring_view.hpp>
@@ -69,6 +70,9 @@ public:
     using event = store_event<Key, Value>;
     using output = store_output<Key, Value>;
     using error = store_message_errc;
+    /// On a host, `read`, `read_since` and `write` also take a callback.
+    template <class Hosted>
+    using hosted_requests = map_requests<Hosted, Key, Value>;
 
     /// Makes the map of one node, with the machine's wall clock. For a map on a host, use the constructor that takes
     /// the host.

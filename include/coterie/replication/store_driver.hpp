@@ -4,7 +4,7 @@
 // Connects a replicated map on a host with its store. It carries out what the map asks for, and returns the results.
 //
 //   auto& map = *node.add("names", names(identity, view)).value();
-//   map.on_event(store_driver(map, memory_store<std::string, value>(), [](const auto& answer) { ... }));
+//   map.on_event(store_driver(map, memory_store<std::string, value>()));
 //
 // It uses the store on the host's thread. `wait_for_sync` decides how it waits for a sync.
 
@@ -28,10 +28,10 @@ public:
     using operation = std::variant_alternative_t<1, event>;
     using result = typename operation::result;
 
-    /// Calls `on_answer` for each `answered`. `wait_for_sync(then)` must call `then()` when the time of a sync has
-    /// passed; without it, a sync is done at once. Calls `on_ready` when this node is ready for the end of a change of
-    /// the ring.
-    store_driver(hosted<Map>& map, Store store, callback<void(const answer&)> on_answer,
+    /// Calls `on_answer` at the end of each request that has no callback. `wait_for_sync(then)` must call `then()` when
+    /// the time of a sync has passed; without it, a sync is done at once. Calls `on_ready` when this node is ready for
+    /// the end of a change of the ring.
+    store_driver(hosted<Map>& map, Store store, callback<void(const answer&)> on_answer = {},
                  callback<void(callback<void()>)> wait_for_sync = {},
                  callback<void(const ready_for_change&)> on_ready = {})
         : map_(&map),
