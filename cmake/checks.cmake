@@ -65,7 +65,11 @@ if(NOT TARGET coterie::zookeeper)
 endif()
 
 # A unit that includes every header, linked twice into one program: what is defined in it must be inline.
-list(TRANSFORM headers REPLACE "(.+)" "#include <\\1>\n" OUTPUT_VARIABLE includes)
+# error_code.hpp comes last, which fails if another header has asked std::is_error_code_enum about an error.
+set(includes ${headers})
+list(REMOVE_ITEM includes coterie/adapt/error_code.hpp)
+list(APPEND includes coterie/adapt/error_code.hpp)
+list(TRANSFORM includes REPLACE "(.+)" "#include <\\1>\n")
 list(JOIN includes "" includes)
 set(twice ${PROJECT_BINARY_DIR}/generated/linked_twice)
 file(CONFIGURE OUTPUT ${twice}/every_header.cpp CONTENT "${includes}")

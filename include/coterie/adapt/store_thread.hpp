@@ -216,7 +216,10 @@ void store_thread<Map, Store, Executor>::link::collect() {
     });
     results.clear();
     collected = std::move(results);
-    if (map == nullptr || !sync.has_value() || *sync == disk) return;
+    if (map == nullptr || !sync.has_value()) return;
+    // Comparing the std::expected as a whole would keep adapt/error_code.hpp from being included after this header.
+    if (sync->has_value() ? disk.has_value() : !disk.has_value() && sync->error() == disk.error())
+        return;
     disk = *sync;
     if (on_disk) on_disk(disk);
 }

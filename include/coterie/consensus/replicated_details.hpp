@@ -316,7 +316,7 @@ auto basic_replicated<S, M>::submit(std::span<const typename S::command> command
         for (std::size_t i = 0; i < commands.size(); ++i)
             sent_.push_back(entry_of(number + i, commands[i]));
         const std::optional<raft_errc> refused = pass_on(sent_, now, out);
-        if (refused == raft_errc::busy || refused == raft_errc::too_large)
+        if (refused && (*refused == raft_errc::busy || *refused == raft_errc::too_large))
             return take_back(*refused);
     }
     under_way_bytes_ = bytes;
