@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <coterie/adapt/fmt.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/nrw.hpp>
@@ -102,11 +103,10 @@ int check(const check_request& q) {
     if (q.json) {
         print_json(q, found);
     } else {
-        fmt::print("N={}, R={}, W={}\n", q.sizes.n, q.sizes.r, q.sizes.w);
+        fmt::print("{}\n", q.sizes);
         print_numbers(q);
         for (const finding& f : found)
-            fmt::print("\n{}: {}\n  {}\n", is_fault(f.kind) ? "FAULT" : "note", describe(f.kind),
-                       coterie::to_string(f));
+            fmt::print("\n{}: {}\n  {}\n", is_fault(f.kind) ? "FAULT" : "note", f.kind, f);
     }
     return found.has_fault() ? has_fault : 0;
 }

@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <coterie/adapt/fmt.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/quorum/delay.hpp>
 #include <coterie/quorum/pbs.hpp>
@@ -140,8 +141,7 @@ ordered_json to_json(const staleness_request& asked, const delay_files& files,
 }
 
 void print_table(const staleness_request& asked, const delay_files& files, const staleness& seen) {
-    fmt::print("N={}, R={}, W={}; {}\n\n", asked.sizes.n, asked.sizes.r, asked.sizes.w,
-               describe_delays(asked, files));
+    fmt::print("{}; {}\n\n", asked.sizes, describe_delays(asked, files));
     fmt::print("latency      read             write\n");
     for (const double q : quantiles) {
         fmt::print("{:5.1f} %   {:8.2f} ms   {:10.2f} ms\n", 100 * q,
@@ -182,8 +182,8 @@ std::string draw_curve(const staleness_request& q, const staleness& seen) {
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {} {}\" "
         "font-family=\"sans-serif\" "
         "font-size=\"12\">\n<rect width=\"100%\" height=\"100%\" fill=\"white\"/>\n<text x=\"{}\" "
-        "y=\"22\" font-size=\"14\">A read sees the last write, N={}, R={}, W={}</text>\n",
-        width, height, left, q.sizes.n, q.sizes.r, q.sizes.w);
+        "y=\"22\" font-size=\"14\">A read sees the last write, {}</text>\n",
+        width, height, left, q.sizes);
     for (int i = 0; i <= 4; ++i) {
         const double p = low + (1 - low) * i / 4, t = last * i / 4;
         svg += fmt::format(

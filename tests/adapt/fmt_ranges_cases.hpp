@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <coterie/core/error.hpp>
+#include <coterie/crdt/g_set.hpp>
 #include <coterie/id/ulid.hpp>
 #include <coterie/id/uuid.hpp>
 
@@ -46,6 +47,9 @@ void check_beside_ranges() {
     CHECK(fmt::format("{}", std::vector{1, 2, 3}) == "[1, 2, 3]");
     CHECK(fmt::format("{}", std::map<int, int>{{1, 2}}) == "{1: 2}");
     CHECK(fmt::format("{}", std::string("abc")) == "abc");
+    coterie::crdt::g_set<int> set;
+    for (const int element : {10, 255}) (void)set.add(element);
+    CHECK(fmt::format("{0} {0::x}", set) == "[10, 255] [a, ff]");
 }
 
 }  // namespace

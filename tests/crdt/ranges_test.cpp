@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/vector_clock.hpp>
-#include <coterie/causality/version_vector.hpp>
 #include <coterie/crdt/g_set.hpp>
 #include <coterie/crdt/lww_map.hpp>
 #include <coterie/crdt/or_map.hpp>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Makes everything in the library that has a text form formattable by {fmt}: ids, errors, enums, and
+// Makes the values of the library formattable by {fmt}: ids, clocks, CRDTs, quorum values, errors, enums, and
 // your own types that satisfy `text_form` (core/text.hpp). Format specifications are those of a string.
 //
 //   fmt::print("{:>40}", coterie::id::ulid::parse(text).value());
@@ -13,26 +13,28 @@
 
 #include <fmt/format.h>
 
-#include <coterie/core/text.hpp>
+#include <coterie/adapt/detail/value_text.hpp>
 
 FMT_BEGIN_NAMESPACE
 template <typename T, typename Char>
 struct is_range;
 FMT_END_NAMESPACE
 
-/// Excludes types with a text form from <fmt/ranges.h>, which would define a second formatter.
-template <coterie::text_form T, typename Char>
+/// Excludes types with a text from <fmt/ranges.h>, which would define a second formatter.
+template <coterie::detail::printable_value T, typename Char>
+    requires(!coterie::detail::formatted_as_range<T>)
 struct fmt::is_range<T, Char> {
     static constexpr bool value = false;
 };
 
-/// Formats a value by its text form.
-template <coterie::text_form T>
+/// Formats a value by its text. Without <fmt/ranges.h>, `is_range` is incomplete.
+template <coterie::detail::printable_value T>
+    requires(!requires { requires fmt::is_range<T, char>::value; })
 struct fmt::formatter<T> {
     constexpr auto parse(fmt::format_parse_context& context) { return text_.parse(context); }
 
     auto format(const T& x, fmt::format_context& context) const {
-        return coterie::with_text(
+        return coterie::detail::with_value_text(
             x, [&](std::string_view text) { return text_.format(text, context); });
     }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Makes everything in the library that has a text form formattable by std::format. If the standard library has no
-// <format>, this header does nothing. adapt/fmt.hpp does the same for {fmt}.
+// Makes the values of the library, and your types with a text form, formattable by std::format. If the standard
+// library has no <format>, this header does nothing. adapt/fmt.hpp does the same for {fmt}.
 
 #include <version>
 
@@ -11,10 +11,13 @@
 #include <format>
 #include <string_view>
 
-#include <coterie/core/text.hpp>
+#include <coterie/adapt/detail/value_text.hpp>
 
-/// Formats a value by its text form. Format specifications are those of a string.
-template <coterie::text_form T>
+/// Formats a value by its text. Format specifications are those of a string.
+template <coterie::detail::printable_value T>
+#ifdef __cpp_lib_format_ranges
+    requires(!coterie::detail::formatted_as_range<T>)
+#endif
 struct std::formatter<T> {
     template <class Context>
     constexpr auto parse(Context& context) {
@@ -23,7 +26,7 @@ struct std::formatter<T> {
 
     template <class Context>
     auto format(const T& x, Context& context) const {
-        return coterie::with_text(
+        return coterie::detail::with_value_text(
             x, [&](std::string_view text) { return text_.format(text, context); });
     }
 
@@ -33,8 +36,9 @@ private:
 };
 
 #ifdef __cpp_lib_format_ranges
-/// Excludes types with a text form from the formatter of ranges in the standard library.
-template <coterie::text_form T>
+/// Excludes types with a text from the formatter of ranges in the standard library.
+template <coterie::detail::printable_value T>
+    requires(!coterie::detail::formatted_as_range<T>)
 constexpr auto std::format_kind<T> = std::range_format::disabled;
 #endif
 

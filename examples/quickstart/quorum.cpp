@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: BSL-1.0
+// Checks a choice of N, R and W, and counts the responses to a write. docs/quorum.md has the rest.
+#include <iostream>
+
+#include <coterie/adapt/print.hpp>  // IWYU pragma: keep
+#include <coterie/quorum/node_set.hpp>
+#include <coterie/quorum/nrw.hpp>
+#include <coterie/quorum/tally.hpp>
+
+using namespace coterie;
+
+// Put your request here. In this one, replica 1 is down.
+bool write_to(unsigned replica) { return replica != 1; }
+
+int main() {
+    constexpr quorum::nrw sizes{.n = 3, .r = 2, .w = 2};
+    static_assert(sizes.reads_meet_writes() && sizes.writes_meet_writes());
+    std::cout << sizes << " tolerates " << sizes.failures_tolerated() << " failure\n";
+
+    const auto replicas = quorum::node_set::all(sizes.n);
+    quorum::tally write(sizes.write_rule(), replicas);
+    for (const unsigned replica : replicas) {
+        write_to(replica) ? write.answered(replica) : write.failed(replica);
+        std::cout << write << '\n';
+    }
+    return write.state() == quorum::verdict::reached ? 0 : 1;
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// What a CRDT holds, without its metadata. Text and JSON both show this.
+
+#include <coterie/adapt/detail/compiler_names.hpp>
+
+namespace coterie::inline v0::detail {
+
+template <class T>
+concept crdt_map = library_type<T, "crdt::lww_map", "crdt::or_map">;
+
+template <class T>
+concept crdt_set =
+    library_type<T, "crdt::g_set", "crdt::two_phase_set", "crdt::or_set", "crdt::rw_set">;
+
+/// Returns a number, or for a register a pointer that is null while it is unset.
+template <library_type<"crdt::g_counter", "crdt::pn_counter", "crdt::bounded_counter",
+                       "crdt::lww_register", "crdt::max_register", "crdt::min_register">
+              T>
+auto crdt_content(const T& x) {
+    return x.value();
+}
+
+template <library_type<"crdt::ew_flag", "crdt::dw_flag"> T>
+bool crdt_content(const T& x) {
+    return x.is_enabled();
+}
+
+template <library_type<"crdt::mv_register"> T>
+auto crdt_content(const T& x) {
+    return x.values();
+}
+
+/// A counter, a flag or a register.
+template <class T>
+concept crdt_cell = requires(const T& x) { detail::crdt_content(x); };
+
+template <class T>
+concept library_crdt = crdt_map<T> || crdt_set<T> || crdt_cell<T>;
+
+}  // namespace coterie::inline v0::detail

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Converts values to and from nlohmann::json and nlohmann::ordered_json.
+//
+//   nlohmann::json reply = {{"id", id}, {"version", clock}, {"cart", cart}};
+//   auto policy = config.at("retry").get<retry::retry_policy<>>();
+//
+// Ids and clocks are written and read. A Snowflake is a string, because JavaScript rounds numbers above 2^53. A CRDT is
+// only written: its value without the metadata cannot be merged. The options of the retry module are only read, and a
+// missing key keeps its default. Reading throws adapt::json_error, which names the key, and then changes nothing.
+// Needs nlohmann-json 3.11 or later.
+
+#include <utility>
+
+#include <nlohmann/json.hpp>  // IWYU pragma: export
+#include <nlohmann/json_fwd.hpp>
+
+#include <coterie/adapt/detail/crdt_content.hpp>
+#include <coterie/adapt/detail/json_input.hpp>
+#include <coterie/adapt/detail/json_options.hpp>
+#include <coterie/adapt/detail/json_values.hpp>
+#include <coterie/adapt/json_error.hpp>  // IWYU pragma: export
+
+namespace coterie::inline v0::adapt::detail {
+
+template <class T>
+concept json_writable =
+    requires(nlohmann::json& value, const T& x) { detail::write_json(value, x); };
+
+template <class T>
+concept json_readable = json_options<T> || (json_writable<T> && !v0::detail::library_crdt<T>);
+
+}  // namespace coterie::inline v0::adapt::detail
+
+/// Converts the ids, clocks, CRDTs and retry options of the library.
+template <class T>
+    requires coterie::adapt::detail::json_writable<T> || coterie::adapt::detail::json_readable<T>
+struct nlohmann::adl_serializer<T, void> {
+    template <class Json>
+        requires coterie::adapt::detail::json_writable<T>
+    static void to_json(Json& value, const T& x) {
+        coterie::adapt::detail::write_json(value, x);
+    }
+
+    template <class Json>
+        requires coterie::adapt::detail::json_readable<T>
+    static void from_json(const Json& value, T& x) {
+        T read{};
+        coterie::adapt::detail::read_json(coterie::adapt::detail::json_input<Json>{value, ""},
+                                          read);
+        x = std::move(read);
+    }
+};

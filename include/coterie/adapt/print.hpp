@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// `to_string` and `<<` for the values of the library: ids, clocks, CRDTs, quorum values, enums and errors.
+//
+//   std::cout << id << ' ' << clock << '\n';        // 01ARZ3NDEKTSV4RRFFQ69G5FAV {"ann": 2, "bob": 1}
+//   log(coterie::to_string(cart));                  // {"apples": 3}
+//
+// adapt/fmt.hpp and adapt/format.hpp give the same texts to {fmt} and std::format. The texts are for people: a CRDT
+// shows its value without its metadata. Use the codecs (core/wire.hpp) to store or send a value.
+
+#include <ostream>
+#include <string>
+#include <string_view>
+
+#include <coterie/adapt/detail/value_text.hpp>
+#include <coterie/core/text.hpp>  // IWYU pragma: export
+
+namespace coterie::inline v0 {
+
+/// Returns the text of a value of the library that has no text form of its own.
+template <detail::library_value T>
+[[nodiscard]] std::string to_string(const T& x) {
+    return detail::with_value_text(x, [](std::string_view text) { return std::string(text); });
+}
+
+/// Writes the text of a value. The width and the fill of the stream apply to the whole text.
+template <detail::printable_value T>
+std::ostream& operator<<(std::ostream& out, const T& x) {
+    detail::with_value_text(x, [&out](std::string_view text) { out << text; });
+    return out;
+}
+
+// --- details ---------------------------------------------------------------------------------------
+
+// Argument-dependent lookup searches the namespace of a module, but not the namespace around it. Five modules
+// are missing here, because programs often have a `check`, `trace`, `sim`, `adapt` or `replication` of their own, which
+// `using namespace coterie` would make ambiguous. The global declaration below serves those modules.
+// NOLINTBEGIN(misc-unused-using-decls)
+// clang-format off
+namespace causality { using v0::operator<<, v0::to_string; }
+namespace consensus { using v0::operator<<, v0::to_string; }
+namespace coordination { using v0::operator<<, v0::to_string; }
+namespace crdt { using v0::operator<<, v0::to_string; }
+namespace id { using v0::operator<<, v0::to_string; }
+namespace membership { using v0::operator<<, v0::to_string; }
+namespace placement { using v0::operator<<, v0::to_string; }
+namespace quorum { using v0::operator<<, v0::to_string; }
+namespace retry { using v0::operator<<, v0::to_string; }
+// clang-format on
+
+}  // namespace coterie::inline v0
+
+using coterie::operator<<;
+// NOLINTEND(misc-unused-using-decls)
