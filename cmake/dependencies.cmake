@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: BSL-1.0
 #
 # The packages that the library and its programs use. The library itself needs none of them:
-# coterie::fmt, coterie::xxhash, coterie::sodium, coterie::sqlite, coterie::asio, coterie::etcd and coterie::zookeeper are
-# for who includes adapt/fmt.hpp, core/hash.hpp, adapt/sodium.hpp, adapt/sqlite_store.hpp, adapt/asio_host.hpp,
-# adapt/etcd.hpp or adapt/zookeeper.hpp.
+# the targets of coterie-components.cmake are for programs that include a header which ties to another library.
 
 include(FetchContent)
 include(${CMAKE_CURRENT_LIST_DIR}/coterie-find.cmake)
@@ -77,9 +75,10 @@ if(NOT CMAKE_CROSSCOMPILING)
     coterie_find_zookeeper()
 endif()
 
-# Asio without Boost is headers alone, and what needs it is left out where it is not installed.
+# Asio and Boost.Asio are headers alone, and what needs one is left out where it is not installed.
 if(NOT CMAKE_CROSSCOMPILING)
     find_path(ASIO_INCLUDE_DIR asio/io_context.hpp)
+    find_path(COTERIE_BOOST_ASIO_DIR boost/asio/io_context.hpp)
 endif()
 
 if(NOT TARGET nlohmann_json::nlohmann_json AND NOT CMAKE_CROSSCOMPILING)
@@ -100,6 +99,9 @@ if(COTERIE_BUILD_TESTS)
     coterie_require(Catch2 catchorg/Catch2 v3.7.1)
     find_package(rapidcheck QUIET)
     find_package(ZLIB QUIET)
+    if(PKG_CONFIG_FOUND)
+        pkg_check_modules(libmemcached QUIET IMPORTED_TARGET GLOBAL libmemcached)
+    endif()
 endif()
 
 if(COTERIE_BUILD_BENCHMARKS)

@@ -56,6 +56,8 @@ include(${CMAKE_CURRENT_LIST_DIR}/units.cmake)
 # coterie_leave_out(<what> <missing target>): says what is not built and why. Sets `reason` to the why.
 function(coterie_leave_out what missing)
     set(coterie::asio "Asio (libasio-dev)")
+    set(coterie::boost_asio "Boost.Asio 1.77 or later (libboost1.81-dev)")
+    set(PkgConfig::libmemcached "libmemcached (libmemcached-dev, pkg-config)")
     set(coterie::sodium "libsodium (libsodium-dev, pkg-config)")
     set(coterie::sqlite "SQLite (libsqlite3-dev, pkg-config)")
     set(coterie::etcd "cpp-httplib (libcpp-httplib-dev)${coterie_httplib_reason}")

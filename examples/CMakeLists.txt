@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSL-1.0
 
-# Each folder but common/ is a program of the folder's name; common/ is what they share, compiled once.
+# Each folder is a program of the folder's name, but for two: common/ is what they share, compiled once, and each file of
+# quickstart/ is a program.
 
 set(COTERIE_EXAMPLES_DIR ${CMAKE_CURRENT_BINARY_DIR}/bin CACHE PATH "The folder for the example programs")
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${COTERIE_EXAMPLES_DIR})
@@ -40,7 +41,7 @@ set(coordinate/store_zookeeper.cpp COORDINATE_HAS_ZOOKEEPER coterie::zookeeper)
 set(coordinate/store_raft.cpp COORDINATE_HAS_RAFT ${sockets})
 
 coterie_list_rooms(programs *.cpp)
-list(REMOVE_ITEM programs common)
+list(REMOVE_ITEM programs common quickstart)
 foreach(program IN LISTS programs)
     coterie_find_missing(missing ${${program}_needs})
     if(missing)
@@ -82,6 +83,16 @@ foreach(program IN LISTS programs)
     set_target_properties(example_${program} PROPERTIES OUTPUT_NAME ${program})
     target_link_libraries(example_${program} PRIVATE ${libraries})
     add_dependencies(examples example_${program})
+endforeach()
+
+# These are for copying, so they need the headers alone and are not installed.
+add_custom_target(quickstart)
+file(GLOB sources CONFIGURE_DEPENDS quickstart/*.cpp)
+foreach(source IN LISTS sources)
+    cmake_path(GET source STEM name)
+    add_executable(quickstart_${name} ${source})
+    target_link_libraries(quickstart_${name} PRIVATE coterie::coterie coterie_warnings)
+    add_dependencies(quickstart quickstart_${name})
 endforeach()
 
 add_custom_target(demo COMMAND example_tour USES_TERMINAL COMMENT "The tour")

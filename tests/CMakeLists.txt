@@ -40,11 +40,11 @@ target_link_libraries(
 )
 coterie_use_precompiled_catch(coterie_test_scenarios coterie_test_support)
 
-# The first two test an order of includes. The third includes source files of the example kv. The last defines a macro
-# for the library's headers.
+# Those of adapt/ depend on which headers are included, or in which order. The fuzzer includes source files of the example
+# kv. The last defines a macro for the library's headers.
 set_source_files_properties(
-    adapt/fmt_after_ranges_test.cpp adapt/fmt_before_ranges_test.cpp fuzz/kv_session_fuzz.cpp compat/old_calls_test.cpp
-    PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
+    adapt/error_code_test.cpp adapt/fmt_after_ranges_test.cpp adapt/fmt_before_ranges_test.cpp adapt/print_test.cpp
+    fuzz/kv_session_fuzz.cpp compat/old_calls_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
 )
 
 # The clusters of a thousand nodes spend their time in this file, which runs twice as fast with -O2. As a unit of its own it is
@@ -55,12 +55,13 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     )
 endif()
 
-foreach(module IN ITEMS causality check id placement platforms quorum replication retry sim trace)
+foreach(module IN ITEMS causality check id platforms quorum replication retry sim trace)
     coterie_add_module_tests(${module})
 endforeach()
 foreach(module IN ITEMS coordination crdt membership)
     coterie_add_module_tests(${module} LIBRARIES coterie_test_allocations)
 endforeach()
+coterie_add_module_tests(placement OPTIONAL libmemcached PkgConfig::libmemcached)
 coterie_add_module_tests(core LIBRARIES coterie_test_allocations coterie::xxhash)
 coterie_add_module_tests(consensus LIBRARIES coterie_test_allocations OPTIONAL interactions ZLIB::ZLIB)
 coterie_add_module_tests(
@@ -73,6 +74,17 @@ if(COTERIE_ONLY_CONCURRENT_TESTS)
 endif()
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
+
+# All translation units of a program must use the same Asio, so the tests on Boost.Asio are a program of their own.
+if(TARGET coterie::boost_asio)
+    coterie_add_test_program(
+        adapt_boost_tests adapt SOURCES adapt/asio_retry_test.cpp adapt/boost/host_test.cpp
+        LIBRARIES coterie_test_support coterie_warnings coterie::boost_asio
+    )
+    coterie_add_test(adapt.boost_asio adapt adapt_boost_tests)
+else()
+    coterie_skip_test(adapt.boost_asio coterie::boost_asio)
+endif()
 
 if(TARGET kv_parts)
     coterie_add_module_tests(kv LIBRARIES kv_parts coterie_test_allocations)
@@ -250,7 +262,7 @@ if(COTERIE_BUILD_EXAMPLES)
             coterie_add_test(examples.${name} examples ${transcript} ${script})
         endif()
     endforeach()
-    coterie_module_needs(examples examples)
+    coterie_module_needs(examples examples quickstart)
     if(COTERIE_INSTALL AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
         coterie_add_test(
             packages.all packages ${CMAKE_COMMAND} -E env COTERIE_BUILD=${PROJECT_BINARY_DIR} CXX=${CMAKE_CXX_COMPILER}
@@ -262,7 +274,7 @@ if(COTERIE_BUILD_EXAMPLES)
     add_custom_target(
         update_transcripts
         COMMAND ${transcript} --update ${scripts}
-        DEPENDS examples
+        DEPENDS examples quickstart
         COMMENT "Writing what the examples print into tests/examples"
     )
 endif()

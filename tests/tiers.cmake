@@ -8,7 +8,12 @@
 set(slow_files
     adapt/asio_.*
     adapt/coordinator
+    adapt/error_code
     adapt/etcd.*
+    adapt/host_log
+    adapt/json
+    adapt/print
+    adapt/prometheus
     adapt/store_link
     adapt/zookeeper
     adapt/zookeeper_keys
@@ -24,6 +29,7 @@ set(slow_files
     consensus/large_commands
     consensus/options
     consensus/raft_hostile
+    consensus/requests
     consensus/swarm
     coordinate/.*
     coordination/holders
@@ -49,6 +55,8 @@ set(slow_files
     membership/memberlist
     membership/partitions
     membership/unequal_views
+    placement/libmemcached
+    placement/redis_server
     quorum/quorum_mistakes
     quorum/replicated_register
     quorum/split_brain
@@ -61,6 +69,7 @@ set(slow_files
     replication/options
     replication/replicated_map_mistakes
     replication/replicated_map_world
+    replication/requests
     replication/traffic
     replication/traps
     retry/chaos
