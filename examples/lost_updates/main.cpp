@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,7 +16,6 @@
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
 
-#include <coterie/core/clock.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/placement/hash_ring.hpp>
@@ -59,7 +58,7 @@ template <class Value>
 class cluster {
 public:
     using map = replication::replicated_map<std::string, Value>;
-    using answer = replication::answered<Value>;
+    using result = typename hosted<map>::result;
     enum machine : std::uint8_t {
         a,
         b,
@@ -82,20 +81,18 @@ public:
                 options.copies.is_new_cluster =
                     static_cast<sim::host&>(node).machine().incarnation() == 1;
                 auto& m = *node.add("colours", map(node, ring, options)).value();
-                m.on_event(replication::store_driver(
-                    m, replication::memory_store<std::string, Value>(),
-                    [this](const answer& told) { answers_.emplace(told.request, told); }));
+                m.on_event(
+                    replication::store_driver(m, replication::memory_store<std::string, Value>()));
             });
         world.run_for(1s);
     }
 
     /// Returns: what the client is told.
     std::string write(machine at, const std::string& text, const write_options& options) {
-        const auto told = wait_for(at, [&](map& m, steady_time now, auto& out) {
-            return m.write(key, update_to(text, static_cast<const Value*>(nullptr)), options, now,
-                           out);
+        const result told = wait_for(at, [&](hosted<map>& m, auto done) {
+            m.write(key, update_to(text, static_cast<const Value*>(nullptr)), options, done);
         });
-        return told.result == replication::outcome::ok ? "ok" : "timeout";
+        return told.has_value() ? "ok" : "timeout";
     }
     /// The same with a client that tries again elsewhere.
     std::string write(machine at, machine then, const std::string& text,
@@ -104,9 +101,8 @@ public:
         return told == "ok" ? told : told + ", then " + write(then, text, options);
     }
     std::string read(machine at, const read_options& options) {
-        return text_of(wait_for(at, [&](map& m, steady_time now, auto& out) {
-                           return m.read(key, options, now, out);
-                       }).value);
+        const auto ask = [&](hosted<map>& m, auto done) { m.read(key, options, done); };
+        return text_of(wait_for(at, ask).value());
     }
 
     sim::world world{1};
@@ -115,18 +111,17 @@ private:
     static std::uint64_t token_of(const std::string& k) { return hash_of(hash_key{}, k); }
 
     template <class Ask>
-    answer wait_for(machine at, Ask ask) {
+    result wait_for(machine at, Ask ask) {
         world.run_for(10ms);  // of two writes in a millisecond, either may be the later one
-        std::uint64_t id = 0;
-        world.template program<sim::host>(at)->template find<map>("colours")->call(
-            [&](map& m, steady_time now, auto& out) { id = ask(m, now, out).value(); });
-        world.run_until([&] { return answers_.contains(id); }, 5s);
-        return answers_.at(id);
+        std::optional<result> told;
+        ask(*world.template program<sim::host>(at)->template find<map>("colours"),
+            [&told](const result& r) { told = r; });
+        world.run_until([&] { return told.has_value(); }, 5s);
+        return told.value();
     }
 
     const std::string key = "colour";
     sim::host_network net_{world};
-    std::map<std::uint64_t, answer> answers_;
 };
 
 /// A line of the table.

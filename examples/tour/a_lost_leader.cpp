@@ -4,7 +4,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <filesystem>
 #include <string>
 #include <string_view>
@@ -15,8 +14,8 @@
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/fields.hpp>
 #include <coterie/core/host.hpp>
-#include <coterie/core/wire.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/space_time_diagram.hpp>
@@ -38,23 +37,8 @@ struct counter {
     answer apply(const command&) { return ++count; }
 
     std::uint64_t count = 0;
+    COTERIE_FIELDS(count)
 };
-
-}  // namespace
-
-}  // namespace tour
-
-template <>
-struct coterie::codec<tour::counter> {
-    static void encode(writer& w, const tour::counter& c) { w.varint(c.count); }
-    static std::expected<tour::counter, decode_error> decode(reader& r) {
-        return r.result(tour::counter{r.varint()});
-    }
-};
-
-namespace tour {
-
-namespace {
 
 using namespace coterie;
 using namespace std::chrono_literals;
@@ -116,9 +100,8 @@ private:
         node.after(50ms, [&] { count_on(node, shared); });
     }
     void count_on(host& node, hosted<shared_counter>& shared) {
-        const auto taken = shared.call(
-            [](auto& c, steady_time now, auto& out) { return c.submit(true, now, out); });
-        if (taken.has_value()) ++submitted_;
+        ++submitted_;
+        shared.submit(true, {});  // The table shows the counts, so no callback is needed.
         node.after(250ms, [&] { count_on(node, shared); });
     }
     [[nodiscard]] const shared_counter* find(trace::node_id id) {

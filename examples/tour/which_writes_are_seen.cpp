@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/placement/hash_ring.hpp>
@@ -48,31 +49,25 @@ public:
 
     /// Returns: what the writer is told.
     std::string_view write(const char* node, int number) {
-        answer_.reset();
-        const auto sent = on(node).call([&](map& m, steady_time now, auto& out) {
-            return m.write(number, true, {.w = 2, .is_sloppy = how_.is_sloppy}, now, out);
-        });
+        on(node).write(number, true, {.w = 2, .is_sloppy = how_.is_sloppy}, keep_result());
         world_.run_for(2s);
-        if (!sent.has_value()) return "not sent";
-        return answer_.value().result == replication::outcome::ok ? "ok" : "timeout";
+        if (result_.value().has_value()) return "ok";
+        return result_->error().refusal.has_value() ? "not sent" : "timeout";
     }
     /// What b and e find: their names where they see the write, "-" where they do not, "?" where they get no answer.
     std::string readers(int number) {
         std::string found;
         for (const char* node : {"b", "e"}) {
-            answer_.reset();
-            on(node).call([&](map& m, steady_time now, auto& out) {
-                (void)m.read(
-                    number,
-                    {.r = 2, .repair = replication::read_repair::none, .is_sloppy = how_.is_sloppy},
-                    now, out);
-            });
+            on(node).read(
+                number,
+                {.r = 2, .repair = replication::read_repair::none, .is_sloppy = how_.is_sloppy},
+                keep_result());
             world_.run_for(10ms);
             if (!found.empty()) found += ' ';
-            if (!answer_.has_value() || answer_->result != replication::outcome::ok)
+            if (!result_.has_value() || !result_->has_value())
                 found += '?';
             else
-                found += answer_->value.value() != nullptr ? node : "-";
+                found += (*result_)->value() != nullptr ? node : "-";
         }
         return found;
     }
@@ -97,6 +92,7 @@ public:
 private:
     using value = replication::last_writer_wins<bool>;
     using map = replication::replicated_map<int, value>;
+    using result = hosted<map>::result;
 
     /// All keys are at one place of the ring, which b, c and d have.
     static std::uint64_t place(const int& /*number*/) { return std::uint64_t{24} << 58; }
@@ -114,15 +110,18 @@ private:
             *node.add("writes", map({.name = node.name(), .boot = node.boot(), .token_of = place},
                                     ring, options, node.wall_clock()))
                  .value();
-        m.on_event(replication::store_driver(m, replication::memory_store<int, value>(),
-                                             [this](const auto& a) { answer_ = a; }));
+        m.on_event(replication::store_driver(m, replication::memory_store<int, value>()));
+    }
+    callback<void(result)> keep_result() {
+        result_.reset();
+        return [this](const result& r) { result_ = r; };
     }
     hosted<map>& on(const char* node) {
         return *world_.program<sim::host>(*world_.find(node))->find<map>("writes");
     }
 
     way how_;
-    std::optional<replication::answered<value>> answer_;
+    std::optional<result> result_;
     sim::world world_{1};
     sim::host_network net_{world_};
 };
