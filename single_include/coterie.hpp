@@ -940,7 +940,7 @@ struct dot {
     constexpr void append_to(Out& out) const
         requires text_form<Replica>
     {
-        replica.append_to(out);
+        with_text(replica, [&out](auto text) { out.append(text); });
         out.append(":");
         coterie::detail::append_decimal(out, counter);
     }
@@ -1361,6 +1361,7 @@ struct decode_limits {
 namespace detail {
 
 class layout_search;
+struct wire_access;
 
 template <class T>
 concept wire_word = std::unsigned_integral<T> && sizeof(T) <= 8 && !std::same_as<T, bool>;
@@ -1407,6 +1408,8 @@ public:
     }
 
 private:
+    friend struct detail::wire_access;
+
     std::vector<std::byte>* out_;
 };
 
@@ -1474,6 +1477,7 @@ public:
 
 private:
     friend class detail::layout_search;
+    friend struct detail::wire_access;
 
     template <class T, bool InPlace>
     constexpr std::expected<T, decode_error> read_with_codec();
@@ -1999,6 +2003,15 @@ struct codec<std::vector<T>> {
             auto element = r.read<T>();
             if (!element.has_value()) return std::unexpected(element.error());
             if (r.offset() == begin && !detail::decode_no_bytes(r)) break;
+            if constexpr (!std::is_nothrow_move_constructible_v<T>) {
+
+                if (x.size() == x.capacity()) {
+                    std::vector<T> larger;
+                    larger.reserve(2 * x.size());
+                    for (T& old : x) larger.push_back(std::move(old));
+                    x.swap(larger);
+                }
+            }
             x.push_back(*std::move(element));
         }
         return r.result(std::move(x));
@@ -2325,12 +2338,61 @@ private:
 
 }
 
+// <coterie/core/detail/cursor_iterator.hpp>
+namespace coterie::inline v0::detail {
+
+template <class Cursor>
+class cursor_iterator {
+public:
+    using difference_type = std::ptrdiff_t;
+    using reference = decltype(Cursor().get());
+    using value_type = std::remove_cvref_t<reference>;
+
+    using iterator_concept = std::forward_iterator_tag;
+
+    using iterator_category =
+        std::conditional_t<std::is_reference_v<reference>, std::forward_iterator_tag,
+                           std::input_iterator_tag>;
+
+    struct pointer {
+        reference element;
+        auto operator->() const noexcept { return &element; }
+    };
+
+    cursor_iterator() = default;
+    explicit cursor_iterator(const Cursor& at) : at_(at) {}
+
+    reference operator*() const { return at_.get(); }
+    pointer operator->() const { return {at_.get()}; }
+    cursor_iterator& operator++() {
+        at_.next();
+        return *this;
+    }
+    cursor_iterator operator++(int) {
+        cursor_iterator before = *this;
+        at_.next();
+        return before;
+    }
+    friend bool operator==(const cursor_iterator&, const cursor_iterator&) = default;
+
+private:
+    Cursor at_{};
+};
+
+}
+
 // <coterie/causality/version_vector.hpp>
 namespace coterie::inline v0::causality {
 
 template <replica_name Replica = replica_id>
 class version_vector {
+    struct cursor;
+
 public:
+
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+
+    using iterator = const_iterator;
 
     static constexpr bool is_totally_ordered = false;
 
@@ -2356,6 +2418,10 @@ public:
         return seen_.counters();
     }
 
+    [[nodiscard]] const_iterator begin() const noexcept { return const_iterator({&seen_, 0}); }
+
+    [[nodiscard]] const_iterator end() const noexcept { return const_iterator({&seen_, size()}); }
+
     void forget(const Replica& r) { seen_.erase(r); }
 
     friend std::partial_ordering operator<=>(const version_vector& a, const version_vector& b) {
@@ -2365,6 +2431,17 @@ public:
 
 private:
     friend struct codec<version_vector>;
+
+    struct cursor {
+        const detail::counter_table<Replica>* table;
+        std::size_t at;
+
+        [[nodiscard]] std::pair<const Replica&, std::uint64_t> get() const {
+            return {table->replicas()[at], table->counters()[at]};
+        }
+        void next() { ++at; }
+        bool operator==(const cursor&) const = default;
+    };
 
     detail::counter_table<Replica> seen_;
 };
@@ -3842,6 +3919,10 @@ template <replica_name Replica = replica_id>
 class vector_clock {
 public:
 
+    using const_iterator = version_vector<Replica>::const_iterator;
+
+    using iterator = const_iterator;
+
     static constexpr bool is_totally_ordered = false;
 
     vector_clock() = default;
@@ -3861,6 +3942,10 @@ public:
     [[nodiscard]] bool contains(const dot<Replica>& d) const { return events_.contains(d); }
 
     [[nodiscard]] const version_vector<Replica>& events() const noexcept { return events_; }
+
+    [[nodiscard]] const_iterator begin() const noexcept { return events_.begin(); }
+
+    [[nodiscard]] const_iterator end() const noexcept { return events_.end(); }
 
     friend std::partial_ordering operator<=>(const vector_clock& a, const vector_clock& b) {
         return a.events_ <=> b.events_;
@@ -5104,6 +5189,12 @@ concept hashes_itself = requires(const T& x, const hash_key& key) {
 };
 
 template <class T>
+concept hashed_by_its_fields =
+    std::same_as<decltype(&T::coterie_check_fields), void (T::*)() const>;
+template <class T>
+struct hashed_fields;
+
+template <class T>
 concept hashed_by_its_bytes = requires(const T& x) {
     { x.bytes() } -> hashed_as_bytes;
 };
@@ -5142,8 +5233,9 @@ inline constexpr bool has_portable_alternatives<Variant<T...>> = (has_portable_h
 
 template <class T, bool Portable>
 constexpr bool has_keyed_hash() {
-    if constexpr (hashed_as_word<T> || hashes_itself<T> || hashed_by_its_bytes<T> ||
-                  hashed_as_bytes<T> || (hashed_as_variant<T> && !Portable)) {
+    if constexpr (hashed_as_word<T> || hashes_itself<T> || hashed_by_its_fields<T> ||
+                  hashed_by_its_bytes<T> || hashed_as_bytes<T> ||
+                  (hashed_as_variant<T> && !Portable)) {
         return true;
     } else if constexpr (hashed_as_range<T>) {
         return has_keyed_hash<typename T::value_type, Portable>();
@@ -5184,6 +5276,8 @@ constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
         h.absorb(static_cast<std::uint64_t>(x));
     } else if constexpr (hashes_itself<T>) {
         h.absorb(x.hash(key));
+    } else if constexpr (hashed_by_its_fields<T>) {
+        h.absorb(siphash<1, 3>(key, hashed_fields<T>::bytes(x)));
     } else if constexpr (hashed_by_its_bytes<T>) {
         absorb(h, key, x.bytes());
     } else if constexpr (hashed_as_words<T>) {
@@ -9677,7 +9771,13 @@ private:
 
 template <std::totally_ordered T>
 class two_phase_set : public detail::journaled<two_phase_set<T>> {
+    struct cursor;
+
 public:
+
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+
+    using iterator = const_iterator;
 
     static constexpr wire_type type_on_wire = wire_type::two_phase_set;
 
@@ -9706,6 +9806,12 @@ public:
                             std::back_inserter(all));
         return all;
     }
+
+    [[nodiscard]] const_iterator begin() const {
+        return const_iterator(cursor{this, added_.begin()}.skip_removed());
+    }
+
+    [[nodiscard]] const_iterator end() const { return const_iterator({this, added_.end()}); }
 
     [[nodiscard]] std::size_t size() const { return elements().size(); }
 
@@ -9741,6 +9847,22 @@ private:
         detail::container_access::compact(added_);
         detail::container_access::compact(removed_);
     }
+
+    struct cursor {
+        const two_phase_set* set;
+        g_set<T>::const_iterator at;
+
+        [[nodiscard]] const T& get() const { return *at; }
+        void next() {
+            ++at;
+            skip_removed();
+        }
+        cursor& skip_removed() {
+            while (at != set->added_.end() && set->removed_.contains(*at)) ++at;
+            return *this;
+        }
+        bool operator==(const cursor&) const = default;
+    };
 
     g_set<T> added_;
     g_set<T> removed_;
@@ -9829,8 +9951,13 @@ template <std::totally_ordered Key, std::totally_ordered Value,
           causality::replica_name Replica = causality::replica_id>
 class lww_map : public detail::journaled<lww_map<Key, Value, Timestamp, Replica>> {
     static_assert(detail::check_order<Key>() && detail::check_time_order<Timestamp>());
+    struct cursor;
 
 public:
+
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+
+    using iterator = const_iterator;
 
     static constexpr wire_type type_on_wire = wire_type::lww_map;
 
@@ -9871,6 +9998,12 @@ public:
         }
     }
 
+    [[nodiscard]] const_iterator begin() const {
+        return const_iterator(cursor{rows_.begin()}.skip_removed());
+    }
+
+    [[nodiscard]] const_iterator end() const { return const_iterator(); }
+
     void forget_removes_before(const Timestamp& t) {
         rows_.erase_if([&t](const row& x) { return !x.value && x.timestamp < t; });
     }
@@ -9907,6 +10040,24 @@ private:
 
     struct key_of {
         const Key& operator()(const row& x) const noexcept { return x.key; }
+    };
+
+    struct cursor {
+        detail::sorted_rows<row, key_of>::const_iterator at;
+
+        [[nodiscard]] std::pair<const Key&, const Value&> get() const {
+
+            return {at->key, *at->value};
+        }
+        void next() {
+            ++at;
+            skip_removed();
+        }
+        cursor& skip_removed() {
+            while (at != decltype(at)() && !at->value) ++at;
+            return *this;
+        }
+        bool operator==(const cursor&) const = default;
     };
 
     static bool is_before(const row& x, const row& y) {
@@ -11053,8 +11204,13 @@ class or_map
           detail::keyed_stores<Key, typename detail::store_for<Value, Replica>::type, Replica>,
           Replica> {
     static_assert(detail::check_order<Key>());
+    struct cursor;
 
 public:
+
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+
+    using iterator = const_iterator;
 
     static constexpr wire_type type_on_wire = wire_type::or_map;
 
@@ -11104,7 +11260,8 @@ public:
         const auto* const entry = this->state_.store().find_entry(key);
         if (entry == nullptr) return std::nullopt;
         if constexpr (detail::causal<Value>) {
-            return causal_value_of(*entry);
+
+            return causal_value_of(*entry, !this->is_away());
         } else {
             return value_of(rows_type::read(*entry));
         }
@@ -11118,6 +11275,14 @@ public:
         std::vector<Key> all;
         for (const auto& e : this->state_.store().entries()) all.push_back(e->first);
         return all;
+    }
+
+    [[nodiscard]] const_iterator begin() const {
+        return const_iterator({this, this->state_.store().entries().begin()});
+    }
+
+    [[nodiscard]] const_iterator end() const {
+        return const_iterator({this, this->state_.store().entries().end()});
     }
 
     [[nodiscard]] std::size_t size() const noexcept {
@@ -11137,7 +11302,24 @@ private:
     using value_store = detail::store_for<Value, Replica>::type;
     using rows_type = detail::keyed_stores<Key, value_store, Replica>;
 
-    [[nodiscard]] std::optional<Value> causal_value_of(const rows_type::entry& entry) const {
+    struct cursor {
+        const or_map* map;
+        decltype(std::declval<const rows_type&>().entries().begin()) at;
+
+        [[nodiscard]] std::pair<const Key&, Value> get() const {
+            const auto& entry = **at;
+            if constexpr (detail::causal<Value>) {
+                return {entry.first, *map->causal_value_of(entry, false)};
+            } else {
+                return {entry.first, map->value_of(rows_type::read(entry))};
+            }
+        }
+        void next() { ++at; }
+        bool operator==(const cursor&) const = default;
+    };
+
+    [[nodiscard]] std::optional<Value> causal_value_of(const rows_type::entry& entry,
+                                                       bool with_whole_context) const {
         std::optional<Value> found(std::in_place);
         auto& state = detail::causal_access::state(*found);
         const value_store& store = rows_type::read(entry);
@@ -11146,11 +11328,10 @@ private:
         } else {
             state.store() = store;
         }
-
-        if (this->is_away()) {
-            state.context = this->dots_of(store);
-        } else {
+        if (with_whole_context) {
             state.context = this->state_.context;
+        } else {
+            state.context = this->dots_of(store);
         }
         return found;
     }
@@ -13120,8 +13301,13 @@ class rw_set : public detail::causal_value<
                    rw_set<T, Replica>,
                    detail::keyed_stores<T, detail::dot_values<bool, Replica>, Replica>, Replica> {
     static_assert(detail::check_order<T>());
+    struct cursor;
 
 public:
+
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+
+    using iterator = const_iterator;
 
     static constexpr wire_type type_on_wire = wire_type::rw_set;
 
@@ -13190,11 +13376,32 @@ public:
         return all;
     }
 
+    [[nodiscard]] const_iterator begin() const {
+        return const_iterator(cursor{this->state_.store().entries().begin()}.skip_removed());
+    }
+
+    [[nodiscard]] const_iterator end() const { return const_iterator(); }
+
     [[nodiscard]] std::size_t size() const { return elements().size(); }
 
 private:
     using marks_type = detail::dot_values<bool, Replica>;
     using rows_type = detail::keyed_stores<T, marks_type, Replica>;
+
+    struct cursor {
+        decltype(std::declval<const rows_type&>().entries().begin()) at;
+
+        [[nodiscard]] const T& get() const { return (*at)->first; }
+        void next() {
+            ++at;
+            skip_removed();
+        }
+        cursor& skip_removed() {
+            while (at != decltype(at)() && !is_in((*at)->second)) ++at;
+            return *this;
+        }
+        bool operator==(const cursor&) const = default;
+    };
 
     static bool is_in(const marks_type& marks) {
         return std::ranges::all_of(marks.entries(), [](const auto& e) { return e.value; });
@@ -15906,6 +16113,12 @@ public:
                                  Clock clock = Clock(), Mark mark = Mark(),
                                  Sleeper sleeper = Sleeper());
 
+    template <class LayoutTag>
+        requires std::is_same_v<LayoutTag, Layout>
+    snowflake_generator(LayoutTag, Lease lease, Mark mark, const snowflake_options& options = {})
+        : snowflake_generator(std::forward<Lease>(lease), options, Clock(),
+                              std::forward<Mark>(mark)) {}
+
     snowflake_generator(const snowflake_generator&) = delete;
     snowflake_generator& operator=(const snowflake_generator&) = delete;
 
@@ -16098,6 +16311,23 @@ private:
     cell marked_{0};
     Sharing::lock marking_;
 };
+
+namespace detail {
+
+template <class Lease, class Value = std::remove_cvref_t<Lease>>
+using deduced_lease = std::conditional_t<std::is_same_v<Value, static_lease>, Value, Lease>;
+
+template <class Mark, class Value = std::remove_cvref_t<Mark>>
+using deduced_mark =
+    std::conditional_t<high_water_mark<const Value> && std::is_copy_constructible_v<Value>, Value,
+                       Mark>;
+
+}
+
+template <snowflake_layout Layout, lease_source Lease, high_water_mark Mark>
+snowflake_generator(Layout, Lease&&, Mark&&, const snowflake_options& = {})
+    -> snowflake_generator<Layout, system_clock, detail::deduced_lease<Lease>,
+                           detail::deduced_mark<Mark>>;
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
@@ -22168,11 +22398,20 @@ struct breaker_permit {
 
 namespace detail {
 
-template <call_window Window, class Sharing>
+struct unwatched {
+    static void push(breaker_state  , breaker_state  ) noexcept {}
+    static void deliver(auto&  ) noexcept {}
+};
+
+template <call_window Window, class Sharing, class Changes = unwatched>
 class basic_circuit_breaker {
 public:
     explicit basic_circuit_breaker(const breaker_options<Window>& o = {})
-        : options_(coterie::detail::checked(o)), window_(o.window) {
+        : basic_circuit_breaker(o, unwatched()) {}
+
+    template <class Callback>
+    basic_circuit_breaker(const breaker_options<Window>& o, Callback on_change)
+        : options_(coterie::detail::checked(o)), window_(o.window), changes_(std::move(on_change)) {
         if (options_.minimum_calls > window_.capacity()) {
             options_.minimum_calls = window_.capacity();
         }
@@ -22196,6 +22435,21 @@ public:
     void on_failure(const breaker_permit& p, steady_time now) noexcept { settle(p, now, true); }
 
     void release(const breaker_permit& p) noexcept;
+
+    void force_open() noexcept {
+        locked([&] {
+            refuse_until(steady_time::max());
+            change_to(breaker_state::open);
+            return 0;
+        });
+    }
+
+    void reset() noexcept {
+        locked([&] {
+            change_to(breaker_state::closed);
+            return 0;
+        });
+    }
 
     [[nodiscard]] breaker_state state(steady_time now) const noexcept {
         const std::uint64_t word = word_.load(std::memory_order_acquire);
@@ -22251,6 +22505,7 @@ private:
 
     [[no_unique_address]] Sharing::lock lock_;
     typename Sharing::template guarded<probe_slots> probes_;
+    [[no_unique_address]] Changes changes_;
 };
 
 }
@@ -22263,18 +22518,21 @@ using atomic_circuit_breaker = detail::basic_circuit_breaker<Window, detail::sha
 
 namespace detail {
 
-template <call_window Window, class Sharing>
+template <call_window Window, class Sharing, class Changes>
 template <class Change>
-auto basic_circuit_breaker<Window, Sharing>::locked(Change change) noexcept {
+auto basic_circuit_breaker<Window, Sharing, Changes>::locked(Change change) noexcept {
     lock_.acquire();
     const auto result = change();
+    changes_.deliver(lock_);
     lock_.release();
     return result;
 }
 
-template <call_window Window, class Sharing>
-void basic_circuit_breaker<Window, Sharing>::change_to(breaker_state next) noexcept {
-    std::uint64_t generation = generation_of(word_.load(std::memory_order_relaxed));
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::change_to(breaker_state next) noexcept {
+    const std::uint64_t word = word_.load(std::memory_order_relaxed);
+    changes_.push(state_of(word), next);
+    std::uint64_t generation = generation_of(word);
     if (next == breaker_state::closed) {
         generation = ((generation >> change_bits) + 1) << change_bits;
         window_.clear(period_of(generation));
@@ -22284,23 +22542,24 @@ void basic_circuit_breaker<Window, Sharing>::change_to(breaker_state next) noexc
     word_.store(generation << 2 | static_cast<std::uint64_t>(next), std::memory_order_release);
 }
 
-template <call_window Window, class Sharing>
-void basic_circuit_breaker<Window, Sharing>::open(steady_time now) noexcept {
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::open(steady_time now) noexcept {
     refuse_until(saturating_add(now, options_.open_for));
     change_to(breaker_state::open);
 }
 
-template <call_window Window, class Sharing>
-bool basic_circuit_breaker<Window, Sharing>::is_too_bad(const call_tally& t,
-                                                        std::uint32_t of) const noexcept {
+template <call_window Window, class Sharing, class Changes>
+bool basic_circuit_breaker<Window, Sharing, Changes>::is_too_bad(const call_tally& t,
+                                                                 std::uint32_t of) const noexcept {
     using coterie::detail::reaches_share;
     return reaches_share(t.failures, options_.failure_rate, of) ||
            reaches_share(t.slow, options_.slow_rate, of);
 }
 
-template <call_window Window, class Sharing>
-void basic_circuit_breaker<Window, Sharing>::settle(const breaker_permit& p, steady_time now,
-                                                    bool has_failed) noexcept {
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::settle(const breaker_permit& p,
+                                                             steady_time now,
+                                                             bool has_failed) noexcept {
     const std::uint64_t word = word_.load(std::memory_order_acquire);
     if (generation_of(word) != p.generation) return;
     const bool is_slow = now >= saturating_add(p.began, options_.slow_after);
@@ -22314,9 +22573,10 @@ void basic_circuit_breaker<Window, Sharing>::settle(const breaker_permit& p, ste
     });
 }
 
-template <call_window Window, class Sharing>
-void basic_circuit_breaker<Window, Sharing>::settle_probe(const breaker_permit& p, steady_time now,
-                                                          bool has_failed, bool is_slow) noexcept {
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::settle_probe(const breaker_permit& p,
+                                                                   steady_time now, bool has_failed,
+                                                                   bool is_slow) noexcept {
     locked([&] {
         if (generation_of(word_.load(std::memory_order_relaxed)) != p.generation) return 0;
         probe_slots& probes = probes_.write();
@@ -22332,9 +22592,9 @@ void basic_circuit_breaker<Window, Sharing>::settle_probe(const breaker_permit& 
     });
 }
 
-template <call_window Window, class Sharing>
-std::expected<breaker_permit, breaker_errc> basic_circuit_breaker<Window, Sharing>::try_probe(
-    steady_time now) noexcept {
+template <call_window Window, class Sharing, class Changes>
+std::expected<breaker_permit, breaker_errc>
+basic_circuit_breaker<Window, Sharing, Changes>::try_probe(steady_time now) noexcept {
     return locked([&]() -> std::expected<breaker_permit, breaker_errc> {
         std::uint64_t word = word_.load(std::memory_order_relaxed);
 
@@ -22358,8 +22618,8 @@ std::expected<breaker_permit, breaker_errc> basic_circuit_breaker<Window, Sharin
     });
 }
 
-template <call_window Window, class Sharing>
-void basic_circuit_breaker<Window, Sharing>::release(const breaker_permit& p) noexcept {
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::release(const breaker_permit& p) noexcept {
     if (p.lease == 0) return;
     locked([&] {
         if (generation_of(word_.load(std::memory_order_relaxed)) != p.generation) return false;
@@ -23804,6 +24064,17 @@ struct failure {
         : what(e), retry_after(after) {}
 };
 
+struct failed_attempt {
+
+    std::uint32_t number;
+
+    error_class what;
+
+    std::optional<std::chrono::nanoseconds> delay;
+
+    friend bool operator==(const failed_attempt&, const failed_attempt&) = default;
+};
+
 template <class E>
 struct retry_error {
 
@@ -23847,6 +24118,24 @@ struct too_late {
     }
 };
 
+template <class E>
+struct error_hook {
+    static constexpr void tell(auto& observer, const E& error, const failed_attempt& a) {
+        if constexpr (requires { observer.on_error(error, a); }) observer.on_error(error, a);
+    }
+};
+
+template <class E>
+constexpr std::expected<steady_time, stop_reason> report(auto& state, const auto& here,
+                                                         const E& error, const failure& f) {
+    const steady_time now = here.clock.now();
+    failed_attempt failed{state.attempts(), f.what, std::nullopt};
+    const auto next = state.on_failure(now, f.what, f.retry_after, here.random);
+    if (next.has_value()) failed.delay = *next - now;
+    error_hook<E>::tell(here.observer, error, failed);
+    return next;
+}
+
 template <class To, class Result>
 constexpr To succeeded(Result& result) {
     if constexpr (std::is_void_v<typename Result::value_type>) {
@@ -23877,7 +24166,7 @@ template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, cl
             return detail::succeeded<detail::retried<decltype(result)>>(result);
         }
         const failure f = classify(std::as_const(result.error()));
-        auto next = state.on_failure(here.clock.now(), f.what, f.retry_after, here.random);
+        auto next = detail::report(state, here, result.error(), f);
         if (next.has_value()) {
             const bool is_awake = here.sleeper.sleep_until(*next);
             next = state.on_wake(here.clock.now(), is_awake, f.what);
@@ -23908,6 +24197,13 @@ template <class E>
 struct too_late<gate_error<E>> {
     static constexpr retry_error<gate_error<E>> error() {
         return {{std::nullopt, refused_by_deadline}, stop_reason::deadline, 0};
+    }
+};
+
+template <class E>
+struct error_hook<gate_error<E>> {
+    static constexpr void tell(auto& observer, const gate_error<E>& e, const failed_attempt& a) {
+        if (e.error) error_hook<E>::tell(observer, *e.error, a);
     }
 };
 
@@ -24021,7 +24317,7 @@ template <template <class...> class Task, class Result, backoff_policy Backoff, 
             co_return detail::succeeded<detail::retried<Result>>(result);
         }
         const failure f = classify(std::as_const(result.error()));
-        auto next = state.on_failure(here.clock.now(), f.what, f.retry_after, here.random);
+        auto next = detail::report(state, here, result.error(), f);
         if (next.has_value()) {
             const bool is_awake = co_await here.sleeper.sleep_until(*next);
             next = state.on_wake(here.clock.now(), is_awake, f.what);
@@ -31820,6 +32116,10 @@ enum class raft_errc : std::uint8_t {
     no_quorum,
 
     unreadable,
+
+    lost,
+
+    no_leader,
 };
 
 [[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
@@ -31841,6 +32141,8 @@ enum class raft_errc : std::uint8_t {
         case raft_errc::contradiction: return "message that no correct node sends";
         case raft_errc::no_quorum: return "too few of the remaining voters respond";
         case raft_errc::unreadable: return "its codec does not decode it";
+        case raft_errc::lost: return "the command may or may not have been applied";
+        case raft_errc::no_leader: return "no leader has confirmed the read";
     }
     return "unknown raft error";
 }
@@ -33475,6 +33777,165 @@ template <class Command>
 
 }
 
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION)
+#include <map>
+
+// <coterie/core/detail/request_callbacks.hpp>
+namespace coterie::inline v0::detail {
+
+struct request_id {
+    std::uint64_t number;
+    bool is_read = false;
+
+    friend bool operator<(const request_id& a, const request_id& b) noexcept {
+        return a.number != b.number ? a.number < b.number : b.is_read && !a.is_read;
+    }
+};
+
+template <class Hosted, class Event>
+class request_callbacks {
+public:
+    request_callbacks(const request_callbacks&) = delete;
+    request_callbacks& operator=(const request_callbacks&) = delete;
+
+protected:
+    request_callbacks() = default;
+    ~request_callbacks() { delete table_; }
+
+    template <class Result, class Begin, class ResultOf>
+    void request(bool is_read, callback<void(Result)> done, Begin begin, ResultOf result_of) {
+        if (table_ == nullptr) table_ = new table(static_cast<Hosted&>(*this));
+        table& t = static_cast<table&>(*table_);
+        const beginning scope(t.beginnings);
+        t.hosted.call([&](auto& protocol, steady_time now, auto& out) {
+            const auto number = begin(protocol, now, out);
+            if (number.has_value()) {
+                t.pending[{*number, is_read}] = [done = std::move(done),
+                                                 result_of](const Event& e) mutable {
+                    if (done) done(result_of(e));
+                };
+            } else if (done) {
+
+                t.defer(std::chrono::milliseconds(1),
+                        [done = std::move(done), why = number.error()]() mutable {
+                            done(Result(std::unexpect, why));
+                        });
+            }
+        });
+    }
+
+    bool complete(request_id id, const Event& e) {
+        return table_ != nullptr && table_->complete(id, e);
+    }
+
+private:
+
+    struct any_table {
+        virtual ~any_table() = default;
+        virtual bool complete(request_id id, const Event& e) = 0;
+    };
+
+    struct table final : any_table {
+        explicit table(Hosted& h) noexcept : hosted(h) {}
+
+        bool complete(request_id id, const Event& e) override {
+            const auto found = pending.find(id);
+            if (found == pending.end()) return false;
+            callback<void(const Event&)> done = std::move(found->second);
+            pending.erase(found);
+            if (beginnings == 0)
+                done(e);
+            else
+                defer({}, [done = std::move(done), e]() mutable { done(e); });
+            return true;
+        }
+
+        void defer(std::chrono::nanoseconds delay, callback<void()> f) {
+            deferred.push_back(std::move(f));
+            if (deferred.size() > 1) return;
+            hosted.host_->after(delay, [this] {
+                std::vector<callback<void()>> due;
+                due.swap(deferred);
+                for (callback<void()>& next : due) next();
+            });
+        }
+
+        Hosted& hosted;
+        std::map<request_id, callback<void(const Event&)>> pending;
+        std::vector<callback<void()>> deferred;
+        int beginnings = 0;
+    };
+
+    class beginning {
+    public:
+        explicit beginning(int& count) noexcept : count_(++count) {}
+        beginning(const beginning&) = delete;
+        beginning& operator=(const beginning&) = delete;
+        ~beginning() { --count_; }
+
+    private:
+        int& count_;
+    };
+
+    any_table* table_ = nullptr;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
+
+// <coterie/consensus/replicated_requests.hpp>
+namespace coterie::inline v0::consensus {
+
+template <class Hosted, class Machine, class Event>
+class replicated_requests : public coterie::detail::request_callbacks<Hosted, Event> {
+public:
+
+    using submit_result = std::expected<typename Machine::answer, raft_errc>;
+
+    using read_result = std::expected<const Machine*, raft_errc>;
+
+    void submit(const typename Machine::command& command, callback<void(submit_result)> done) {
+        this->request(
+            false, std::move(done),
+            [&](auto& state, steady_time now, auto& out) {
+                return state.submit(command, now, out);
+            },
+            [](const Event& e) -> submit_result {
+                if (e.what == Event::lost) return std::unexpected(raft_errc::lost);
+                return e.answer;
+            });
+    }
+
+    void read(callback<void(read_result)> done) {
+        this->request(
+            true, std::move(done),
+            [](auto& state, steady_time now, auto& out) {
+                auto number = state.read(now, out);
+                if (!number.has_value() && number.error() == raft_errc::not_leader)
+                    number.error() = raft_errc::no_leader;
+                return number;
+            },
+            [this](const Event& e) -> read_result {
+                if (e.what == Event::read_failed) return std::unexpected(raft_errc::no_leader);
+                return &static_cast<Hosted&>(*this).protocol().machine();
+            });
+    }
+
+protected:
+    bool take_response(const Event& e) {
+        const bool is_read = e.what == Event::readable || e.what == Event::read_failed;
+        return (is_read || e.what == Event::answered || e.what == Event::lost) &&
+               this->complete({e.number, is_read}, e);
+    }
+};
+
+}
+
 // <coterie/consensus/session_command.hpp>
 namespace coterie::inline v0::consensus {
 
@@ -33793,6 +34254,9 @@ public:
 
     template <class T>
     using result = std::expected<T, raft_errc>;
+
+    template <class Hosted>
+    using hosted_requests = replicated_requests<Hosted, Machine, event>;
 
     explicit basic_replicated(const raft_identity& identity, replicated_options options = {},
                               Machine machine = {});
@@ -36414,7 +36878,7 @@ auto basic_replicated<S, M>::submit(std::span<const typename S::command> command
         for (std::size_t i = 0; i < commands.size(); ++i)
             sent_.push_back(entry_of(number + i, commands[i]));
         const std::optional<raft_errc> refused = pass_on(sent_, now, out);
-        if (refused == raft_errc::busy || refused == raft_errc::too_large)
+        if (refused && (*refused == raft_errc::busy || *refused == raft_errc::too_large))
             return take_back(*refused);
     }
     under_way_bytes_ = bytes;
@@ -36551,7 +37015,6 @@ using replicated = basic_replicated<Machine>;
 #endif
 
 #if defined(COTERIE_WITH_COORDINATION)
-#include <map>
 #include <set>
 #include <variant>
 
@@ -39756,6 +40219,58 @@ private:
 
 }
 
+// <coterie/core/detail/host_observer.hpp>
+namespace coterie::inline v0::detail {
+
+class any_hosted;
+struct host_access;
+
+enum class host_drop : std::uint8_t {
+    undecodable,
+    other_version,
+    unknown_protocol,
+    overloaded,
+    refused,
+    bad_packet,
+    foreign_handshake,
+    unknown_peer,
+    unreachable,
+};
+
+class host_observer {
+public:
+    host_observer() = default;
+    host_observer(const host_observer&) = delete;
+    host_observer& operator=(const host_observer&) = delete;
+    virtual ~host_observer() = default;
+
+    virtual void dropped(const any_hosted* p, host_drop why, const std::string& peer,
+                         const char* reason) = 0;
+
+    virtual void emitted(const any_hosted& p, const type_tag& type, int kind,
+                         std::string_view node) = 0;
+    virtual void took_snapshot(const any_hosted& p, std::size_t bytes) = 0;
+
+    virtual void wrote(const any_hosted& p, const record_log_error* error) = 0;
+    virtual void met(const std::string& peer) = 0;
+    virtual void stream_changed(const std::string& peer, stream_state state) = 0;
+
+    virtual void woke() = 0;
+};
+
+template <class Event>
+void observe(host_observer& observer, const any_hosted& p, const Event& e) {
+    if constexpr (requires { requires std::is_enum_v<decltype(e.what)>; }) {
+        [[maybe_unused]] const type_tag& type = tag_of<decltype(e.what)>;
+        if constexpr (requires { requires std::is_same_v<decltype(e.node), std::string>; })
+            observer.emitted(p, type, static_cast<int>(e.what), e.node);
+        else if constexpr (requires { requires std::is_same_v<decltype(e.member), std::string>; })
+            observer.emitted(p, type, static_cast<int>(e.what), e.member);
+    }
+}
+
+}
+
 // <coterie/core/record_frame.hpp>
 namespace coterie::inline v0::detail {
 
@@ -41016,6 +41531,7 @@ protected:
 
 private:
     friend host;
+    friend host_access;
 
     virtual void wake() = 0;
     virtual void receive(const std::string& from, channel via, reader& r) = 0;
@@ -41036,10 +41552,23 @@ inline constexpr decode_limits own_limits{.max_bytes = ~std::size_t{0},
                                           .max_memory = ~std::size_t{0},
                                           .written_by = wire_release::commit_ec43dc4};
 
+template <class P, class Hosted>
+struct requests_of {
+    struct type {};
+};
+template <class P, class Hosted>
+    requires requires { typename P::template hosted_requests<Hosted>; }
+struct requests_of<P, Hosted> {
+    using type = typename P::template hosted_requests<Hosted>;
+};
+
+template <class Hosted, class Event>
+class request_callbacks;
+
 }
 
 template <hostable_protocol P>
-class hosted final : public detail::any_hosted {
+class hosted final : public detail::any_hosted, public detail::requests_of<P, hosted<P>>::type {
 public:
     using message = typename P::message;
     using output = typename P::output;
@@ -41054,6 +41583,7 @@ public:
 
 private:
     friend host;
+    friend detail::request_callbacks<hosted, event>;
     static constexpr bool is_persistent = persistent_protocol<P>;
     using codec_type = versioned_codec<message>;
 
@@ -41079,7 +41609,12 @@ private:
     void persist();
     void send(const outgoing<std::string, message>& m);
     writer begin_packet(std::uint8_t version);
-    void tell(const outgoing_event<event>& e) { handler_(e.event); }
+    void tell(const outgoing_event<event>& e) {
+        if constexpr (requires { this->take_response(e.event); }) {
+            if (this->take_response(e.event)) return;
+        }
+        handler_(e.event);
+    }
     void refuse_version(const std::string& from, channel via);
     [[nodiscard]] std::uint8_t version_for(const std::string& peer) const;
     void remember_version(const std::string& peer, std::uint8_t newest);
@@ -41122,7 +41657,10 @@ public:
 
     host(const host&) = delete;
     host& operator=(const host&) = delete;
-    virtual ~host() { end_protocols(); }
+    virtual ~host() {
+        end_protocols();
+        delete observer_;
+    }
 
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
 
@@ -41185,11 +41723,19 @@ protected:
 
     void end_protocols() noexcept;
 
+    void log_drop(const detail::any_hosted* p, detail::host_drop why, const std::string& peer,
+                  const char* reason = nullptr) {
+        if (observer_ != nullptr) observer_->dropped(p, why, peer, reason);
+    }
+
+    [[nodiscard]] bool has_log() const noexcept { return observer_ != nullptr; }
+
     bool wants_labels_ = false;
 
 private:
     template <hostable_protocol P>
     friend class hosted;
+    friend detail::host_access;
 
     virtual void transmit(const std::string& to, channel via, std::span<const std::byte> packet,
                           std::string_view label) = 0;
@@ -41229,6 +41775,7 @@ private:
     std::vector<timer> timers_;
     callback_slot<const std::string&> peer_handler_;
     std::optional<steady_time> alarm_;
+    detail::host_observer* observer_ = nullptr;
 };
 
 namespace detail {
@@ -41361,17 +41908,26 @@ void hosted<P>::receive(const std::string& from, channel via, reader& r) {
     }
     std::expected<message, decode_error> m =
         r.ok() ? codec_type::decode(r, version) : std::unexpected(r.error());
-    if (!m.has_value() || !r.finish()) return void(++host_->status_.undecodable);
+    if (!m.has_value() || !r.finish()) {
+        ++host_->status_.undecodable;
+        return host_->log_drop(this, detail::host_drop::undecodable, from);
+    }
     ++host_->status_.received;
     remember_version(from, newest);
     call([&](P& p, steady_time now, output& out) {
-        if (!p.receive(from, *m, now, out).has_value()) ++host_->status_.refused;
+        const auto taken = p.receive(from, *m, now, out);
+        if (taken.has_value()) return;
+        ++host_->status_.refused;
+        const char* reason = nullptr;
+        if constexpr (described_enum<typename P::error>) reason = describe(taken.error());
+        host_->log_drop(this, detail::host_drop::refused, from, reason);
     });
 }
 
 template <hostable_protocol P>
 void hosted<P>::refuse_version(const std::string& from, channel via) {
     ++host_->status_.undecodable;
+    host_->log_drop(this, detail::host_drop::other_version, from);
     {
         const detail::flag_scope carrying(is_carrying_out_);
         (void)begin_packet(no_message);
@@ -41439,6 +41995,9 @@ void hosted<P>::carry_out() {
             if constexpr (requires { done_.addresses; }) {
                 for (const peer_address& a : done_.addresses) host_->learn(a.peer, a.address);
             }
+            if (host_->has_log())
+                for (const auto& e : done_.events)
+                    detail::observe(*host_->observer_, *this, e.event);
             detail::pass_or_hold(done_.messages, durable_, held_messages_,
                                  [this](const auto& m) { send(m); });
             detail::pass_or_hold(done_.events, durable_, held_events_,
@@ -41463,6 +42022,7 @@ void hosted<P>::persist() {
             std::vector<std::byte> bytes;
             writer w(bytes);
             encode_newest(w, out_.snapshot->snapshot);
+            if (host_->has_log()) host_->observer_->took_snapshot(*this, bytes.size());
             log_->add_snapshot(out_.snapshot->covers, std::move(bytes));
             out_.snapshot.reset();
         }
@@ -41594,9 +42154,12 @@ inline bool host::receive(const std::string& from, channel via, std::span<const 
     detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;
     if (p == nullptr) {
         ++(r.ok() ? status_.unknown_protocol : status_.undecodable);
+        log_drop(p, r.ok() ? detail::host_drop::unknown_protocol : detail::host_drop::undecodable,
+                 from);
     } else if (p->log_ != nullptr && (p->log_->waiting_bytes() > max_waiting_records ||
                                       p->held() > max_waiting_answers)) {
         ++status_.overloaded;
+        log_drop(p, detail::host_drop::overloaded, from);
         return false;
     } else {
         p->receive(from, via, r);
@@ -41605,11 +42168,13 @@ inline bool host::receive(const std::string& from, channel via, std::span<const 
 }
 
 inline void host::meet(const std::string& peer) {
+    if (has_log()) observer_->met(peer);
     for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->met(peer);
     peer_handler_(peer);
 }
 
 inline void host::change_stream(const std::string& peer, stream_state state) {
+    if (has_log()) observer_->stream_changed(peer, state);
     for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->stream_changed(peer, state);
 }
 
@@ -41631,6 +42196,7 @@ inline void host::on_alarm() {
         f();
     }
     for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->wake();
+    if (has_log()) observer_->woke();
     arm();
 }
 
@@ -41654,6 +42220,8 @@ inline void host::store(detail::any_hosted& p) {
 
 inline void host::finish_store(detail::any_hosted& p,
                                const std::expected<void, record_log_error>& result) {
+    if (has_log() && (p.problem_.has_value() || !result.has_value()))
+        observer_->wrote(p, result.has_value() ? nullptr : &result.error());
     p.problem_ = result.has_value() ? std::nullopt : std::optional(result.error());
     if (!result.has_value() && can_repeat(result.error().code)) {
         return after(disk_full_retry, [this, &p] {
@@ -46200,6 +46768,182 @@ template <placement_key Key>
 
 }
 
+// <coterie/core/detail/block_hash.hpp>
+namespace coterie::inline v0::detail {
+
+template <class Algorithm>
+class block_hash {
+public:
+
+    template <class Bytes>
+    constexpr void append(const Bytes& bytes) noexcept {
+        for (const auto byte : bytes) push(static_cast<std::byte>(byte));
+    }
+
+    [[nodiscard]] constexpr auto finish() noexcept {
+        std::array<std::byte, 8> bit_count{};
+        store<Algorithm::order>(size_ * 8, bit_count.data());
+        push(std::byte{0x80});
+        while (size_ % 64 != 56) push(std::byte{0});
+        append(bit_count);
+        return state_;
+    }
+
+private:
+    constexpr void push(std::byte byte) noexcept {
+        block_[static_cast<std::size_t>(size_ % 64)] = byte;
+        if (++size_ % 64 != 0) return;
+        std::array<std::uint32_t, 16> words{};
+        for (std::size_t i = 0; i < words.size(); ++i)
+            words[i] = load<std::uint32_t, Algorithm::order>(block_.data() + 4 * i);
+        const auto compressed = Algorithm::compress(state_, words);
+        for (std::size_t i = 0; i < state_.size(); ++i) state_[i] += compressed[i];
+    }
+
+    std::array<std::uint32_t, Algorithm::initial.size()> state_ = Algorithm::initial;
+    std::array<std::byte, 64> block_{};
+    std::uint64_t size_ = 0;
+};
+
+}
+
+// <coterie/placement/detail/md5.hpp>
+namespace coterie::inline v0::placement::detail {
+
+struct md5_algorithm {
+    using state = std::array<std::uint32_t, 4>;
+
+    static constexpr std::endian order = std::endian::little;
+    static constexpr state initial{0x67452301, 0xEFCDAB89, 0x98BADCFE, 0x10325476};
+
+    static constexpr std::uint32_t sines[64] = {
+        0xD76AA478, 0xE8C7B756, 0x242070DB, 0xC1BDCEEE, 0xF57C0FAF, 0x4787C62A, 0xA8304613,
+        0xFD469501, 0x698098D8, 0x8B44F7AF, 0xFFFF5BB1, 0x895CD7BE, 0x6B901122, 0xFD987193,
+        0xA679438E, 0x49B40821, 0xF61E2562, 0xC040B340, 0x265E5A51, 0xE9B6C7AA, 0xD62F105D,
+        0x02441453, 0xD8A1E681, 0xE7D3FBC8, 0x21E1CDE6, 0xC33707D6, 0xF4D50D87, 0x455A14ED,
+        0xA9E3E905, 0xFCEFA3F8, 0x676F02D9, 0x8D2A4C8A, 0xFFFA3942, 0x8771F681, 0x6D9D6122,
+        0xFDE5380C, 0xA4BEEA44, 0x4BDECFA9, 0xF6BB4B60, 0xBEBFBC70, 0x289B7EC6, 0xEAA127FA,
+        0xD4EF3085, 0x04881D05, 0xD9D4D039, 0xE6DB99E5, 0x1FA27CF8, 0xC4AC5665, 0xF4292244,
+        0x432AFF97, 0xAB9423A7, 0xFC93A039, 0x655B59C3, 0x8F0CCC92, 0xFFEFF47D, 0x85845DD1,
+        0x6FA87E4F, 0xFE2CE6E0, 0xA3014314, 0x4E0811A1, 0xF7537E82, 0xBD3AF235, 0x2AD7D2BB,
+        0xEB86D391};
+    static constexpr int rotations[4][4] = {
+        {7, 12, 17, 22}, {5, 9, 14, 20}, {4, 11, 16, 23}, {6, 10, 15, 21}};
+
+    static constexpr state compress(state s, const std::array<std::uint32_t, 16>& words) noexcept {
+        for (std::size_t i = 0; i < 64; ++i) {
+            const auto [a, b, c, d] = s;
+            const std::uint32_t mixed = i < 16   ? ((b & c) | (~b & d)) + words[i]
+                                        : i < 32 ? ((b & d) | (c & ~d)) + words[(5 * i + 1) % 16]
+                                        : i < 48 ? (b ^ c ^ d) + words[(3 * i + 5) % 16]
+                                                 : (c ^ (b | ~d)) + words[7 * i % 16];
+            s = {d, b + std::rotl(a + mixed + sines[i], rotations[i / 16][i % 4]), b, c};
+        }
+        return s;
+    }
+};
+
+constexpr md5_algorithm::state md5(std::string_view message) noexcept {
+    coterie::detail::block_hash<md5_algorithm> hash;
+    hash.append(message);
+    return hash.finish();
+}
+
+}
+
+// <coterie/placement/ketama.hpp>
+namespace coterie::inline v0::placement {
+
+struct ketama_server {
+
+    std::string host;
+
+    std::uint16_t port = 11211;
+
+    std::uint32_t weight = 1;
+
+    friend bool operator==(const ketama_server&, const ketama_server&) = default;
+};
+
+class ketama {
+public:
+
+    [[nodiscard]] static std::expected<ketama, placement_errc> make(
+        std::vector<ketama_server> servers);
+
+    [[nodiscard]] const std::vector<ketama_server>& servers() const noexcept { return servers_; }
+
+    [[nodiscard]] std::size_t owner_of_key(std::string_view key) const noexcept {
+        const auto next = std::ranges::lower_bound(points_, detail::md5(key)[0], {}, &point::first);
+        return (next == points_.end() ? points_.front() : *next).second;
+    }
+
+private:
+    using point =
+        std::pair<std::uint32_t, std::uint32_t>;
+
+    ketama(std::vector<ketama_server> servers, std::vector<point> points)
+        : servers_(std::move(servers)), points_(std::move(points)) {}
+
+    std::vector<ketama_server> servers_;
+    std::vector<point> points_;
+};
+
+namespace detail {
+
+inline std::string ketama_label(const ketama_server& server) {
+    const bool is_default =
+        server.port == 11211 || (server.port == 0 && !server.host.starts_with('/'));
+    return is_default ? server.host : server.host + ':' + std::to_string(server.port);
+}
+
+inline std::uint32_t ketama_weight(const ketama_server& server) noexcept {
+    return server.weight == 0 ? 1 : server.weight;
+}
+
+inline std::uint32_t ketama_digests(std::uint32_t weight, std::uint64_t total_weight,
+                                    std::size_t servers) noexcept {
+
+    volatile float rounded = static_cast<float>(total_weight);
+    const volatile float own = static_cast<float>(weight);
+    rounded = own / rounded;
+    rounded = rounded * 40;
+    rounded = rounded * static_cast<float>(servers);
+    return static_cast<std::uint32_t>(rounded);
+}
+
+}
+
+inline std::expected<ketama, placement_errc> ketama::make(std::vector<ketama_server> servers) {
+    if (servers.empty()) return std::unexpected(placement_errc::no_nodes);
+    if (servers.size() > 65'536) return std::unexpected(placement_errc::too_large);
+    std::vector<std::string> labels;
+    std::uint64_t total_weight = 0;
+    for (const ketama_server& server : servers) {
+        if (server.host.empty()) return std::unexpected(placement_errc::invalid_name);
+        labels.push_back(detail::ketama_label(server));
+        total_weight += detail::ketama_weight(server);
+    }
+    std::ranges::sort(labels);
+    if (std::ranges::adjacent_find(labels) != labels.end())
+        return std::unexpected(placement_errc::duplicate_name);
+
+    std::vector<point> points;
+    for (std::uint32_t index = 0; index < servers.size(); ++index) {
+        const std::string prefix = detail::ketama_label(servers[index]) + '-';
+        const std::uint32_t digests = detail::ketama_digests(detail::ketama_weight(servers[index]),
+                                                             total_weight, servers.size());
+        for (std::uint32_t i = 0; i < digests; ++i) {
+            for (const std::uint32_t position : detail::md5(prefix + std::to_string(i)))
+                points.emplace_back(position, index);
+        }
+    }
+    std::ranges::sort(points);
+    return ketama(std::move(servers), std::move(points));
+}
+
+}
+
 // <coterie/placement/maglev.hpp>
 namespace coterie::inline v0::placement {
 
@@ -46370,6 +47114,43 @@ inline std::vector<moved_range> moved(const hash_ring& from, const hash_ring& to
         if (last == std::numeric_limits<std::uint64_t>::max()) return ranges;
         first = last + 1;
     }
+}
+
+}
+
+// <coterie/placement/redis_slot.hpp>
+namespace coterie::inline v0::placement {
+
+inline constexpr std::uint16_t redis_slot_count = 16'384;
+
+[[nodiscard]] constexpr std::uint16_t redis_slot(std::string_view key) noexcept;
+
+namespace detail {
+
+constexpr std::string_view hash_tag_or_key(std::string_view key) noexcept {
+    const std::size_t open = key.find('{');
+    if (open == std::string_view::npos) return key;
+    const std::size_t close = key.find('}', open);
+    if (close == std::string_view::npos || close == open + 1) return key;
+    return key.substr(open + 1, close - open - 1);
+}
+
+constexpr std::uint32_t crc16(std::string_view bytes) noexcept {
+    std::uint32_t crc = 0;
+    for (const char byte : bytes) {
+
+        std::uint32_t quotient = (crc >> 8) ^ static_cast<unsigned char>(byte);
+        quotient ^= quotient >> 4;
+        crc = ((crc << 8) ^ (quotient << 12) ^ (quotient << 5) ^ quotient) & 0xFFFF;
+    }
+    return crc;
+}
+
+}
+
+constexpr std::uint16_t redis_slot(std::string_view key) noexcept {
+    return static_cast<std::uint16_t>(detail::crc16(detail::hash_tag_or_key(key)) %
+                                      redis_slot_count);
 }
 
 }
@@ -54160,6 +54941,78 @@ using replica = basic_replica<Key, Value>;
 
 }
 
+// <coterie/replication/map_requests.hpp>
+namespace coterie::inline v0::replication {
+
+struct request_error {
+    explicit request_error(not_sent why) noexcept : refusal(why) {}
+    request_error(outcome how, unsigned responses_needed, unsigned responses) noexcept
+        : result(how), needed(responses_needed), got(responses) {}
+
+    [[nodiscard]] bool is_indeterminate() const noexcept { return result != outcome::refused; }
+
+    std::optional<not_sent> refusal;
+    outcome result = outcome::refused;
+    unsigned needed = 0;
+    unsigned got = 0;
+};
+
+[[nodiscard]] constexpr const char* describe(const request_error& e) noexcept {
+    return e.refusal.has_value() ? describe(*e.refusal) : describe(e.result);
+}
+
+template <class Hosted, class Key, class Value>
+class map_requests : public coterie::detail::request_callbacks<Hosted, store_event<Key, Value>> {
+public:
+
+    using result = std::expected<Value, request_error>;
+
+    void read(const Key& key, callback<void(result)> done) { read(key, {}, std::move(done)); }
+
+    void read(const Key& key, const read_options& options, callback<void(result)> done) {
+        send(std::move(done), [&](auto& map, steady_time now, auto& out) {
+            return map.read(key, options, now, out);
+        });
+    }
+
+    void read_since(const Key& key, const Value& seen, const read_options& options,
+                    callback<void(result)> done) {
+        send(std::move(done), [&](auto& map, steady_time now, auto& out) {
+            return map.read_since(key, seen, options, now, out);
+        });
+    }
+
+    void write(const Key& key, const typename Value::update& update, callback<void(result)> done) {
+        write(key, update, {}, std::move(done));
+    }
+
+    void write(const Key& key, const typename Value::update& update, const write_options& options,
+               callback<void(result)> done) {
+        send(std::move(done), [&](auto& map, steady_time now, auto& out) {
+            return map.write(key, update, options, now, out);
+        });
+    }
+
+protected:
+    bool take_response(const store_event<Key, Value>& e) {
+        const auto* const a = std::get_if<answered<Value>>(&e);
+        return a != nullptr && this->complete({a->request}, e);
+    }
+
+private:
+    template <class Begin>
+    void send(callback<void(result)> done, Begin begin) {
+        this->request(false, std::move(done), begin,
+                      [](const store_event<Key, Value>& e) -> result {
+                          const auto& a = *std::get_if<answered<Value>>(&e);
+                          if (a.result == outcome::ok) return a.value;
+                          return result(std::unexpect, a.result, a.needed, a.got);
+                      });
+    }
+};
+
+}
+
 // <coterie/replication/replicated_map.hpp>
 namespace coterie::inline v0::replication {
 
@@ -54192,6 +55045,9 @@ public:
     using event = store_event<Key, Value>;
     using output = store_output<Key, Value>;
     using error = store_message_errc;
+
+    template <class Hosted>
+    using hosted_requests = map_requests<Hosted, Key, Value>;
 
     explicit replicated_map(const store_identity<Key>& identity, const ring_view& view,
                             const replicated_map_options& options = {})
@@ -54395,7 +55251,7 @@ public:
     using operation = std::variant_alternative_t<1, event>;
     using result = typename operation::result;
 
-    store_driver(hosted<Map>& map, Store store, callback<void(const answer&)> on_answer,
+    store_driver(hosted<Map>& map, Store store, callback<void(const answer&)> on_answer = {},
                  callback<void(callback<void()>)> wait_for_sync = {},
                  callback<void(const ready_for_change&)> on_ready = {})
         : map_(&map),

@@ -4,7 +4,7 @@
 // Connects a replicated map on a host with a store on its own thread, so that the host never waits for the disk.
 //
 //   auto& map = *node.add("names", names(node, ring)).value();
-//   map.on_event(adapt::store_thread(map, node.executor(), *std::move(store), [](const auto& answer) { ... }));
+//   map.on_event(adapt::store_thread(map, node.executor(), *std::move(store)));
 //
 // Changes that wait are done together, with one sync. With a store that never waits, such as memory_store,
 // replication/store_driver.hpp is faster.
@@ -51,10 +51,11 @@ public:
 
     /// Begins the thread. `on` runs posted functions on the host's thread or strand.
     ///
-    /// `on_answer` is called for each `answered`. `on_disk` is called when the result of a sync differs from the one
-    /// before; at first all is well. `on_ready` is called when this node is ready for the end of a change of the ring.
+    /// `on_answer` is called at the end of each request that has no callback. `on_disk` is called when the result of a
+    /// sync differs from the one before; at first all is well. `on_ready` is called when this node is ready for the end
+    /// of a change of the ring.
     store_thread(hosted<Map>& map, Executor on, Store store,
-                 callback<void(const answer&)> on_answer, callback<void(outcome)> on_disk = {},
+                 callback<void(const answer&)> on_answer = {}, callback<void(outcome)> on_disk = {},
                  callback<void(const replication::ready_for_change&)> on_ready = {})
         : link_(std::make_shared<link>(map, std::move(on), std::move(on_disk))),
           on_answer_(std::move(on_answer)),
