@@ -54965,29 +54965,32 @@ template <class Hosted, class Key, class Value>
 class map_requests : public coterie::detail::request_callbacks<Hosted, store_event<Key, Value>> {
 public:
 
-    using result = std::expected<Value, request_error>;
+    using request_result = std::expected<Value, request_error>;
 
-    void read(const Key& key, callback<void(result)> done) { read(key, {}, std::move(done)); }
+    void read(const Key& key, callback<void(request_result)> done) {
+        read(key, {}, std::move(done));
+    }
 
-    void read(const Key& key, const read_options& options, callback<void(result)> done) {
+    void read(const Key& key, const read_options& options, callback<void(request_result)> done) {
         send(std::move(done), [&](auto& map, steady_time now, auto& out) {
             return map.read(key, options, now, out);
         });
     }
 
     void read_since(const Key& key, const Value& seen, const read_options& options,
-                    callback<void(result)> done) {
+                    callback<void(request_result)> done) {
         send(std::move(done), [&](auto& map, steady_time now, auto& out) {
             return map.read_since(key, seen, options, now, out);
         });
     }
 
-    void write(const Key& key, const typename Value::update& update, callback<void(result)> done) {
+    void write(const Key& key, const typename Value::update& update,
+               callback<void(request_result)> done) {
         write(key, update, {}, std::move(done));
     }
 
     void write(const Key& key, const typename Value::update& update, const write_options& options,
-               callback<void(result)> done) {
+               callback<void(request_result)> done) {
         send(std::move(done), [&](auto& map, steady_time now, auto& out) {
             return map.write(key, update, options, now, out);
         });
@@ -55001,12 +55004,12 @@ protected:
 
 private:
     template <class Begin>
-    void send(callback<void(result)> done, Begin begin) {
+    void send(callback<void(request_result)> done, Begin begin) {
         this->request(false, std::move(done), begin,
-                      [](const store_event<Key, Value>& e) -> result {
+                      [](const store_event<Key, Value>& e) -> request_result {
                           const auto& a = *std::get_if<answered<Value>>(&e);
                           if (a.result == outcome::ok) return a.value;
-                          return result(std::unexpect, a.result, a.needed, a.got);
+                          return request_result(std::unexpect, a.result, a.needed, a.got);
                       });
     }
 };

@@ -24,7 +24,7 @@ namespace {
 
 using text = replication::last_writer_wins<std::string>;
 using text_map = replication::replicated_map<std::string, text>;
-using result = hosted<text_map>::result;
+using result = hosted<text_map>::request_result;
 
 struct cluster {
     cluster() {

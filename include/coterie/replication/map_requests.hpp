@@ -46,31 +46,34 @@ template <class Hosted, class Key, class Value>
 class map_requests : public coterie::detail::request_callbacks<Hosted, store_event<Key, Value>> {
 public:
     /// The value that was read or written, if enough replicas have responded.
-    using result = std::expected<Value, request_error>;
+    using request_result = std::expected<Value, request_error>;
 
     /// Reads a key, by default from a majority of its replicas.
-    void read(const Key& key, callback<void(result)> done) { read(key, {}, std::move(done)); }
+    void read(const Key& key, callback<void(request_result)> done) {
+        read(key, {}, std::move(done));
+    }
     /// \copydoc read
-    void read(const Key& key, const read_options& options, callback<void(result)> done) {
+    void read(const Key& key, const read_options& options, callback<void(request_result)> done) {
         send(std::move(done), [&](auto& map, steady_time now, auto& out) {
             return map.read(key, options, now, out);
         });
     }
     /// Reads a key for a client that has seen the value `seen`. It waits for replicas that know no less.
     void read_since(const Key& key, const Value& seen, const read_options& options,
-                    callback<void(result)> done) {
+                    callback<void(request_result)> done) {
         send(std::move(done), [&](auto& map, steady_time now, auto& out) {
             return map.read_since(key, seen, options, now, out);
         });
     }
 
     /// Writes a key, and by default waits for a majority of its replicas.
-    void write(const Key& key, const typename Value::update& update, callback<void(result)> done) {
+    void write(const Key& key, const typename Value::update& update,
+               callback<void(request_result)> done) {
         write(key, update, {}, std::move(done));
     }
     /// \copydoc write
     void write(const Key& key, const typename Value::update& update, const write_options& options,
-               callback<void(result)> done) {
+               callback<void(request_result)> done) {
         send(std::move(done), [&](auto& map, steady_time now, auto& out) {
             return map.write(key, update, options, now, out);
         });
@@ -84,12 +87,12 @@ protected:
 
 private:
     template <class Begin>
-    void send(callback<void(result)> done, Begin begin) {
+    void send(callback<void(request_result)> done, Begin begin) {
         this->request(false, std::move(done), begin,
-                      [](const store_event<Key, Value>& e) -> result {
+                      [](const store_event<Key, Value>& e) -> request_result {
                           const auto& a = *std::get_if<answered<Value>>(&e);
                           if (a.result == outcome::ok) return a.value;
-                          return result(std::unexpect, a.result, a.needed, a.got);
+                          return request_result(std::unexpect, a.result, a.needed, a.got);
                       });
     }
 };
