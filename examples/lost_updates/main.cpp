@@ -58,7 +58,7 @@ template <class Value>
 class cluster {
 public:
     using map = replication::replicated_map<std::string, Value>;
-    using result = typename hosted<map>::result;
+    using result = typename hosted<map>::request_result;
     enum machine : std::uint8_t {
         a,
         b,

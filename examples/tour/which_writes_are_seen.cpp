@@ -92,7 +92,7 @@ public:
 private:
     using value = replication::last_writer_wins<bool>;
     using map = replication::replicated_map<int, value>;
-    using result = hosted<map>::result;
+    using result = hosted<map>::request_result;
 
     /// All keys are at one place of the ring, which b, c and d have.
     static std::uint64_t place(const int& /*number*/) { return std::uint64_t{24} << 58; }
