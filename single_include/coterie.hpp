@@ -54951,6 +54951,12 @@ struct request_error {
 
     [[nodiscard]] bool is_indeterminate() const noexcept { return result != outcome::refused; }
 
+    void append_to(std::string& text) const {
+        if (refusal.has_value()) return void(text += describe(*refusal));
+        text.append(describe(result)).append(" (").append(std::to_string(got));
+        text.append(" of ").append(std::to_string(needed)).append(" responses)");
+    }
+
     std::optional<not_sent> refusal;
     outcome result = outcome::refused;
     unsigned needed = 0;

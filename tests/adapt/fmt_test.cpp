@@ -8,6 +8,7 @@
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/g_set.hpp>
 #include <coterie/id/layouts.hpp>
 #include <coterie/id/ulid.hpp>
 #include <coterie/id/uuid.hpp>
@@ -49,6 +50,10 @@ TEST_CASE("{fmt} prints ids, errors and enums by their text") {
     CHECK(fmt::format("{}", coterie::entropy_errc::not_ready) ==
           describe(coterie::entropy_errc::not_ready));
     CHECK(fmt::format("{}", coterie::id::id_errc::before_epoch) == "time before the id's epoch");
+}
+
+TEST_CASE("{fmt} prints a set without <fmt/ranges.h>") {
+    CHECK(fmt::format("{}", coterie::crdt::g_set<short>().add(7)) == "[7]");
 }
 
 TEST_CASE("{fmt} pads, aligns, fills and cuts a text form as a string") {

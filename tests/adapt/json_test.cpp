@@ -85,13 +85,13 @@ TEST_CASE("ids are strings in JSON") {
     round_trip(tweet_id::constant(1541815603606036480), R"("1541815603606036480")");
     round_trip(bob, R"("2.1")");
 
-    CHECK(error_of<id::ulid>(R"("01AR")") == R"(expected a ULID as a string, got "01AR")");
+    CHECK(error_of<id::ulid>(R"("01AR")") == R"(expected a ULID, got "01AR")");
     CHECK(error_of<id::uuid>("[]") == "expected a UUID as a string, got an array");
     CHECK(error_of<tweet_id>("15") == "expected a Snowflake id as a string, got 15");
     for (const std::string bad :
          {"1", "1.", ".1", "1.1.1", "01.1", "-1.1", "18446744073709551616.1"}) {
         CHECK(error_of<causality::replica_id>('"' + bad + '"') ==
-              "expected a replica id as a string, got \"" + bad + '"');
+              "expected a replica id, got \"" + bad + '"');
     }
 }
 

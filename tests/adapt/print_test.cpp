@@ -63,8 +63,12 @@
 #include <coterie/quorum/quorum_system.hpp>
 #include <coterie/quorum/tally.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
+#include <coterie/replication/last_writer_wins.hpp>
+#include <coterie/replication/lattice_value.hpp>
 #include <coterie/replication/map_requests.hpp>
+#include <coterie/replication/siblings.hpp>
 #include <coterie/replication/store_event.hpp>
+#include <coterie/replication/value.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/gate.hpp>
 #include <coterie/retry/retry_call.hpp>
@@ -224,6 +228,28 @@ TEST_CASE("enums print their description, or else the name of the enumerator") {
     prints(coterie::wire_release::unknown, "unknown");
     prints(crdt::wire_type{}, "0");
     prints(crdt::user_wire_type<200>, "200");
+}
+
+TEST_CASE("the values of a replicated map print the same text in all four ways") {
+    const coterie::replication::write_stamp stamp{.time = {}, .writer = ann};
+    coterie::replication::last_writer_wins<std::string> last;
+    prints(last, "none");
+    last.apply("blue", stamp);
+    prints(last, R"("blue")");
+
+    coterie::replication::siblings<int> all;
+    all.apply({.value = 7}, stamp);
+    prints(all, "[7]");
+
+    struct add_one {
+        auto operator()(crdt::g_counter<>& count, const causality::replica_id& me) const {
+            return count.increment(me);
+        }
+        bool operator==(const add_one&) const = default;
+    };
+    coterie::replication::lattice_value<crdt::g_counter<>, add_one> count;
+    count.apply({}, stamp);
+    prints(count, "1");
 }
 
 TEST_CASE("errors print the same text in all four ways") {

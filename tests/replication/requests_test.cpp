@@ -5,6 +5,7 @@
 #include <string>
 
 #include <coterie/core/host.hpp>
+#include <coterie/core/text.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
@@ -89,8 +90,7 @@ TEST_CASE("a write in a minority fails, and may have taken effect") {
     REQUIRE(!written.has_value());
     CHECK(written.error().result == replication::outcome::timeout);
     CHECK(written.error().is_indeterminate());
-    CHECK(written.error().needed == 2);
-    CHECK(written.error().got == 1);
+    CHECK(to_string(written.error()) == "too few replicas answered in time (1 of 2 responses)");
     c.on("a").read("sky", {.r = 1}, c.keep());
     CHECK(*c.wait().value().value() == "grey");
 }

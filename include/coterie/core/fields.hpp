@@ -72,7 +72,10 @@ struct field_default {
     std::size_t memory = 0;  // what a decoder counts for it
 
     template <class Field>
-    explicit field_default(const Field& x) : bytes(coterie::encode(x)) {
+    explicit field_default(const Field& x) {
+        bytes.reserve(16);  // Without it, g++ 12 wrongly warns of a null pointer.
+        writer w(bytes);
+        codec<Field>::encode(w, x);
         reader r(bytes);
         const std::size_t before = wire_access::memory_left(r);
         (void)r.read<Field>();

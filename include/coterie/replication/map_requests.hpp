@@ -7,6 +7,7 @@
 
 #include <expected>
 #include <optional>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -26,6 +27,13 @@ struct request_error {
 
     /// Returns true if a write may have taken effect, or may still do so.
     [[nodiscard]] bool is_indeterminate() const noexcept { return result != outcome::refused; }
+
+    /// Appends the reason, and for a request that was sent the number of responses.
+    void append_to(std::string& text) const {
+        if (refusal.has_value()) return void(text += describe(*refusal));
+        text.append(describe(result)).append(" (").append(std::to_string(got));
+        text.append(" of ").append(std::to_string(needed)).append(" responses)");
+    }
 
     std::optional<not_sent> refusal;    ///< why nothing was sent; empty if the request was sent
     outcome result = outcome::refused;  ///< never ok

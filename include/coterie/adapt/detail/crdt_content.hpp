@@ -16,7 +16,8 @@ concept crdt_set =
 
 /// Returns a number, or for a register a pointer that is null while it is unset.
 template <library_type<"crdt::g_counter", "crdt::pn_counter", "crdt::bounded_counter",
-                       "crdt::lww_register", "crdt::max_register", "crdt::min_register">
+                       "crdt::lww_register", "crdt::max_register", "crdt::min_register",
+                       "replication::last_writer_wins">
               T>
 auto crdt_content(const T& x) {
     return x.value();
@@ -27,7 +28,7 @@ bool crdt_content(const T& x) {
     return x.is_enabled();
 }
 
-template <library_type<"crdt::mv_register"> T>
+template <library_type<"crdt::mv_register", "replication::siblings"> T>
 auto crdt_content(const T& x) {
     return x.values();
 }

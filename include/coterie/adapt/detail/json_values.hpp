@@ -97,7 +97,8 @@ void write_json(Json& out, const T& x) {
 template <class Json, json_string T>
 void read_json(const json_input<Json>& in, T& x) {
     const std::optional<T> parsed = parse_key<T>(in.text());
-    if (!parsed.has_value()) in.expected(std::string(json_noun<T>) + " as a string");
+    if (!parsed.has_value())
+        in.expected(std::string(json_noun<T>) + (in.value.is_string() ? "" : " as a string"));
     x = *parsed;
 }
 

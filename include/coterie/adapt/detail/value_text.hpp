@@ -178,6 +178,12 @@ void put_value_text(text_writer& out, const T& x) {
     }
 }
 
+template <library_type<"replication::lattice_value"> T>
+    requires printable_part<std::remove_cvref_t<decltype(std::declval<T>().state())>>
+void put_value_text(text_writer& out, const T& x) {
+    out(x.state());
+}
+
 template <library_type<"causality::dot"> T>
     requires printable_part<decltype(T::replica)>
 void put_value_text(text_writer& out, const T& x) {
@@ -315,11 +321,6 @@ void put_value_text(text_writer& out, const library_type<"retry::retry_error"> a
 
 void put_value_text(text_writer& out, const library_type<"retry::gate_error"> auto& x) {
     x.error.has_value() ? put_error(out, *x.error) : out("refused: ", x.refused_by);
-}
-
-void put_value_text(text_writer& out, const library_type<"replication::request_error"> auto& x) {
-    out(describe(x));
-    if (!x.refusal.has_value()) out(" (", x.got, " of ", x.needed, " responses)");
 }
 
 }  // namespace coterie::inline v0::detail
