@@ -738,6 +738,7 @@ TEST_CASE("stop waits for a write that is under way, but not for ever") {
     asio::io_context io;
     disk_switch disk;
     auto a = open_while_writing(io, disk);
+    REQUIRE(run_until(io, [&] { return disk.has_begun_sync.load(); }));
     std::optional<bool> stopped;
     a->stop(in_time ? 20s : 50ms, [&](bool is_durable) { stopped = is_durable; });
     if (in_time) {

@@ -168,6 +168,7 @@ private:
 struct disk_switch {
     std::atomic<bool> is_held = false;
     std::atomic<bool> is_broken = false;
+    std::atomic<bool> has_begun_sync = false;
     std::atomic<int> syncs = 0;
     file_errc cause = file_errc::io_error;
 
@@ -194,6 +195,7 @@ public:
     }
     std::expected<void, error> write() override { return {}; }
     std::expected<void, error> sync() override {
+        by_.has_begun_sync = true;
         by_.is_held.wait(true);
         ++by_.syncs;
         if (by_.is_broken)
