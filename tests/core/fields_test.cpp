@@ -2,6 +2,7 @@
 
 // COTERIE_FIELDS and the codecs of core/fields.hpp. The expected bytes follow from docs/wire-format.md, and never change.
 
+#include <coterie/causality/replica_id.hpp>
 #include <coterie/core/fields.hpp>
 
 #include <array>
@@ -74,6 +75,7 @@ enum class colour : std::uint8_t {
     red,
     green
 };
+// NOLINTNEXTLINE(performance-enum-size): users write enums without an underlying type
 enum class level {
     low = -1,
     high = 300

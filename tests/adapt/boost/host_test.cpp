@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
 // This file is a program of its own, because all translation units of a program must agree on COTERIE_BOOST_ASIO.
+#ifndef COTERIE_BOOST_ASIO
+#define COTERIE_BOOST_ASIO
+#endif
+
 #include <chrono>
 #include <expected>
 #include <string>
