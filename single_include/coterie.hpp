@@ -33797,11 +33797,13 @@ struct request_id {
 template <class Hosted, class Event>
 class request_callbacks {
 public:
+
     request_callbacks(const request_callbacks&) = delete;
     request_callbacks& operator=(const request_callbacks&) = delete;
 
 protected:
     request_callbacks() = default;
+
     ~request_callbacks() { delete table_; }
 
     template <class Result, class Begin, class ResultOf>
@@ -33932,6 +33934,10 @@ protected:
         return (is_read || e.what == Event::answered || e.what == Event::lost) &&
                this->complete({e.number, is_read}, e);
     }
+
+private:
+    friend Hosted;
+    replicated_requests() = default;
 };
 
 }
@@ -46874,7 +46880,9 @@ public:
     [[nodiscard]] const std::vector<ketama_server>& servers() const noexcept { return servers_; }
 
     [[nodiscard]] std::size_t owner_of_key(std::string_view key) const noexcept {
-        const auto next = std::ranges::lower_bound(points_, detail::md5(key)[0], {}, &point::first);
+        const std::uint32_t hash = detail::md5(key)[0];
+        const auto next = std::partition_point(points_.begin(), points_.end(),
+                                               [hash](const point& p) { return p.first < hash; });
         return (next == points_.end() ? points_.front() : *next).second;
     }
 
@@ -55009,6 +55017,9 @@ protected:
     }
 
 private:
+    friend Hosted;
+    map_requests() = default;
+
     template <class Begin>
     void send(callback<void(request_result)> done, Begin begin) {
         this->request(false, std::move(done), begin,

@@ -67,6 +67,10 @@ protected:
         return (is_read || e.what == Event::answered || e.what == Event::lost) &&
                this->complete({e.number, is_read}, e);
     }
+
+private:
+    friend Hosted;
+    replicated_requests() = default;
 };
 
 }  // namespace coterie::inline v0::consensus

@@ -51,7 +51,9 @@ public:
 
     /// Returns the position of a key's server in `servers()`. Complexity: one MD5 and a binary search.
     [[nodiscard]] std::size_t owner_of_key(std::string_view key) const noexcept {
-        const auto next = std::ranges::lower_bound(points_, detail::md5(key)[0], {}, &point::first);
+        const std::uint32_t hash = detail::md5(key)[0];
+        const auto next = std::partition_point(points_.begin(), points_.end(),
+                                               [hash](const point& p) { return p.first < hash; });
         return (next == points_.end() ? points_.front() : *next).second;
     }
 

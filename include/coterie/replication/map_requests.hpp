@@ -94,6 +94,9 @@ protected:
     }
 
 private:
+    friend Hosted;
+    map_requests() = default;
+
     template <class Begin>
     void send(callback<void(request_result)> done, Begin begin) {
         this->request(false, std::move(done), begin,

@@ -7,6 +7,7 @@
 #include <string>
 #include <system_error>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: keep
 
 namespace coterie::inline v0::detail {

@@ -30,11 +30,13 @@ struct request_id {
 template <class Hosted, class Event>
 class request_callbacks {
 public:
+    // NOLINTBEGIN(bugprone-crtp-constructor-accessibility): Hosted derives through the class of its protocol
     request_callbacks(const request_callbacks&) = delete;
     request_callbacks& operator=(const request_callbacks&) = delete;
 
 protected:
     request_callbacks() = default;
+    // NOLINTEND(bugprone-crtp-constructor-accessibility)
     ~request_callbacks() { delete table_; }
 
     /// Calls `begin(protocol, now, out)`, which returns the number of the request or a refusal. `done` later gets the
