@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <span>
 #include <string>
 #include <utility>
@@ -22,6 +23,19 @@ namespace kv {
 /// Called once with what is to be sent to the client.
 using reply_handler = coterie::callback<void(std::string replies)>;
 
+/// One step of a SCAN.
+struct key_page {
+    /// A key, and whether TYPE calls it a set. Otherwise it is a string.
+    struct item {
+        std::string key;
+        bool is_set = false;
+    };
+    std::uint64_t cursor = 0;  ///< where the next step begins, or 0 after the last step
+    std::vector<item> keys;
+};
+/// Called once with a page, or with the text of an error reply.
+using page_handler = coterie::callback<void(std::expected<key_page, std::string>)>;
+
 /// Names and values.
 using status_fields = std::vector<std::pair<std::string, std::string>>;
 
@@ -37,6 +51,12 @@ public:
     /// one after another. Calls `done` once with the replies to these, now or later. Returns: how many they are, at least one.
     /// Requires: at least one.
     virtual std::size_t execute(std::span<operation> commands, reply_handler done) = 0;
+
+    /// Lists about `count` keys of the whole cluster, from `cursor` on. A scan begins at 0, and may continue at any node. It
+    /// returns every key that exists from its first step to its last. Calls `done` once, now or later.
+    virtual void scan(std::uint64_t /*cursor*/, std::size_t /*count*/, page_handler done) {
+        done(std::unexpected<std::string>("ERR this engine cannot list its keys"));
+    }
 
     /// Carries out what an operator asks for: the words of a command KV, as KV REMOVE d. Each engine says which ones it knows.
     virtual void administer(const words& command, reply_handler done) = 0;
