@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <expected>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -190,6 +191,7 @@ private:
     [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log) const;
     void store(detail::any_hosted& p);
     void finish_store(detail::any_hosted& p, const std::expected<void, record_log_error>& result);
+    void schedule(detail::any_hosted& p);
     void arm();
     [[nodiscard]] detail::any_hosted* find_any(std::string_view protocol_name) const noexcept;
 
@@ -200,6 +202,10 @@ private:
     rng random_;
     host_status status_;
     std::vector<detail::any_hosted*> protocols_;
+    // With these two, a message or an alarm costs nearly the same however many protocols there are.
+    std::map<std::string_view, detail::any_hosted*> names_;
+    std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
+    std::vector<detail::any_hosted*> due_;
     std::vector<timer> timers_;  // the next one last
     callback_slot<const std::string&> peer_handler_;
     std::optional<steady_time> alarm_;
@@ -277,7 +283,7 @@ template <hostable_protocol P>
 void hosted<P>::wake() {
     const steady_time now = host_->now();
     const std::optional<steady_time> due = next_deadline();
-    if (!due.has_value() || *due > now) return;
+    if (!due.has_value() || *due > now) return host_->schedule(*this);
     if (is_started_)
         protocol_.tick(now, out_);
     else
@@ -319,6 +325,10 @@ std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
     });
     if (bad.has_value()) return std::unexpected(*std::move(bad));
     if (!read.has_value()) return std::unexpected(storage_error(read.error()));
+    if constexpr (requires { protocol_.storage_problem(); }) {
+        if (std::string why = protocol_.storage_problem(); !why.empty())
+            return std::unexpected(host_error{host_errc::storage, std::move(why)});
+    }
     // The repair comes last, so that the files of a later program stay as they are.
     if (const auto repaired = log.repair(); !repaired.has_value())
         return std::unexpected(storage_error(repaired.error()));
@@ -422,6 +432,7 @@ void hosted<P>::met(const std::string& peer) {
 template <hostable_protocol P>
 void hosted<P>::carry_out() {
     persist();
+    host_->schedule(*this);
     if (is_carrying_out_) return;
     {
         const detail::flag_scope carrying(is_carrying_out_);
@@ -545,7 +556,11 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
         if (!opened.has_value()) return std::unexpected(opened.error());
         log = new group_commit(*opened);
     }
-    if constexpr (requires { p.run_on(host_traits()); }) p.run_on(traits_for(protocol_name, log));
+    if constexpr (requires { p.run_on(host_traits()); }) {
+        host_traits told = traits_for(protocol_name, log);
+        for (const auto* other : protocols_) told.instance += detail::is_tag_of<P>(*other->type_);
+        p.run_on(told);
+    }
     auto* const added = new hosted<P>(*this, std::string(protocol_name), std::move(p));
     added->log_ = log;
     if constexpr (persistent_protocol<P>) {
@@ -554,7 +569,10 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
             return std::unexpected(std::move(recovered.error()));
         }
     }
+    added->turn_ = {steady_time::min(), protocols_.size()};
     protocols_.push_back(added);
+    names_.emplace(added->name_, added);
+    deadlines_.emplace(added->turn_, added);
     arm();
     return added;
 }
@@ -568,12 +586,13 @@ hosted<P>* host::find(std::string_view protocol_name) const {
 }
 
 inline detail::any_hosted* host::find_any(std::string_view protocol_name) const noexcept {
-    for (detail::any_hosted* p : protocols_)
-        if (p->name_ == protocol_name) return p;
-    return nullptr;
+    const auto found = names_.find(protocol_name);
+    return found == names_.end() ? nullptr : found->second;
 }
 
 inline void host::end_protocols() noexcept {
+    names_.clear();
+    deadlines_.clear();
     for (detail::any_hosted* p : std::exchange(protocols_, {})) delete p;
     timers_.clear();
 }
@@ -635,18 +654,27 @@ inline void host::on_alarm() {
         timers_.pop_back();
         f();
     }
-    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->wake();
+    due_.clear();
+    for (auto at = deadlines_.begin(); at != deadlines_.end() && at->first.first <= time; ++at)
+        due_.push_back(at->second);
+    for (detail::any_hosted* p : due_) p->wake();
     if (has_log()) observer_->woke();
     arm();
+}
+
+inline void host::schedule(detail::any_hosted& p) {
+    const steady_time due = p.next_deadline().value_or(steady_time::max());
+    if (due == p.turn_.first || deadlines_.empty()) return;
+    auto entry = deadlines_.extract(p.turn_);
+    entry.key().first = p.turn_.first = due;
+    deadlines_.insert(std::move(entry));
 }
 
 inline void host::arm() {
     std::optional<steady_time> next;
     if (!timers_.empty()) next = timers_.back().when;
-    for (const detail::any_hosted* p : protocols_) {
-        const std::optional<steady_time> due = p->next_deadline();
-        if (due.has_value() && (!next.has_value() || *due < *next)) next = due;
-    }
+    if (!deadlines_.empty() && deadlines_.begin()->first.first < next.value_or(steady_time::max()))
+        next = deadlines_.begin()->first.first;
     if (next == alarm_) return;
     alarm_ = next;
     set_alarm(next);

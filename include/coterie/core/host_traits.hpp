@@ -24,6 +24,9 @@ struct host_traits {
     std::size_t max_record = ~std::size_t{0};
     /// The limits with which the host decodes messages.
     decode_limits limits{};
+    /// How many protocols of the same type the host ran before this one. Mix it into a seed that is made from `boot`, or
+    /// all of them draw the same numbers.
+    std::uint64_t instance = 0;
 };
 
 namespace detail {

@@ -72,6 +72,10 @@ private:
     /// Messages and events that wait for records.
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
 
+    /// The next deadline, and the place among the protocols of the host.
+    using turn = std::pair<steady_time, std::size_t>;
+
+    turn turn_;
     const type_tag* type_;
     std::optional<record_log_error> problem_;  // why the last write has failed
 };
