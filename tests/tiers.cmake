@@ -14,6 +14,7 @@ set(slow_files
     adapt/json
     adapt/print
     adapt/prometheus
+    adapt/sqlite_state
     adapt/store_link
     adapt/zookeeper
     adapt/zookeeper_keys
@@ -30,6 +31,8 @@ set(slow_files
     consensus/options
     consensus/raft_hostile
     consensus/requests
+    consensus/snapshot_flow
+    consensus/stored_machine
     consensus/swarm
     coordinate/.*
     coordination/holders

@@ -27,3 +27,6 @@
 #include <coterie/consensus/replicated_details.hpp>
 #include <coterie/consensus/session_command.hpp>
 #include <coterie/consensus/session_table.hpp>
+#include <coterie/consensus/simulated_state.hpp>
+#include <coterie/consensus/state_store.hpp>
+#include <coterie/consensus/stored_machine.hpp>

@@ -75,6 +75,8 @@ TEST_CASE("options of raft") {
     SET_ALONE(good, max_reads) = test::no_size_limit;
     SET_ALONE(good, max_snapshot_bytes) = 100;
     SET_ALONE(good, max_snapshot_bytes) = test::no_size_limit;
+    SET_ALONE(good, max_catch_up_bytes) = 0;
+    SET_ALONE(good, max_catch_up_bytes) = test::no_size_limit;
     SET_ALONE(good, snapshot_part_bytes) = 1;
     SET_ALONE(good, snapshot_part_bytes) = test::no_size_limit;
     SET_ALONE(good, kept_entries) = 0;
@@ -133,6 +135,7 @@ TEST_CASE("options of a replicated state machine") {
     SET_ALONE(good, session_timeout) = test::no_time_limit;
     SET_ALONE(good, snapshot_after_bytes) = 0;
     SET_ALONE(good, snapshot_after_bytes) = test::no_size_limit;
+    SET_ALONE(good, max_state_bytes) = test::no_size_limit;
     SET_ALONE(good, tells_applied) = true;
     test::check_good(good, [](const replicated_options& o) {
         test::small_cluster<node, replicated_options> c({"a", "b", "c"}, o);
@@ -153,6 +156,7 @@ TEST_CASE("options of a replicated state machine") {
     SET_ALONE(bad, raft.max_in_flight) = 0;
     SET_ALONE(bad, max_under_way) = 0;
     SET_ALONE(bad, max_sessions) = 0;
+    SET_ALONE(bad, max_state_bytes) = 0;
     SET_ALONE(bad, session_timeout) = seconds(0);
     SET_ALONE(bad, session_timeout) = nanoseconds(7);
     test::check_aborts(bad, [](const replicated_options& o) { (void)node({.name = "a"}, o); });

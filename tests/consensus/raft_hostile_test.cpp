@@ -285,7 +285,8 @@ TEST_CASE("of large entries a snapshot keeps few") {
 }
 
 TEST_CASE("a follower that needs a second snapshot gets it from its beginning") {
-    victim<std::uint64_t> a({.snapshot_part_bytes = 100, .kept_entries = 0});
+    victim<std::uint64_t> a(
+        {.snapshot_part_bytes = 100, .kept_entries = 0, .max_catch_up_bytes = 0});
     a.lead();
     const auto commit_more = [&] {
         REQUIRE(a.node.propose(5, a.now, a.out).has_value());

@@ -38,6 +38,10 @@
 
 namespace coterie::inline v0::consensus {
 
+namespace detail {
+class disk_state;
+}
+
 /// A command of a log: a value with a codec.
 ///
 /// Limits count the bytes that a command owns. Give a struct with texts `std::size_t held_bytes() const noexcept`, or it is
@@ -180,6 +184,10 @@ public:
     /// Sends the application's state after `applied()` to followers that need it. Call it when `snapshot_wanted` comes.
     /// Errors: not_leader; too_large.
     result<void> send_snapshot(std::span<const std::byte> state, steady_time now, output& out);
+    /// Tells Raft that the application has no state to send. `snapshot_wanted` comes again after a backoff.
+    void decline_snapshot(steady_time now, output& out) {
+        decline_snapshot(options_.heartbeat_interval, now, out);
+    }
     /// Returns whether a follower waits for `send_snapshot`.
     [[nodiscard]] bool is_state_wanted() const noexcept { return is_state_wanted_; }
     /// Returns whether a received state waits for `install_snapshot`.
@@ -191,7 +199,7 @@ public:
     }
     /// Tells Raft that the application has loaded `arrived_state()`, which is then deleted.
     void install_snapshot(steady_time now, output& out);
-    /// Tells Raft that the application cannot load the received state. The leader will send one again.
+    /// Tells Raft that the application cannot load the received state. The leader will send one again, with backoff.
     [[gnu::noinline]] void refuse_snapshot() noexcept { arriving_ = {}; }
 
     /// The functions of `persistent_protocol`, `stream_protocol` and `peer_protocol`, and `run_on` of `host_traits`.
@@ -205,10 +213,14 @@ public:
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
     void met(const std::string& peer, steady_time now, output& out) {
-        if (find(peer) != nobody) wake(now, out);
+        const std::size_t at = find(peer);
+        if (at == nobody) return;
+        peers_[at].backoff = {};  // Its new process may load what the last one could not.
+        wake(now, out);
     }
 
 private:
+    friend detail::disk_state;
     using nanoseconds = std::chrono::nanoseconds;
 
     static constexpr std::size_t nobody = ~std::size_t{0};
@@ -420,6 +432,9 @@ private:
     bool try_commit(steady_time now, output& out);
     [[gnu::always_inline]] inline void set_commit(std::uint64_t index, output& out);
     [[gnu::always_inline]] inline void tell_commit(std::size_t peer, output& out);
+    template <class F>
+    [[gnu::always_inline]] inline void apply_before(std::uint64_t end, steady_time now, output& out,
+                                                    F& f);
     [[nodiscard]] bool has_committed_in_term() const noexcept { return commit_ >= first_of_term_; }
 
     // Heartbeats and reads.
@@ -477,8 +492,20 @@ private:
     [[gnu::noinline]] bool relearn(const peer_progress& p, steady_time now, output& out);
 
     // Snapshots.
-    [[gnu::noinline]] void begin_snapshot(std::size_t peer, output& out);
-    void send_part(std::size_t peer, std::uint64_t at, output& out);
+    [[nodiscard]] raft_snapshot snapshot_of_applied(std::vector<std::byte> state) const;
+    void compact(raft_snapshot s, bool keeps_for_all, steady_time now, output& out);
+    [[nodiscard]] std::uint64_t first_kept(const raft_snapshot& s, bool keeps_for_all,
+                                           steady_time now) const;
+    [[nodiscard]] bool is_responding(const peer_progress& p, steady_time now) const noexcept {
+        return now < saturating_add(p.heard_at, 4 * options_.election_timeout);
+    }
+    [[gnu::noinline]] void begin_snapshot(std::size_t peer, steady_time now, output& out);
+    [[gnu::noinline]] void end_snapshot(std::size_t peer, steady_time now, output& out);
+    void continue_snapshot(std::size_t peer, steady_time now, output& out);
+    void fail_snapshot(std::size_t peer, nanoseconds least_wait, steady_time now, output& out);
+    void decline_snapshot(nanoseconds least_wait, steady_time now, output& out);
+    void send_parts(std::size_t peer, steady_time now, output& out);
+    std::size_t send_part(peer_progress& p, std::size_t most, output& out);
     [[nodiscard]] result<void> check_part(const message& m) const;
     result<void> take_snapshot(const std::string& from, const message& m, steady_time now,
                                output& out);

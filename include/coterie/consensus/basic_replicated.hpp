@@ -12,6 +12,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -34,16 +35,35 @@
 
 namespace coterie::inline v0::consensus {
 
+class state_store;
+
+namespace detail {
+template <class M>
+concept applies_commands =
+    replicable<typename M::command> && encodable<typename M::answer> &&
+    std::copyable<typename M::answer> && std::default_initializable<typename M::answer> &&
+    requires(M& m, const typename M::command& c) {
+        { m.apply(c) } -> std::same_as<typename M::answer>;
+    };
+}  // namespace detail
+
 /// A state that can be replicated: it changes only by commands.
 ///
 /// Equal commands in equal order must lead to equal states on all nodes. The state has a codec, for snapshots.
 template <class M>
-concept state_machine =
-    std::copyable<M> && encodable<M> && replicable<typename M::command> &&
-    encodable<typename M::answer> && std::copyable<typename M::answer> &&
-    std::default_initializable<typename M::answer> && requires(M& m, const typename M::command& c) {
-        { m.apply(c) } -> std::same_as<typename M::answer>;
-    };
+concept state_machine = std::copyable<M> && encodable<M> && detail::applies_commands<M>;
+
+/// A state machine that keeps its state in a `state_store`, and may be larger than memory. It needs no codec.
+///
+/// See consensus/stored_machine.hpp.
+template <class M>
+concept stored_machine = std::movable<M> && detail::applies_commands<M> && requires(M& m) {
+    { m.store() } -> std::convertible_to<state_store*>;
+};
+
+/// What `replicated` takes: a state machine in memory or on disk.
+template <class M>
+concept replicable_machine = state_machine<M> || stored_machine<M>;
 
 /// Limits of `replicated`. They may differ between nodes and starts: the log records those that decide what is applied.
 struct replicated_options {
@@ -54,9 +74,12 @@ struct replicated_options {
     std::size_t max_sessions = 65'536;
     /// A client that is silent for this time, by the log's clock, is forgotten. At least 1 ms.
     std::chrono::nanoseconds session_timeout = std::chrono::hours(1);
-    /// Bytes of commands between two snapshots. If the last snapshot was larger, its size counts.
+    /// Bytes of commands between two snapshots, or checkpoints. If the last snapshot was larger, its size counts.
     std::size_t snapshot_after_bytes = std::size_t{16} << 20;
     bool tells_applied = false;  ///< whether the event `applied` comes
+    /// The largest encoding of a state in memory. Above it `submit` returns state_too_large, unless the machine has
+    /// `bool may_grow(const command&) const` and that returns false. Each snapshot pauses the node in proportion to it.
+    std::size_t max_state_bytes = std::size_t{256} << 20;
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -65,6 +88,7 @@ struct replicated_options {
         if (max_sessions == 0) return "max_sessions: expected more than 0";
         if (session_timeout < std::chrono::milliseconds(1))
             return "session_timeout: expected 1 ms or more";
+        if (max_state_bytes == 0) return "max_state_bytes: expected more than 0";
         return nullptr;
     }
 };
@@ -82,6 +106,9 @@ enum class replicated_event_kind : std::uint8_t {
     applied,        ///< the state is the one after entry `number`; comes only with `tells_applied`
     other_cluster,  ///< `node` belongs to another cluster, and is refused; repeats while it sends
     log_reverted,  ///< `node` has lost entries; a follower gets them again, and a leader is refused
+    snapshot_failed,  ///< no snapshot brings `node` up to date; the leader retries with backoff
+    state_too_large,  ///< the state in memory has grown to `number` bytes, above `max_state_bytes`
+    storage_failed,   ///< the store has failed, and this node has stopped; see `storage_problem()`
 };
 
 /// An event of a replicated state: `if (e.what == e.answered)`.
@@ -113,6 +140,7 @@ private:
             case raft_event::kind::majority_forced: return kind::majority_forced;
             case raft_event::kind::other_cluster: return kind::other_cluster;
             case raft_event::kind::log_reverted: return kind::log_reverted;
+            case raft_event::kind::snapshot_failed: return kind::snapshot_failed;
             default: return kind::leader_changed;
         }
     }
@@ -124,6 +152,7 @@ struct replicated_status {
     std::size_t under_way = 0;               ///< commands of this node without an answer
     std::size_t sessions = 0;                ///< clients that are remembered
     std::uint64_t unreadable_snapshots = 0;  ///< states that their codec did not decode
+    std::size_t state_bytes = 0;             ///< the size of a state in memory at its last snapshot
 
     /// Appends name=value for each.
     void append_to(std::string& out) const {
@@ -131,13 +160,14 @@ struct replicated_status {
         append_field(out, "under_way", under_way);
         append_field(out, "sessions", sessions);
         append_field(out, "unreadable_snapshots", unreadable_snapshots);
+        append_field(out, "state_bytes", state_bytes);
     }
 };
 
 /// A state that all nodes of a cluster share. Use it by its name `replicated`.
 ///
 /// Satisfies `persistent_protocol` and `stream_protocol`. `Mistakes` is for its tests. Thread safety: none.
-template <state_machine Machine, class Mistakes = no_mistakes>
+template <replicable_machine Machine, class Mistakes = no_mistakes>
 class basic_replicated {
 public:
     using answer = typename Machine::answer;
@@ -167,6 +197,12 @@ public:
     /// Returns the log, with its members and its leader.
     [[nodiscard]] const raft_type& log() const noexcept { return raft_; }
     [[nodiscard]] replicated_status status() const;
+    /// Returns why the store of a `stored_machine` cannot be used, or an empty string. `host::add` returns it as an error.
+    [[nodiscard]] std::string storage_problem() {
+        if constexpr (is_stored)
+            if (is_on_disk()) return disk_.problem(*this);
+        return {};
+    }
 
     /// Has a command applied once, on all nodes. Any node may call it.
     ///
@@ -176,7 +212,7 @@ public:
     ///
     /// Errors: busy if `max_under_way` commands have no answer, or if `max_uncommitted_bytes` of them wait here or at
     /// the leader; too_large if a command is above its limit, or if the commands of one call are too large together;
-    /// unreadable if its codec does not decode a command, or the stored state.
+    /// unreadable if its codec does not decode a command, or the stored state; state_too_large; storage_failed.
     result<std::uint64_t> submit(const typename Machine::command& c, steady_time now, output& out) {
         return submit(std::span(&c, 1), now, out);
     }
@@ -188,10 +224,12 @@ public:
     result<std::uint64_t> read(steady_time now, output& out);
     /// Returns whether the leader may read its state at once, by its lease. See raft::read_by_lease.
     [[nodiscard]] result<void> read_by_lease(steady_time now) const {
+        if (stopped_by_) return std::unexpected(*stopped_by_);
         return raft_.read_by_lease(now);
     }
     /// Returns whether this node's state is at most `max_age` old. See raft::read_stale.
     [[nodiscard]] result<void> read_stale(std::chrono::nanoseconds max_age, steady_time now) const {
+        if (stopped_by_) return std::unexpected(*stopped_by_);
         return raft_.read_stale(max_age, now);
     }
 
@@ -227,9 +265,14 @@ public:
     void replay(persist_token token, const record& r) { raft_.replay(token, r); }
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
-    void met(const std::string& peer, steady_time now, output& out) { raft_.met(peer, now, out); }
+    void met(const std::string& peer, steady_time now, output& out) {
+        if (!stopped_by_) raft_.met(peer, now, out);
+    }
 
 private:
+    friend detail::disk_state;
+    static constexpr bool is_stored = stored_machine<Machine>;
+    struct no_disk {};
     using entry = session_command<typename Machine::command>;
     using nanoseconds = std::chrono::nanoseconds;
 
@@ -239,7 +282,13 @@ private:
         bool is_done = false;
     };
 
+    // A machine that has a codec too may do without its store.
+    [[nodiscard]] bool is_on_disk() {
+        if constexpr (is_stored) return machine_.store() != nullptr;
+        return false;
+    }
     void settle(steady_time now, output& out);
+    [[gnu::always_inline]] inline void settle_in_memory(steady_time now, output& out);
     void take(std::uint64_t index, const entry& e, output& out);
     void take_command(const entry& e, output& out);
 
@@ -265,11 +314,15 @@ private:
 
     // The state as bytes.
     [[nodiscard]] std::vector<std::byte> encode_state() const;
-    [[nodiscard]] static std::expected<std::pair<session_table<answer>, Machine>, decode_error>
+    template <class State>
+    [[nodiscard]] static std::expected<std::pair<session_table<answer>, State>, decode_error>
     decode_state(std::span<const std::byte> state);
     [[nodiscard]] std::expected<void, decode_error> load_state(std::span<const std::byte> state);
     bool is_readable(std::span<const std::byte> own_state);
-    void save_if_long(steady_time now, output& out);
+    [[nodiscard]] bool is_snapshot_due() const noexcept;
+    void save_state(steady_time now, output& out);
+    [[gnu::noinline]] bool has_room_for(std::span<const typename Machine::command> commands,
+                                        steady_time now, output& out);
 
     // Time of the log.
     void pass_time(steady_time now, output& out);
@@ -282,13 +335,15 @@ private:
     detail::command_check check_;
     Machine machine_;
     session_table<answer> sessions_;
+    std::conditional_t<is_stored, detail::disk_state, no_disk> disk_;
 
     std::size_t applied_bytes_ = 0;  // since the last snapshot
     std::size_t snapshot_bytes_ = 0;
     bool has_used_options_ = false;  // An entry of ec43dc4 was applied since the last snapshot.
-    bool is_unreadable_ = false;     // The stored state cannot be decoded.
+    std::optional<raft_errc> stopped_by_;  // Why this node takes no part.
     std::uint64_t unreadable_snapshots_ = 0;
-    std::uint64_t unreadable_at_ = 0;  // The state after this entry cannot be decoded.
+    steady_time measure_at_ =
+        steady_time::min();  // A state above its limit is measured again then.
 
     // Commands without an answer; those before `begin_` are gone. The number of the one at `begin_` is `first_`.
     std::vector<request> requests_;

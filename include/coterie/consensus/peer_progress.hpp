@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/transfer_window.hpp>
 #include <coterie/core/clock.hpp>
 
 namespace coterie::inline v0::consensus {
@@ -103,6 +104,10 @@ struct peer_progress {
     steady_time report_at = steady_time::min();  ///< when it may be reported as another cluster's
     bool reads_version_2 = false;                ///< whether it reads messages with a cluster id
     steady_time stored_at = heard_at;  ///< when it last had all entries on disk, or stored more
+    /// The first entry after the snapshot that it gets, until it has caught up; otherwise 0.
+    std::uint64_t catch_up_from = 0;
+    detail::transfer_window transfer{};  ///< the parts of a snapshot in flight
+    detail::transfer_backoff backoff{};  ///< the wait after a snapshot that has failed
     // NOLINTEND(readability-redundant-member-init)
 
     /// Sends one message at a time from now on.

@@ -53,7 +53,8 @@ basic_raft<C, E, M>::basic_raft(raft_identity identity, raft_options options)
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::run_on(const host_traits& host) {
     if (identity_.boot == 0) identity_.boot = host.boot;
-    random_ = rng(identity_.boot, "raft " + identity_.name);
+    // Groups that drew the same timeouts would all elect the same node.
+    random_ = rng(identity_.boot, "raft " + identity_.name, host.instance);
     check_.run_on(host, options_);
 }
 

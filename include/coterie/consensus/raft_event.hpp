@@ -76,6 +76,11 @@ enum class raft_errc : std::uint8_t {
     lost,
     /// No leader has confirmed the read, as during an election or in a minority. To do: try again soon.
     no_leader,
+    // Of an application too.
+    /// The state in memory is above `max_state_bytes`. To do: delete data, raise the limit, or keep the state on disk.
+    state_too_large,
+    /// The store of the state has failed, and this node has stopped. To do: see `storage_problem()`, and restart the node.
+    storage_failed,
 };
 
 [[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
@@ -99,6 +104,8 @@ enum class raft_errc : std::uint8_t {
         case raft_errc::unreadable: return "its codec does not decode it";
         case raft_errc::lost: return "the command may or may not have been applied";
         case raft_errc::no_leader: return "no leader has confirmed the read";
+        case raft_errc::state_too_large: return "the state in memory is above max_state_bytes";
+        case raft_errc::storage_failed: return "the store of the state has failed";
     }
     return "unknown raft error";
 }
@@ -118,6 +125,7 @@ struct raft_event {
         majority_forced,
         other_cluster,  ///< `node` belongs to another cluster, and is refused; repeats while it sends
         log_reverted,  ///< `node` has lost entries; a follower gets them again, and a leader is refused
+        snapshot_failed,  ///< no snapshot brings `node` up to date; the leader retries with backoff
     };
     using enum kind;
 

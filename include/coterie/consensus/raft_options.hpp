@@ -76,8 +76,8 @@ struct raft_options {
     std::size_t max_message_bytes = std::size_t{64} << 10;
     /// Messages with entries that a follower has not answered; > 0.
     std::size_t max_in_flight = 256;
-    /// The same limit in bytes. Heartbeats wait behind these bytes. So take less if a link cannot carry them within an
-    /// election timeout.
+    /// The same limit in bytes, also for the parts of a snapshot. Heartbeats wait behind these bytes. So take less if a
+    /// link cannot carry them within an election timeout.
     std::size_t max_in_flight_bytes = std::size_t{4} << 20;
     /// Bytes of commands that wait for a majority; then proposals are refused. All of them may be one record on disk,
     /// so the host's `log.max_record_bytes` limits it too.
@@ -90,6 +90,9 @@ struct raft_options {
     /// Entries that are kept after a snapshot, for followers that are a little behind. Of large entries, at most
     /// max_in_flight_bytes.
     std::uint64_t kept_entries = 4'096;
+    /// Bytes of entries that a leader keeps for a follower that catches up after a snapshot. If the state in memory is
+    /// larger, its size counts. With a state on disk they are kept for any follower that is behind.
+    std::size_t max_catch_up_bytes = std::size_t{64} << 20;
 
     /// Returns the name of the first option that makes no sense and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {

@@ -96,14 +96,7 @@ void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message&
             proving_.promise = std::min(proving_.promise, m.promise);
         judge_round(now, out);
     }
-    if (p.state == progress_state::snapshot) {
-        // The part was lost, or nobody had a state to send, or that was too old.
-        if (leaving_.index == 0 || leaving_.index <= p.match)
-            begin_snapshot(peer, out);
-        else if (m.number > p.part_round + 1)
-            send_part(peer, p.part_at, out);
-        return;
-    }
+    if (p.state == progress_state::snapshot) return continue_snapshot(peer, now, out);
     take_agreement(peer, m, now, out);
     if (now < p.retry_at) return;
     p.is_paused = false;

@@ -131,14 +131,14 @@ bool basic_raft<C, E, M>::is_stalled(steady_time now) const {
 
 // Returns: whether something was sent.
 template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, steady_time /*now*/,
+bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, steady_time now,
                                       output& out) {
     peer_progress& p = peers_[peer];
     if (peer == self_ || p.is_paused || p.state == progress_state::snapshot) return false;
     COTERIE_ASSERT(is_mutant ||
                    (role_ == raft_role::leader && p.match < p.next && p.next <= log_.next()));
     if (p.next < log_.first()) {
-        begin_snapshot(peer, out);
+        begin_snapshot(peer, now, out);
         return false;
     }
     const bool is_probe = p.state == progress_state::probe;
@@ -206,17 +206,7 @@ auto basic_raft<C, E, M>::take_append_answer(std::size_t peer, const message& m,
     switch (p.state) {
         case progress_state::probe: p.replicate(); break;
         case progress_state::replicate: p.window.answered(m.index); break;
-        case progress_state::snapshot:
-            if (p.match + 1 < log_.first()) {
-                begin_snapshot(peer, out);  // meanwhile what follows this one is gone, too
-                break;
-            }
-            p.replicate();
-            if (std::none_of(peers_.begin(), peers_.end(), [](const peer_progress& other) {
-                    return other.state == progress_state::snapshot;
-                }))
-                leaving_ = {};
-            break;
+        case progress_state::snapshot: end_snapshot(peer, now, out); break;
     }
     // Nothing more is committed by who has what was committed before.
     if (p.match > commit_ && try_commit(now, out))
@@ -312,8 +302,8 @@ void basic_raft<C, E, M>::tell_commit(std::size_t peer, output& out) {
     }
 }
 
-// What was on its way may be lost. Appends begin anew from what the follower is known to have; a part of a snapshot is
-// sent again with the heartbeats.
+// What was on its way may be lost. Appends begin anew from what the follower is known to have; a probe finds the
+// parts of a snapshot that were lost.
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::stream_changed(const std::string& peer, stream_state state,
                                          steady_time now, output& out) {
@@ -416,18 +406,21 @@ template <replicable C, class E, class M>
 template <std::invocable<std::uint64_t, const C&> F>
 void basic_raft<C, E, M>::apply(steady_time now, output& out, F&& f) {
     // A configuration may commit more.
-    while (applied_ < commit_) {
-        const std::uint64_t end = commit_ + 1;
-        const auto& marks = log_.marks();
-        auto mark = detail::has_marks_from(log_, applied_ + 1)
-                        ? marks.begin() + static_cast<std::ptrdiff_t>(log_.marks_until(applied_))
-                        : marks.end();
-        for (std::uint64_t i = applied_ + 1; i < end; ++i) {
-            const bool is_marked = mark != marks.end() && mark->index == i;
-            if (!is_marked || (mark++)->kind == entry_kind::command) f(i, log_.command_at(i));
-        }
-        set_applied(end - 1, now, out);
+    while (applied_ < commit_) apply_before(commit_ + 1, now, out, f);
+}
+
+template <replicable C, class E, class M>
+template <class F>
+void basic_raft<C, E, M>::apply_before(std::uint64_t end, steady_time now, output& out, F& f) {
+    const auto& marks = log_.marks();
+    auto mark = detail::has_marks_from(log_, applied_ + 1)
+                    ? marks.begin() + static_cast<std::ptrdiff_t>(log_.marks_until(applied_))
+                    : marks.end();
+    for (std::uint64_t i = applied_ + 1; i < end; ++i) {
+        const bool is_marked = mark != marks.end() && mark->index == i;
+        if (!is_marked || (mark++)->kind == entry_kind::command) f(i, log_.command_at(i));
     }
+    set_applied(end - 1, now, out);
 }
 
 template <replicable C, class E, class M>

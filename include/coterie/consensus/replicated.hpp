@@ -19,7 +19,7 @@
 //   }
 //
 // It is built on consensus/raft.hpp. Each node is a client with a session in the replicated state. So a command that is
-// sent again, after a leader has died, is not applied twice.
+// sent again, after a leader has died, is not applied twice. For a state beyond memory see consensus/stored_machine.hpp.
 
 #include <coterie/consensus/basic_replicated.hpp>    // IWYU pragma: export
 #include <coterie/consensus/replicated_details.hpp>  // IWYU pragma: export
@@ -27,7 +27,7 @@
 namespace coterie::inline v0::consensus {
 
 /// A state that all nodes of a cluster share: `replicated<Machine>`. See basic_replicated for its functions.
-template <state_machine Machine>
+template <replicable_machine Machine>
 using replicated = basic_replicated<Machine>;
 
 }  // namespace coterie::inline v0::consensus

@@ -34,7 +34,7 @@ namespace coterie::inline v0::consensus {
 
 // --- calls -----------------------------------------------------------------------------------------
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicated_options options,
                                          S machine)
     : options_(options),
@@ -43,95 +43,111 @@ basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicat
       boot_(identity.boot),
       machine_(std::move(machine)) {
     COTERIE_DETAIL_REQUIRE_VALID(options_);
+    COTERIE_ASSERT(encodable<S> || is_on_disk());
     patience_ = options_.raft.election_timeout;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 replicated_status basic_replicated<S, M>::status() const {
     const auto open = std::count_if(requests_.begin() + static_cast<std::ptrdiff_t>(begin_),
                                     requests_.end(), [](const request& r) { return !r.is_done; });
     return {.raft = raft_.status(),
             .under_way = static_cast<std::size_t>(open),
             .sessions = sessions_.size(),
-            .unreadable_snapshots = unreadable_snapshots_};
+            .unreadable_snapshots = unreadable_snapshots_,
+            .state_bytes = snapshot_bytes_};
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::run_on(const host_traits& host) {
     if (boot_ == 0) boot_ = host.boot;
     check_.run_on(host, options_.raft);
     raft_.run_on(host);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::start(steady_time now, output& out) {
-    if (is_unreadable_) return;
+    if (stopped_by_) return;
     random_ =
         rng(coterie::detail::start_number(name_, boot_, now), "replicated", raft_.log().next());
+    if constexpr (is_stored)
+        if (is_on_disk() && !disk_.open(*this, out)) return;
     raft_.start(now, out);
     raft_.install_snapshot(now, out);  // `restore` has loaded it
+    if constexpr (is_stored)
+        if (is_on_disk()) disk_.start(*this, now, out);
     settle(now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::receive(const std::string& from, const message& m, steady_time now,
                                      output& out) -> result<void> {
-    if (is_unreadable_) return std::unexpected(raft_errc::unreadable);
+    if (stopped_by_) return std::unexpected(*stopped_by_);
+    if constexpr (is_stored)
+        if (disk_.must_refuse(m)) return std::unexpected(raft_errc::busy);
     const result<void> taken = raft_.receive(from, m, now, out);
+    if constexpr (is_stored)
+        if (taken.has_value() && is_on_disk()) disk_.receive(*this, from, m, now, out);
     settle(now, out);
     return taken;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::tick(steady_time now, output& out) {
-    if (is_unreadable_) return;
+    if (stopped_by_) return;
     if (now >= raft_.next_deadline().value_or(steady_time::max())) raft_.tick(now, out);
     if (now >= retry_at_) retry(now);
     if (now >= time_at_) pass_time(now, out);
     settle(now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcept {
-    if (is_unreadable_) return std::nullopt;
-    const steady_time next =
+    if (stopped_by_) return std::nullopt;
+    steady_time next =
         std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_, time_at_});
+    if constexpr (is_stored) next = std::min(next, disk_.next_deadline());
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
     if (try_restore(token, s).has_value()) return;
-    is_unreadable_ = true;
+    stopped_by_ = raft_errc::unreadable;
     ++unreadable_snapshots_;
     raft_.restore(token, s);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
     -> std::expected<void, decode_error> {
-    if (const auto loaded = load_state(s.state); !loaded.has_value()) return loaded;
-    raft_.restore(token, s);
-    snapshot_bytes_ = s.state.size();
-    return {};
+    std::expected<void, decode_error> loaded;
+    if constexpr (is_stored)
+        if (is_on_disk()) loaded = disk_.restore(*this, s);
+    if constexpr (encodable<S>)
+        if (!is_on_disk()) loaded = load_state(s.state);
+    if (loaded.has_value()) raft_.restore(token, s);
+    return loaded;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::persisted(persist_token token, steady_time now, output& out) {
+    if (stopped_by_) return;
     raft_.persisted(token, now, out);
     settle(now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::stream_changed(const std::string& peer, stream_state state,
                                             steady_time now, output& out) {
+    if (stopped_by_) return;
     raft_.stream_changed(peer, state, now, out);
     settle(now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
-    if (is_unreadable_) return std::unexpected(raft_errc::unreadable);
+    if (stopped_by_) return std::unexpected(*stopped_by_);
     const result<std::uint64_t> number = raft_.read(now, out);
     settle(now, out);
     return number;
@@ -141,30 +157,18 @@ auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::u
 
 // Does what follows from the last call: loads a state that has arrived, applies what is committed, and sends what
 // waits.
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::settle(steady_time now, output& out) {
-    if (is_unreadable_) return;
+    if (stopped_by_) return;
     const std::uint64_t applied = raft_.applied();
-    if (raft_.has_arrived_state()) {
-        if (load_state(raft_.arrived_state()).has_value()) {
-            raft_.install_snapshot(now, out);
-            finish_known(out);
-        } else {
-            ++unreadable_snapshots_;
-            raft_.refuse_snapshot();
-        }
+    if constexpr (is_stored) {
+        if (is_on_disk()) disk_.settle(*this, now, out);
+        if (stopped_by_) return;
     }
-    if (raft_.applied() < raft_.committed()) {
-        raft_.apply(now, out, [&](std::uint64_t index, const entry& e) { take(index, e, out); });
-        save_if_long(now, out);
-    }
+    if constexpr (encodable<S>)
+        if (!is_on_disk()) settle_in_memory(now, out);
     if (options_.tells_applied && raft_.applied() != applied)
         out.events.push_back({event(event::applied, raft_.applied())});
-    if (raft_.is_state_wanted() && raft_.applied() != unreadable_at_) {
-        // The leader would send the same bytes again and again, also once the state is readable.
-        const std::vector<std::byte> state = encode_state();
-        if (is_readable(state)) (void)raft_.send_snapshot(state, now, out);
-    }
     if (raft_.leader() != leader_ || raft_.term() != term_) {
         leader_ = raft_.leader();
         term_ = raft_.term();
@@ -177,7 +181,30 @@ void basic_replicated<S, M>::settle(steady_time now, output& out) {
     if (must_send_ && begin_ < requests_.size()) send_requests(now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
+    if (raft_.has_arrived_state()) {
+        if (load_state(raft_.arrived_state()).has_value()) {
+            raft_.install_snapshot(now, out);
+            finish_known(out);
+        } else {
+            ++unreadable_snapshots_;
+            raft_.refuse_snapshot();
+        }
+    }
+    if (raft_.applied() < raft_.committed()) {
+        raft_.apply(now, out, [&](std::uint64_t index, const entry& e) { take(index, e, out); });
+        if (is_snapshot_due()) save_state(now, out);
+    }
+    if (!raft_.is_state_wanted()) return;
+    const std::vector<std::byte> state = encode_state();
+    if (is_readable(state))
+        (void)raft_.send_snapshot(state, now, out);
+    else
+        raft_.decline_snapshot(now, out);
+}
+
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& out) {
     applied_bytes_ += detail::command_bytes(e);
     if (e.client != 0) return take_command(e, out);
@@ -203,7 +230,7 @@ void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& o
     must_send_ = true;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::take_command(const entry& e, output& out) {
     // Each client keeps to its own `max_under_way`, which need not be this node's.
     const session_verdict verdict =
@@ -231,7 +258,7 @@ void basic_replicated<S, M>::take_command(const entry& e, output& out) {
     }
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
     std::vector<std::byte> bytes;
     bytes.reserve(snapshot_bytes_ + applied_bytes_);  // each growth would copy it while all wait
@@ -242,56 +269,85 @@ std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
     return bytes;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
+template <class State>
 auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
-    -> std::expected<std::pair<session_table<answer>, S>, decode_error> {
+    -> std::expected<std::pair<session_table<answer>, State>, decode_error> {
     constexpr std::size_t any = ~std::size_t{0};
     reader r(state, {.max_bytes = any, .max_elements = any, .max_memory = any});
     auto sessions = r.read<session_table<answer>>();
-    auto machine = r.read<S>();
+    auto machine = r.read<State>();
     if (!r.finish() || !sessions.has_value() || !machine.has_value())
         return std::unexpected(r.error());
     return std::pair(*std::move(sessions), *std::move(machine));
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
     -> std::expected<void, decode_error> {
-    auto decoded = decode_state(state);
+    auto decoded = decode_state<S>(state);
     if (!decoded.has_value()) return std::unexpected(decoded.error());
     sessions_ = std::move(decoded->first);
     machine_ = std::move(decoded->second);
+    snapshot_bytes_ = state.size();
     is_loaded_ = true;
     return {};
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 bool basic_replicated<S, M>::is_readable(std::span<const std::byte> own_state) {
-    if (decode_state(own_state).has_value()) return true;
+    if (decode_state<S>(own_state).has_value()) return true;
     ++unreadable_snapshots_;
-    unreadable_at_ = raft_.applied();
     return false;
 }
 
-template <state_machine S, class M>
-void basic_replicated<S, M>::save_if_long(steady_time now, output& out) {
-    const bool is_long = applied_bytes_ >= std::max(options_.snapshot_after_bytes, snapshot_bytes_);
-    if (!std::exchange(has_used_options_, false) && !is_long) return;
+// Only a snapshot measures the state, so one comes early when the state may have crossed its limit.
+template <replicable_machine S, class M>
+bool basic_replicated<S, M>::is_snapshot_due() const noexcept {
+    const std::size_t most = options_.max_state_bytes;
+    return has_used_options_ ||
+           applied_bytes_ >= std::max(options_.snapshot_after_bytes, snapshot_bytes_) ||
+           (snapshot_bytes_ <= most && applied_bytes_ > std::max(most - snapshot_bytes_, most / 4));
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::save_state(steady_time now, output& out) {
     std::vector<std::byte> state = encode_state();
+    if (snapshot_bytes_ <= options_.max_state_bytes && state.size() > options_.max_state_bytes)
+        out.events.push_back({event(event::state_too_large, state.size())});
     snapshot_bytes_ = state.size();
     applied_bytes_ = 0;
+    has_used_options_ = false;
+    measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
     // The entries are the only other copy of the state.
     if (is_readable(state)) raft_.save_snapshot(std::move(state), now, out);
 }
 
+// Requires: the state was above its limit at the last snapshot.
+template <replicable_machine S, class M>
+bool basic_replicated<S, M>::has_room_for(std::span<const typename S::command> commands,
+                                          steady_time now, output& out) {
+    if constexpr (requires { std::as_const(machine_).may_grow(commands.front()); }) {
+        if (std::none_of(commands.begin(), commands.end(),
+                         [this](const auto& c) { return std::as_const(machine_).may_grow(c); }))
+            return true;
+    }
+    // The commands since then may have made room. The output has one place for a snapshot.
+    if constexpr (encodable<S>)
+        if (applied_bytes_ > 0 && now >= measure_at_ && !out.snapshot) save_state(now, out);
+    return snapshot_bytes_ <= options_.max_state_bytes;
+}
+
 // --- this node as a client -------------------------------------------------------------------------
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
                                     output& out) -> result<std::uint64_t> {
-    if (is_unreadable_) return std::unexpected(raft_errc::unreadable);
+    if (stopped_by_) return std::unexpected(*stopped_by_);
     const std::size_t before = requests_.size();
     if (commands.size() > options_.max_under_way) return std::unexpected(raft_errc::too_large);
+    if (snapshot_bytes_ > options_.max_state_bytes && !has_room_for(commands, now, out))
+        return std::unexpected(raft_errc::state_too_large);
     std::size_t bytes = under_way_bytes_;
     for (const auto& c : commands) {
         const std::size_t size = bytes_of(c);
@@ -324,7 +380,7 @@ auto basic_replicated<S, M>::submit(std::span<const typename S::command> command
     return number;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::pass_on(std::span<const entry> entries, steady_time now, output& out)
     -> std::optional<raft_errc> {
     if (retry_at_ == steady_time::max()) wait_for_answers(now);
@@ -337,7 +393,7 @@ auto basic_replicated<S, M>::pass_on(std::span<const entry> entries, steady_time
 }
 
 // All that have no answer. What the leader has no room for comes later.
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::send_requests(steady_time now, output& out) {
     must_send_ = false;
     if (session_ == 0) return open_session(now, out);
@@ -360,7 +416,7 @@ void basic_replicated<S, M>::send_requests(steady_time now, output& out) {
     if (!sent_.empty()) pass_on(sent_, now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::wait_for_answers(steady_time now) noexcept {
     retry_at_ = saturating_add(now, patience_);
     waited_for_ = first_;
@@ -368,7 +424,7 @@ void basic_replicated<S, M>::wait_for_answers(steady_time now) noexcept {
 
 // While the oldest command gets its answer each time, none is sent again. If it does not, all are, and then there is
 // more and more time: on a slow network they would only stand in the way of each other.
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::retry(steady_time now) noexcept {
     if (begin_ == requests_.size()) {
         retry_at_ = steady_time::max();
@@ -382,20 +438,20 @@ void basic_replicated<S, M>::retry(steady_time now) noexcept {
     }
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::open_session(steady_time now, output& out) {
     if (asked_by_ == 0) asked_by_ = random_() | 1;
     const entry e{.sequence = asked_by_, .acknowledged = options_.max_sessions};
     pass_on(std::span(&e, 1), now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::find(std::uint64_t number) noexcept -> request* {
     const bool is_there = number >= first_ && number - first_ < requests_.size() - begin_;
     return is_there ? &requests_[begin_ + static_cast<std::size_t>(number - first_)] : nullptr;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::finish(std::uint64_t number, const answer* a, output& out) {
     request* const r = find(number);
     if (r == nullptr || r->is_done) return;
@@ -417,7 +473,7 @@ void basic_replicated<S, M>::finish(std::uint64_t number, const answer* a, outpu
 }
 
 // After a state from elsewhere: this node has not seen the entries in which its commands were applied.
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::finish_known(output& out) {
     if (session_ == 0) return;
     const bool is_open = sessions_.contains(session_);
@@ -432,7 +488,7 @@ void basic_replicated<S, M>::finish_known(output& out) {
 // --- time ------------------------------------------------------------------------------------------
 
 // The leader's clock moves the time of the log, while there are sessions that could end.
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
     time_at_ = saturating_add(now, options_.session_timeout / 8);
     // Until the cluster has an id, a member may run ec43dc4, which cannot read an entry that names the timeout.

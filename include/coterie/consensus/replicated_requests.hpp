@@ -30,7 +30,7 @@ public:
 
     /// Has a command applied once, on all nodes. It waits for a leader and a majority, without a timeout.
     ///
-    /// Errors: busy, too_large and unreadable for a command that was not sent; lost if the outcome is unknown.
+    /// Errors: those of basic_replicated::submit for a command that was not sent; lost if the outcome is unknown.
     void submit(const typename Machine::command& command, callback<void(submit_result)> done) {
         this->request(
             false, std::move(done),

@@ -153,6 +153,15 @@ private:
             log_limited(level::warning, &p, "node ", node, "it belongs to another cluster");
         else if (kind == Kind::majority_forced)
             log(level::warning, &p, "the members were forced; acknowledged commands may be lost");
+        else if (kind == Kind::snapshot_failed)
+            log(level::error, &p,
+                "no snapshot brings " + std::string(node) + " up to date; retrying with backoff");
+        if constexpr (requires { Kind::storage_failed; }) {
+            if (kind == Kind::state_too_large)
+                log(level::error, &p, describe(consensus::raft_errc::state_too_large));
+            else if (kind == Kind::storage_failed)
+                log(level::error, &p, describe(consensus::raft_errc::storage_failed));
+        }
     }
 
     void log_raft_changes(const any_hosted& p) {

@@ -1,0 +1,371 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// What `replicated` does for a `stored_machine`: it recovers, applies entries, and compacts the log behind checkpoints.
+// detail/disk_transfer.hpp defines the transfer to followers. For consensus/stored_machine.hpp.
+//
+// Each commit of the store has a header: a `raft_snapshot` whose state is the session table. The snapshot in Raft's own
+// log only says that the state is in the store, and is written once a checkpoint has made that true. So the store is never
+// behind that snapshot. It may be ahead of the whole log, and then recovery installs its header like any other snapshot.
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/consensus/command_bytes.hpp>
+#include <coterie/consensus/detail/row_stream.hpp>
+#include <coterie/consensus/detail/transfer_window.hpp>
+#include <coterie/consensus/peer_progress.hpp>
+#include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/raft_message.hpp>
+#include <coterie/consensus/state_store.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/wire.hpp>
+
+namespace coterie::inline v0::consensus::detail {
+
+/// `R` is the `basic_replicated` that owns it.
+class disk_state {
+public:
+    template <class R>
+    std::expected<void, decode_error> restore(R& r, const raft_snapshot& s);
+    /// Requires: the log was replayed.
+    template <class R>
+    [[nodiscard]] std::string problem(R& r) const;
+    /// Returns: false if the node has stopped.
+    template <class R>
+    bool open(R& r, typename R::output& out);
+    template <class R>
+    void start(R& r, steady_time now, typename R::output& out);
+    template <class R>
+    void settle(R& r, steady_time now, typename R::output& out);
+    /// Takes a message that Raft has accepted.
+    template <class R>
+    void receive(R& r, const std::string& from, const typename R::message& m, steady_time now,
+                 typename R::output& out);
+
+    /// Backpressure: entries that the store cannot keep up with would fill the memory.
+    template <class Message>
+    [[nodiscard]] bool must_refuse(const Message& m) const noexcept {
+        return is_overloaded_ && !m.entries.empty();
+    }
+    [[nodiscard]] steady_time next_deadline() const noexcept { return wake_at_; }
+
+private:
+    // The state in Raft's snapshot. No session table begins so, and the second byte is a version.
+    static constexpr std::array marker{std::byte{1}, std::byte{1}};
+    static constexpr std::uint8_t header_version = 1;
+    // One call applies so many bytes of commands, and a commit ends about as many, so that neither pauses the node for long.
+    static constexpr std::size_t slice_bytes = std::size_t{64} << 10;
+    static constexpr std::size_t commit_bytes = std::size_t{256} << 10;
+    static constexpr std::chrono::milliseconds poll_interval{1};
+    static constexpr decode_limits no_limits{.max_bytes = ~std::size_t{0},
+                                             .max_elements = ~std::size_t{0},
+                                             .max_memory = ~std::size_t{0}};
+
+    /// A stream of rows to a follower.
+    struct outgoing {
+        std::string to;
+        std::uint64_t number = 0;
+        steady_time began;
+        row_sender rows;
+        transfer_window window;
+    };
+    /// A stream of rows from a leader. Later streams have a higher term or number.
+    struct incoming {
+        std::pair<std::uint64_t, std::uint64_t> term_and_number;
+        std::optional<row_receiver> rows;  // none: the stream has ended
+        bool owes_response = false;
+    };
+
+    template <class R>
+    [[nodiscard]] static state_store& store_of(R& r) {
+        return *r.machine_.store();
+    }
+    template <class R>
+    [[nodiscard]] static raft_snapshot header_of(R& r);
+    [[nodiscard]] static std::vector<std::byte> encode_header(const raft_snapshot& header);
+    /// Returns a header of index 0 for no bytes. Checks that the sessions can be decoded.
+    template <class R>
+    [[nodiscard]] static std::optional<raft_snapshot> decode_header(
+        std::span<const std::byte> bytes);
+    template <class R>
+    static void load(R& r, const raft_snapshot& header);
+    template <class R>
+    static void offer(R& r, const raft_snapshot& header);
+    template <class R>
+    std::expected<void, decode_error> import_state(R& r, std::span<const std::byte> state);
+    template <class R>
+    void apply(R& r, steady_time now, typename R::output& out);
+    template <class R>
+    void commit(R& r);
+    template <class R>
+    void stop(R& r, typename R::output& out);
+
+    // The transfer.
+    template <class R>
+    void send_rows(R& r, steady_time now, typename R::output& out);
+    template <class R>
+    bool send_rows(R& r, outgoing& o, steady_time now, typename R::output& out);
+    template <class R>
+    void take_response(R& r, const std::string& from, const typename R::message& m, steady_time now,
+                       typename R::output& out);
+    template <class R>
+    void take_rows(R& r, typename R::output& out);
+    template <class R>
+    void finish_copy(R& r, std::span<const std::byte> bytes);
+
+    std::size_t uncommitted_bytes_ = 0;
+    std::size_t header_bytes_ = 0;
+    bool is_dirty_ = false;
+    bool is_imported_ = false;  // by `restore`, and not committed yet
+    bool is_started_ = false;
+    std::optional<raft_snapshot> checkpoint_;  // in flight
+    std::optional<raft_snapshot> installing_;  // The store is making this copy durable.
+    bool is_overloaded_ = false;
+    steady_time check_load_at_ = steady_time::min();
+    steady_time wake_at_ = steady_time::max();
+
+    std::vector<outgoing> outgoing_;
+    std::uint64_t last_stream_ = 0;
+    incoming incoming_;
+};
+
+// --- headers ---------------------------------------------------------------------------------------
+
+template <class R>
+raft_snapshot disk_state::header_of(R& r) {
+    return r.raft_.snapshot_of_applied(encode(r.sessions_));
+}
+
+inline std::vector<std::byte> disk_state::encode_header(const raft_snapshot& header) {
+    std::vector<std::byte> bytes;
+    writer w(bytes);
+    w.version(header_version);
+    codec<raft_snapshot>::encode(w, header);
+    return bytes;
+}
+
+template <class R>
+std::optional<raft_snapshot> disk_state::decode_header(std::span<const std::byte> bytes) {
+    if (bytes.empty()) return raft_snapshot();
+    reader in(bytes, no_limits);
+    (void)in.version(header_version);
+    auto header = in.read<raft_snapshot>();
+    if (!header.has_value() || !in.finish() ||
+        !decode<decltype(R::sessions_)>(header->state, no_limits).has_value())
+        return std::nullopt;
+    return *std::move(header);
+}
+
+template <class R>
+void disk_state::load(R& r, const raft_snapshot& header) {
+    if (auto sessions = decode<decltype(R::sessions_)>(header.state, no_limits))
+        r.sessions_ = *std::move(sessions);
+    if constexpr (requires { r.machine_.reload(); }) r.machine_.reload();
+}
+
+// From now on the node starts no election, until `install_snapshot`.
+template <class R>
+void disk_state::offer(R& r, const raft_snapshot& header) {
+    r.raft_.arriving_ = {.index = header.index,
+                         .log_term = header.log_term,
+                         .bytes = {marker.begin(), marker.end()},
+                         .members = header.members,
+                         .is_ready = true};
+}
+
+// --- recovery --------------------------------------------------------------------------------------
+
+template <class R>
+std::expected<void, decode_error> disk_state::restore(R& r, const raft_snapshot& s) {
+    if (std::equal(s.state.begin(), s.state.end(), marker.begin(), marker.end())) return {};
+    // `problem` reports a store that must not be overwritten.
+    const auto header = decode_header<R>(store_of(r).header());
+    if (!header || header->index >= s.index || (header->index > 0 && header->disk != s.disk))
+        return {};
+    const auto imported = import_state(r, s.state);
+    is_imported_ = imported.has_value();
+    return imported;
+}
+
+// Takes the snapshot of a state in memory: this node's last one, or that of a leader that has not moved to a store.
+template <class R>
+std::expected<void, decode_error> disk_state::import_state(R& r, std::span<const std::byte> state) {
+    using machine = decltype(R::machine_);
+    if constexpr (requires { typename machine::in_memory; }) {
+        auto decoded = R::template decode_state<typename machine::in_memory>(state);
+        if (!decoded.has_value()) return std::unexpected(decoded.error());
+        store_of(r).erase_all();
+        r.sessions_ = std::move(decoded->first);
+        r.machine_.import_state(std::as_const(decoded->second));
+        if constexpr (requires { r.machine_.reload(); }) r.machine_.reload();
+        return {};
+    } else {
+        return reader(state).fail(decode_errc::unsupported_version);
+    }
+}
+
+template <class R>
+std::string disk_state::problem(R& r) const {
+    const state_store& store = store_of(r);
+    if (is_started_ || is_imported_) return store.failure();
+    const auto header = decode_header<R>(store.header());
+    if (!store.failure().empty()) return store.failure();
+    if (!header) return "a later program has written the state store; start that one";
+    if (header->index > 0 && header->disk != r.raft_.disk_)
+        return "the state store belongs to another Raft log, or its log is missing; restore or "
+               "delete both together";
+    if (header->index < r.raft_.applied())
+        return "the state store ends at entry " + std::to_string(header->index) +
+               ", and the Raft log begins after entry " + std::to_string(r.raft_.applied()) +
+               "; restore or delete both together";
+    return {};
+}
+
+template <class R>
+bool disk_state::open(R& r, typename R::output& out) {
+    if (std::string why = problem(r); !why.empty()) {
+        store_of(r).fail(std::move(why));
+        stop(r, out);
+    }
+    is_started_ = true;
+    return !r.stopped_by_;
+}
+
+template <class R>
+void disk_state::start(R& r, steady_time now, typename R::output& out) {
+    if (is_imported_) return commit(r);
+    const raft_snapshot header = decode_header<R>(store_of(r).header()).value_or(raft_snapshot());
+    load(r, header);
+    if (header.index <= r.raft_.applied()) return;
+    // A follower may apply an entry before its own copy of that entry, or of its term, is durable.
+    if (r.raft_.term() < header.log_term) r.raft_.follow(header.log_term, {}, now, out);
+    // The entries that the store has already still count towards the next checkpoint.
+    r.applied_bytes_ = bytes_between(r.raft_.log(), r.raft_.applied() + 1,
+                                     std::min(header.index + 1, r.raft_.log().next()));
+    is_dirty_ = true;
+    offer(r, header);
+    r.raft_.install_snapshot(now, out);
+}
+
+// --- entries and checkpoints -----------------------------------------------------------------------
+
+template <class R>
+void disk_state::settle(R& r, steady_time now, typename R::output& out) {
+    auto& raft = r.raft_;
+    state_store& store = store_of(r);
+    wake_at_ = steady_time::max();
+    if (!store.failure().empty()) return stop(r, out);
+    // A header names the disk and the cluster, so the log must have them first. `persisted` comes here again.
+    if (raft.identity_token_ > raft.durable_token_) return;
+    const store_progress progress = store.poll();
+    if (progress.is_replaced && installing_) {
+        load(r, *installing_);
+        installing_.reset();
+        checkpoint_.reset();
+        r.applied_bytes_ = 0;
+        raft.install_snapshot(now, out);
+        r.finish_known(out);
+    }
+    if (checkpoint_ && progress.durable >= checkpoint_->index && !out.snapshot) {
+        raft.compact(*std::move(checkpoint_), true, now, out);
+        checkpoint_.reset();
+    }
+    const bool may_write = progress.is_writable && !installing_;
+    if (may_write) apply(r, now, out);
+    const bool begins_checkpoint =
+        !checkpoint_ && may_write &&
+        (r.has_used_options_ ||
+         (r.applied_bytes_ > 0 && r.applied_bytes_ >= r.options_.snapshot_after_bytes));
+    // A store may begin a checkpoint of its own at a commit, so it is polled after each.
+    const bool commits = is_dirty_ && (begins_checkpoint || !progress.is_writable ||
+                                       uncommitted_bytes_ >= std::max(commit_bytes, header_bytes_));
+    if (commits) commit(r);
+    if (begins_checkpoint) {
+        checkpoint_ = raft.snapshot_of_applied({marker.begin(), marker.end()});
+        r.applied_bytes_ = 0;
+        r.has_used_options_ = false;
+        store.begin_checkpoint();
+    }
+    if (incoming_.rows &&
+        (progress.copy_has_room || incoming_.term_and_number.first != raft.term()))
+        take_rows(r, out);
+    send_rows(r, now, out);
+    if (!store.failure().empty()) return stop(r, out);
+
+    const bool is_behind = raft.applied() < raft.committed();
+    if (!is_behind || now >= check_load_at_) {
+        is_overloaded_ =
+            is_behind && end_within(raft.log(), raft.applied() + 1,
+                                    raft.options_.max_uncommitted_bytes) < raft.committed();
+        if (is_behind) check_load_at_ = saturating_add(now, raft.options_.heartbeat_interval);
+    }
+    if (is_behind && may_write)
+        wake_at_ = now;
+    else if (progress.is_busy || commits || is_behind || checkpoint_ || installing_ ||
+             incoming_.owes_response)
+        wake_at_ = saturating_add(now, poll_interval);
+}
+
+template <class R>
+void disk_state::apply(R& r, steady_time now, typename R::output& out) {
+    auto& raft = r.raft_;
+    if (raft.has_arrived_state()) {
+        if (!import_state(r, raft.arrived_state()).has_value()) {
+            ++r.unreadable_snapshots_;
+            return raft.refuse_snapshot();
+        }
+        checkpoint_.reset();
+        raft.install_snapshot(now, out);
+        r.finish_known(out);
+        return commit(r);
+    }
+    if (raft.applied() == raft.committed()) return;
+    const std::uint64_t end =
+        std::min(end_within(raft.log(), raft.applied() + 1, slice_bytes), raft.committed() + 1);
+    const std::size_t before = r.applied_bytes_;
+    auto take = [&](std::uint64_t index, const auto& e) { r.take(index, e, out); };
+    state_store& store = store_of(r);
+    store.is_recording_ = !outgoing_.empty();
+    raft.apply_before(end, now, out, take);
+    store.is_recording_ = false;
+    for (outgoing& o : outgoing_) o.rows.add_changes(store.changes_);
+    store.changes_.clear();
+    uncommitted_bytes_ += r.applied_bytes_ - before;
+    is_dirty_ = true;
+}
+
+template <class R>
+void disk_state::commit(R& r) {
+    const std::vector<std::byte> header = encode_header(header_of(r));
+    store_of(r).commit(r.raft_.applied(), header);
+    header_bytes_ = header.size();
+    uncommitted_bytes_ = 0;
+    is_dirty_ = false;
+}
+
+// The results in this output may come from rows that could not be read.
+template <class R>
+void disk_state::stop(R& r, typename R::output& out) {
+    using event = typename R::event;
+    r.stopped_by_ = raft_errc::storage_failed;
+    r.raft_.fail_reads(out);
+    for (auto& told : out.events) {
+        event& e = told.event;
+        if (e.what == event::answered) e = event(event::lost, e.number);
+        if (e.what == event::readable) e.what = event::read_failed;
+    }
+    while (r.begin_ < r.requests_.size()) r.finish(r.first_, nullptr, out);
+    out.events.push_back({event(event::storage_failed, r.raft_.applied())});
+}
+
+}  // namespace coterie::inline v0::consensus::detail

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// A state machine on any `state_store`, whose rows prove that each command was applied once and in one order.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <coterie/consensus/stored_machine.hpp>
+#include <coterie/core/fields.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/sim/host.hpp>
+#include <coterie/sim/world.hpp>
+
+#include "support/catch.hpp"
+
+namespace coterie::test {
+
+using ledger_rows = std::map<std::string, std::string>;
+
+/// The same state in memory. A command sets a key, or deletes it by an empty value. Rows named "#n" record command n.
+struct memory_ledger {
+    using command = std::pair<std::string, std::string>;
+    using answer = std::uint64_t;
+    answer apply(const command& c) {
+        if (c.second.empty())
+            rows.erase(c.first);
+        else
+            rows[c.first] = c.second;
+        rows['#' + std::to_string(++count)] = c.first + '=' + c.second;
+        rows["count"] = std::to_string(count);
+        return count;
+    }
+
+    ledger_rows rows;
+    std::uint64_t count = 0;
+    COTERIE_FIELDS(rows, count)
+};
+
+template <class Store>
+struct stored_ledger {
+    using command = memory_ledger::command;
+    using answer = memory_ledger::answer;
+    using in_memory = memory_ledger;
+
+    answer apply(const command& c) {
+        if (c.second.empty())
+            rows.erase(c.first);
+        else
+            rows.put(c.first, c.second);
+        rows.put('#' + std::to_string(++count), c.first + '=' + c.second);
+        rows.put("count", std::to_string(count));
+        return count;
+    }
+    consensus::state_store* store() { return &rows; }
+    void reload() { count = std::stoull(rows.get("count").value_or("0")); }
+    void import_state(const in_memory& old) {
+        for (const auto& [key, value] : old.rows) rows.put(key, value);
+    }
+
+    Store rows;
+    std::uint64_t count = 0;
+};
+
+/// Three nodes "a", "b" and "c". Each keeps its state in the store that `open` returns, or in memory without one.
+template <class Store>
+class ledger_cluster {
+public:
+    using on_disk = consensus::replicated<stored_ledger<Store>>;
+    using in_memory = consensus::replicated<memory_ledger>;
+
+    ledger_cluster(std::uint64_t seed, const consensus::replicated_options& options,
+                   std::function<std::optional<Store>(host&)> open)
+        : world(seed), options_(options), open_(std::move(open)) {
+        for (const char* name : {"a", "b", "c"}) net_.add(name, [this](host& node) { run(node); });
+    }
+
+    /// Calls `f(hosted&)` for a node that runs.
+    template <class F>
+    auto with(trace::node_id id, F f) {
+        auto& node = *world.program<sim::host>(id);
+        return is_on_disk_[node.name()] ? f(*node.template find<on_disk>("ledger"))
+                                        : f(*node.template find<in_memory>("ledger"));
+    }
+    consensus::raft_status status(trace::node_id id) {
+        return with(id, [](auto& h) { return h.protocol().status().raft; });
+    }
+    bool runs(trace::node_id id) {
+        return world.at(id).state() != sim::node_state::down && world.program<sim::host>(id) &&
+               errors[world.at(id).name()].empty();
+    }
+    /// Waits for a leader.
+    trace::node_id leader() {
+        trace::node_id found = 0;
+        REQUIRE(world.run_until(
+            [&] {
+                found = (found + 1) % 3;
+                return runs(found) && status(found).role == consensus::raft_role::leader;
+            },
+            std::chrono::seconds(60)));
+        return found;
+    }
+    /// Submits a command, and remembers it if it is acknowledged.
+    void submit(trace::node_id id, const memory_ledger::command& c) {
+        with(id, [&](auto& h) {
+            h.submit(c, [this, c](auto number) {
+                if (number.has_value()) CHECK(acknowledged.emplace(*number, c).second);
+            });
+        });
+    }
+    /// Writes distinct values, one after another, over `keys` keys.
+    void write(trace::node_id id, std::size_t count, std::size_t keys, std::size_t value_bytes) {
+        for (std::size_t i = 0; i < count; ++i) {
+            const std::size_t before = acknowledged.size();
+            submit(id, next_command(keys, value_bytes));
+            REQUIRE(world.run_until([&] { return acknowledged.size() > before; },
+                                    std::chrono::hours(1)));
+        }
+    }
+    memory_ledger::command next_command(std::size_t keys, std::size_t value_bytes) {
+        ++commands_;
+        const std::string key = "key" + std::to_string(commands_ * 7'919 % keys);
+        if (commands_ % 5 == 0) return {key + (commands_ % 10 == 0 ? "" : "x"), ""};
+        return {key, std::to_string(commands_) + std::string(value_bytes, 'v')};
+    }
+    ledger_rows rows(trace::node_id id) {
+        return with(id, [](auto& h) {
+            const auto& all = h.protocol().machine().rows;
+            if constexpr (requires { all.failure(); }) {
+                ledger_rows found;
+                all.scan("", [&](std::string_view key, std::string_view value) {
+                    return found.emplace(key, value).second;
+                });
+                return found;
+            } else {
+                return all;
+            }
+        });
+    }
+
+    /// Waits until all nodes have applied a new command. Then each must have the rows that the commands lead to.
+    void check_converges(std::chrono::seconds limit = std::chrono::seconds(120)) {
+        for (const auto& [name, error] : errors) REQUIRE(error == "");
+        write(leader(), 1, 1, 1);
+        const std::uint64_t last = acknowledged.rbegin()->first;
+        const auto count = [](auto& h) { return h.protocol().machine().count; };
+        REQUIRE(world.run_until(
+            [&] {
+                return with(0, count) >= last && with(1, count) == with(0, count) &&
+                       with(2, count) == with(0, count);
+            },
+            limit));
+        const ledger_rows found = rows(0);
+        memory_ledger model;
+        std::map<std::string, int> times;
+        while (model.count < with(0, count)) {
+            const std::string& text = found.at('#' + std::to_string(model.count + 1));
+            const memory_ledger::command c(text.substr(0, text.find('=')),
+                                           text.substr(text.find('=') + 1));
+            const auto known = acknowledged.find(model.apply(c));
+            if (known != acknowledged.end() && known->second != c) FAIL("lost: " << known->first);
+            if (!c.second.empty() && ++times[c.second] > 1) FAIL("applied twice: " << text);
+        }
+        for (trace::node_id id = 0; id < 3; ++id) REQUIRE((rows(id) == model.rows));
+    }
+
+    std::map<std::uint64_t, memory_ledger::command> acknowledged;
+    std::map<std::string, std::string> errors;  ///< of `host::add`, at the last start of each node
+    std::map<consensus::replicated_event_kind, int> events;
+    sim::world world;
+
+private:
+    void run(host& node) {
+        const consensus::raft_identity identity{.name = node.name(),
+                                                .first_voters = {"a", "b", "c"}};
+        const auto watch = [&](auto added) {
+            errors[node.name()] = added.has_value() ? "" : to_string(added.error());
+            if (added.has_value()) (*added)->on_event([this](const auto& e) { ++events[e.what]; });
+        };
+        std::optional<Store> store = open_(node);
+        is_on_disk_[node.name()] = store.has_value();
+        if (store.has_value())
+            watch(node.add("ledger", on_disk(identity, options_, {*std::move(store)})));
+        else
+            watch(node.add("ledger", in_memory(identity, options_)));
+    }
+
+    consensus::replicated_options options_;
+    std::function<std::optional<Store>(host&)> open_;
+    std::map<std::string, bool> is_on_disk_;
+    std::size_t commands_ = 0;
+    sim::host_network net_{world};
+};
+
+}  // namespace coterie::test
