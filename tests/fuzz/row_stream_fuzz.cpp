@@ -48,6 +48,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     w.fixed(coterie::crc32c(input));
     w.raw(input);
     for (const auto stream : {input, std::span<const std::byte>(framed)})
-        coterie::fuzz::demand(frames_of(stream, 7) == frames_of(stream, stream.size()));
+        fuzz::demand(frames_of(stream, 7) == frames_of(stream, stream.size()));
     return 0;
 }
