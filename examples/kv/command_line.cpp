@@ -12,6 +12,9 @@
 
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
+#include <asio/error_code.hpp>
+#include <asio/io_context.hpp>
+#include <asio/ip/udp.hpp>
 
 #include <coterie/adapt/asio_sockets.hpp>
 
@@ -52,9 +55,30 @@ bool is_address(std::string_view text) {
 /// Whether clients or nodes on other machines can come there.
 bool is_open(const std::string& listen) { return !parse_endpoint(listen)->address().is_loopback(); }
 
+/// Returns HOST:PORT as an IP address and a port, or nothing if the host is unknown. Of several addresses it prefers one of IPv4.
+std::optional<std::string> look_up(const std::string& address) {
+    const auto parts = split_address(address);
+    // The caller refuses what is no address at all.
+    if (!parts.has_value() || parse_endpoint(address).has_value()) return address;
+    asio::io_context io;
+    asio::error_code error;
+    std::optional<asio::ip::udp::endpoint> best;
+    for (const auto& found :
+         asio::ip::udp::resolver(io).resolve(parts->host, std::to_string(parts->port),
+                                             asio::ip::udp::resolver::numeric_service, error))
+        if (!best.has_value() || (best->address().is_v6() && found.endpoint().address().is_v4()))
+            best = found.endpoint();
+    if (!best.has_value()) return std::nullopt;
+    return coterie::adapt::detail::endpoint_text(*best);
+}
+
 /// Where a node listens that others find at this address.
-std::string listen_for(const std::string& address) {
+std::string listen_for(const std::string& address, bool has_key) {
     if (parse_endpoint(address).has_value()) return address;
+    // With a key, other machines may come even if the name means loopback here: Debian maps a machine's own name to 127.0.1.1.
+    if (!has_key)
+        if (const auto found = look_up(address); found.has_value() && !is_open(*found))
+            return *found;
     return fmt::format("0.0.0.0:{}", split_address(address)->port);  // a name of this machine
 }
 
@@ -75,7 +99,7 @@ std::expected<void, std::string> read_first_nodes(const node_arguments& a, node_
         own = i;
         if (o.advertise.empty() && (equals != std::string::npos || o.listen.empty()))
             o.advertise = address;
-        if (o.listen.empty()) o.listen = listen_for(address);
+        if (o.listen.empty()) o.listen = listen_for(address, !a.key_file.empty());
         if (o.clients.empty() && equals == std::string::npos)
             o.clients = fmt::format("127.0.0.1:{}", first_client_port + i);
     }
@@ -102,12 +126,19 @@ std::expected<void, std::string> read_copies(const node_arguments& a, node_optio
 }
 
 std::expected<void, std::string> read_addresses(const node_arguments& a, node_options& o) {
+    for (const auto& [option, address] : {std::pair{"--listen", &o.listen},
+                                          {"--clients", &o.clients},
+                                          {"--coordination", &o.coordination}}) {
+        const auto found = look_up(*address);
+        if (!found.has_value())
+            return refusal("{} {}: unknown host; expected a name or an IP address of this machine",
+                           option, *address);
+        *address = *found;
+    }
     if (!parse_endpoint(o.listen).has_value())
-        return refusal("--listen {}: expected an IP address and a port, as 127.0.0.1:7101",
-                       o.listen);
+        return refusal("--listen {}: expected HOST:PORT, as 127.0.0.1:7101", o.listen);
     if (!parse_endpoint(o.clients).has_value())
-        return refusal("--clients {}: expected an IP address and a port, as 127.0.0.1:6379",
-                       o.clients);
+        return refusal("--clients {}: expected HOST:PORT, as 127.0.0.1:6379", o.clients);
     if (!o.advertise.empty() && !is_address(o.advertise))
         return refusal("--advertise {}: expected HOST:PORT, as db-1.example.com:7101", o.advertise);
     if (o.advertise.empty() && parse_endpoint(o.listen)->address().is_unspecified())
@@ -115,8 +146,7 @@ std::expected<void, std::string> read_addresses(const node_arguments& a, node_op
             "--listen {}: expected --advertise HOST:PORT too, where others find this node",
             o.listen);
     if (!o.coordination.empty() && !parse_endpoint(o.coordination).has_value())
-        return refusal("--coordination {}: expected an IP address and a port, as 127.0.0.1:7201",
-                       o.coordination);
+        return refusal("--coordination {}: expected HOST:PORT, as 127.0.0.1:7201", o.coordination);
     if (is_open(o.listen) && a.key_file.empty())
         return refusal("--listen {}: expected --key FILE, since others than this machine reach it",
                        o.listen);
@@ -166,13 +196,15 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         "take a folder of this cluster for --cluster, as for a\nrestored backup");
 
     constexpr const char* network = "Its network";
-    add(network, "--clients", into.clients, "IP:PORT",
+    add(network, "--clients", into.clients, "HOST:PORT",
         "where it listens for clients; default 127.0.0.1:6379,\n"
-        "for the second of a,b,c 6380, and so on");
+        "for the second of a,b,c 6380, and so on")
+        ->check(examples::no_octal_address());
     add(network, "--password", into.password_file, "FILE",
         "what clients must give; needed beyond this machine");
-    add(network, "--listen", into.listen, "IP:PORT",
-        "where it listens for nodes; default as --nodes says");
+    add(network, "--listen", into.listen, "HOST:PORT",
+        "where it listens for nodes; default as --nodes says")
+        ->check(examples::no_octal_address());
     add(network, "--advertise", into.advertise, "HOST:PORT",
         "where nodes find it; default as --nodes says")
         ->check(examples::no_octal_address());
@@ -189,9 +221,10 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         ->check(examples::one_of({"yes", "no", "true", "false"}).description(""));
 
     constexpr const char* raft = "With --engine raft";
-    add(raft, "--coordination", into.coordination, "IP:PORT",
+    add(raft, "--coordination", into.coordination, "HOST:PORT",
         "where it serves locks, leases and elections to the\n"
-        "programs of coordination/; default nowhere");
+        "programs of coordination/; default nowhere")
+        ->check(examples::no_octal_address());
     app.add_flag("--lease", into.reads_by_lease,
                  "the leader reads without a question to the others,\nand trusts their clocks")
         ->group(raft);

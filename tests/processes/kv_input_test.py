@@ -5,6 +5,7 @@ import socket
 import subprocess
 import unittest
 
+from kv_server import OK, Server, bulk, free_ports
 from saved_text import PROGRAMS, ToolTest, saved_forms
 
 
@@ -52,6 +53,21 @@ class KvInput(ToolTest):
         self.assert_refused("--n 10: expected 1 to 2", "--name", "a", "--nodes", "a,b", "--n", "010")
         self.assert_refused("without leading zeros", "status", "--at", "127.0.0.010:1")
         self.assert_refused("without leading zeros", "--name", "a", "--nodes", "a=127.0.0.010:1")
+
+    def test_a_name_of_this_machine_needs_no_key(self):
+        for engine in "raft", "dynamo":
+            with self.subTest(engine):
+                peers = ",".join(f"{name}=localhost:{port}" for name, port in zip("ab", free_ports(2)))
+                a, b = (Server(self.addCleanup, "--nodes", peers, "--engine", engine, name=name) for name in "ab")
+                self.assertIn("for nodes at 127.0.0.1:", a.banner)
+                self.assertEqual(a.ready().connect().ask("SET", "k", "v"), OK)
+                self.assertEqual(b.ready().connect().ask("GET", "k"), bulk(b"v"))
+
+    def test_a_node_listens_at_names(self):
+        node = Server(self.addCleanup, "--listen", "localhost:0", "--engine", "raft", "--coordination", "localhost:0",
+                      clients="localhost:0")
+        self.assertRegex(node.banner, r"clients at 127\.0\.0\.1:\d+, and for nodes at 127\.0\.0\.1:")
+        self.assertIn(b"coordination:127.0.0.1:", node.connect().ask("INFO"))
 
     def test_contradictions_are_refused(self):
         at = "--at", "127.0.0.1:1"
