@@ -213,7 +213,8 @@ std::expected<std::unique_ptr<client_server>, std::string> client_server::open(
                             .commands = &commands,
                             .members = nullptr,
                             .limits = options.requests,
-                            .password = options.password}});
+                            .password = options.password,
+                            .is_engine_atomic = options.is_engine_atomic}});
     auto made = std::make_unique<server>(io, shared, options.max_clients);
     if (const auto error = made->listen({at->address(), at->port()}))
         return std::unexpected(options.listen + ": " + error.message());

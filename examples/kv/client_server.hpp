@@ -28,6 +28,7 @@ struct client_server_options {
     // NOLINTEND(readability-redundant-member-init)
     std::size_t max_clients = 1'000;
     request_limits requests{};
+    bool is_engine_atomic = false;  ///< whether the engine runs a transaction as one step
 };
 
 /// Listens for clients of a node. One thread runs the io_context.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <expected>
 #include <memory>
 #include <span>
@@ -80,6 +81,9 @@ public:
         }
     }
 
+    void scan(std::uint64_t cursor, std::size_t count, page_handler done) override {
+        commands_->scan(cursor, count, std::move(done));
+    }
     void set_reachable(const std::string& node, bool is_reachable) override {
         commands_->set_reachable(node, is_reachable);
     }

@@ -31,6 +31,7 @@
 #include "kv/raft_log.hpp"
 #include "kv/raft_orders.hpp"
 #include "kv/reply.hpp"
+#include "kv/transaction.hpp"
 
 namespace kv {
 
@@ -42,6 +43,8 @@ using event_kind = coterie::consensus::replicated_event_kind;
 
 constexpr std::size_t most_bytes = std::size_t{1} << 20;     // of the commands that go together
 constexpr std::size_t most_waiting = std::size_t{64} << 20;  // bytes of commands without a leader
+// Every node keeps the replies to an entry of the log for a while.
+constexpr std::size_t most_logged_replies = std::size_t{16} << 20;
 constexpr std::string_view no_first_leader =
     "CLUSTERDOWN no leader yet: nodes with empty disks begin when all nodes run; see kv status";
 constexpr std::string_view no_data =
@@ -86,6 +89,31 @@ constexpr bool is_short(action a) noexcept {
            a == action::pttl || a == action::contains || a == action::count;
 }
 
+/// Returns whether the replies to a transaction that writes are likely to fit into `most_logged_replies`.
+///
+/// Once the transaction is in the log, its writes happen even if a reply is too large. So the node decides before, by the state
+/// that it has. That state may be old, but the values would have to grow to `most_answer` before a read fails.
+bool has_room_for_replies(const keyspace& keys, std::span<const operation> commands) {
+    std::map<std::string_view, std::size_t> written;  // What the transaction may add to each key.
+    std::size_t bytes = 0;
+    for (const operation& o : commands) {
+        if (o.what == action::set)
+            for (std::size_t i = 0; i < o.keys.size(); ++i) {
+                std::size_t& most = written[o.keys[i]];
+                most = std::max(most, o.values[i].size());
+            }
+        if (o.what == action::insert) written[o.keys.front()] += o.held_bytes();
+        if (is_short(o.what)) continue;
+        const std::string reply = keys.read({&o, 1}, keys.time());
+        if (reply.starts_with('-') && reply.contains(too_large_answer)) return false;
+        bytes += reply.size();
+        for (const std::string& key : o.keys)
+            if (const auto at = written.find(key); at != written.end()) bytes += at->second;
+        if (bytes > most_logged_replies) return false;
+    }
+    return true;
+}
+
 /// What has come from clients within one turn of the event loop goes together: one record, one message to each node, one question
 /// who leads.
 class raft_engine final : public engine {
@@ -116,23 +144,32 @@ public:
 
     std::size_t execute(std::span<operation> commands, reply_handler done) override {
         request r{.done = std::move(done), .deadline = node_->now() + options_.timeout};
-        const bool writes = is_write(commands.front().what);
+        r.is_transaction = commands.front().is_in_transaction;
+        const bool writes = r.is_transaction
+                                ? std::ranges::any_of(commands, is_write, &operation::what)
+                                : is_write(commands.front().what);
+        const auto goes_along = [&](action next) {
+            return r.is_transaction ||
+                   (r.bytes < most_bytes && (writes ? is_short(next) : !is_write(next)));
+        };
         std::size_t count = 0;
-        while (count < commands.size() &&
-               (count == 0 || (r.bytes < most_bytes && (writes ? is_short(commands[count].what)
-                                                               : !is_write(commands[count].what)))))
+        while (count < commands.size() && goes_along(commands[count].what))
             r.bytes += sizeof(operation) + commands[count++].held_bytes();
         r.operations.assign(
             std::make_move_iterator(commands.begin()),
             std::make_move_iterator(commands.begin() + static_cast<std::ptrdiff_t>(count)));
-        if (const auto refusal = founding_.refusal())
-            fail(r, *refusal);
-        else if (!writes && options_.reads == read_mode::by_lease &&
-                 keys_->protocol().read_by_lease(node_->now()).has_value())
-            finish_reads(std::move(r), time_now());
+        if (r.is_transaction && writes && !has_room_for_replies(machine(), r.operations))
+            fail(r, std::string(exec_abort) +
+                        "too large an answer: at most 16 MB beside writes; nothing was done");
         else
-            wait(writes ? writes_ : reads_, std::move(r));
+            begin(std::move(r), writes);
         return count;
+    }
+
+    void scan(std::uint64_t cursor, std::size_t count, page_handler done) override {
+        request r{.done = {}, .deadline = node_->now() + options_.timeout};
+        r.scan = std::make_unique<scan_step>(scan_step{cursor, count, std::move(done)});
+        begin(std::move(r), false);
     }
 
     void administer(const words& command, reply_handler done) override {
@@ -150,6 +187,11 @@ public:
     }
 
 private:
+    struct scan_step {
+        std::uint64_t cursor;
+        std::size_t count;
+        page_handler done;
+    };
     /// Commands of a client that wait for the cluster.
     struct request {
         reply_handler done;
@@ -159,6 +201,8 @@ private:
         std::size_t bytes = 0;  // of these
         std::size_t count = 0;  // of the commands that have gone
         std::int64_t time = 0;  // of reads that find ended keys: by which they have ended
+        bool is_transaction = false;
+        std::unique_ptr<scan_step> scan = nullptr;  // a read in place of `operations` and `done`
     };
     using queue = std::deque<request>;
     /// Requests that are one command of the log.
@@ -178,6 +222,16 @@ private:
     }
 
     // --- what clients ask for ---
+
+    void begin(request r, bool writes) {
+        if (const auto refusal = founding_.refusal())
+            fail(r, *refusal);
+        else if (!writes && options_.reads == read_mode::by_lease &&
+                 keys_->protocol().read_by_lease(node_->now()).has_value())
+            finish_reads(std::move(r), time_now());
+        else
+            wait(writes ? writes_ : reads_, std::move(r));
+    }
 
     void wait(queue& in, request r) {
         if (waiting_bytes_ > 0 && waiting_bytes_ + r.bytes > most_waiting)
@@ -213,14 +267,20 @@ private:
         std::int64_t time = time_now();
         std::vector<operation> all;
         std::size_t bytes = 0;
-        while (!writes_.empty() &&
-               (next_.from.empty() || bytes + writes_.front().bytes <= most_bytes)) {
+        // A transaction has an entry of its own, since the limit on replies holds for a whole entry.
+        const auto goes_along = [&](const request& r) {
+            return !r.is_transaction && !next_.from.front().is_transaction &&
+                   bytes + r.bytes <= most_bytes;
+        };
+        while (!writes_.empty() && (next_.from.empty() || goes_along(writes_.front()))) {
             request& r = next_.from.emplace_back(std::move(writes_.front()));
             writes_.pop_front();
             bytes += r.bytes;
             time = std::max(time, r.time);
             if (r.time != 0) continue;  // reads, for which time has to pass
             r.count = r.operations.size();
+            // So the entry equals the one that other nodes decode.
+            for (operation& o : r.operations) o.is_in_transaction = false;
             std::ranges::move(r.operations, std::back_inserter(all));
             r.operations.clear();
         }
@@ -238,24 +298,33 @@ private:
         queue sent = std::exchange(next_, {}).from;
         for (const request& r : sent) waiting_bytes_ -= r.bytes;
         if (number.has_value()) return submitted_.emplace(*number, std::move(sent)).second;
-        for (request& r : sent) fail(r, "ERR command too large for the log");
+        for (request& r : sent)
+            fail(r, std::string(r.is_transaction ? exec_abort : "ERR ") +
+                        "command too large for the log");
         return true;
     }
 
     /// This node's state has all that was done when these came.
     void finish_reads(request r, std::int64_t now) {
+        key_page page;
+        if (r.scan != nullptr) page = machine().scan(r.scan->cursor, r.scan->count);
+        const auto has_ended = [&](const std::string& key) {
+            return machine().has_ended(key, now);
+        };
         // Once a client has seen that a key has ended, it has ended for all: the log says so first.
-        if (std::ranges::any_of(r.operations,
-                                [&](const operation& o) { return machine().has_ended(o, now); })) {
+        if (std::ranges::any_of(page.keys, has_ended, &key_page::item::key) ||
+            std::ranges::any_of(r.operations, [&](const operation& o) {
+                return std::ranges::any_of(o.keys, has_ended);
+            })) {
             r.time = now;
             return wait(writes_, std::move(r));
         }
-        std::string replies;
-        for (const operation& o : r.operations) machine().read(o, now, replies);
-        r.done(std::move(replies));
+        if (r.scan != nullptr) return r.scan->done(std::move(page));
+        r.done(machine().read(r.operations, now));
     }
 
     static void fail(request& r, std::string_view why) {
+        if (r.scan != nullptr) return r.scan->done(std::unexpected(std::string(why)));
         std::string replies;
         for (std::size_t i = 0; i < r.count + r.operations.size(); ++i) append_error(replies, why);
         r.done(std::move(replies));

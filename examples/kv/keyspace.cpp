@@ -8,6 +8,7 @@
 #include <limits>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +17,7 @@
 
 #include <coterie/core/wire.hpp>
 
+#include "kv/engine.hpp"
 #include "kv/operation.hpp"
 #include "kv/reply.hpp"
 
@@ -58,19 +60,49 @@ std::pair<const T*, bool> keyspace::find(const std::string& key) const {
     return {found, found == nullptr};
 }
 
-bool keyspace::has_ended(const operation& o, std::int64_t now) const {
-    if (deadlines_.empty() || deadlines_.begin()->first > now) return false;
-    return std::ranges::any_of(o.keys, [&](const std::string& key) {
-        const auto at = entries_.find(key);
-        return at != entries_.end() && at->second.deadline != 0 && at->second.deadline <= now;
-    });
+keyspace::keyspace(const keyspace& other)
+    : entries_(other.entries_), deadlines_(other.deadlines_), time_(other.time_) {
+    for (const auto& [key, e] : entries_) order_.insert(key);
 }
 
-void keyspace::read(const operation& o, std::int64_t now, std::string& reply) const {
+bool keyspace::has_ended(std::string_view key, std::int64_t now) const {
+    if (deadlines_.empty() || deadlines_.begin()->first > now) return false;
+    const auto at = entries_.find(key);
+    return at != entries_.end() && at->second.deadline != 0 && at->second.deadline <= now;
+}
+
+key_page keyspace::scan(std::uint64_t cursor, std::size_t count) const {
+    key_page page;
+    page.cursor = order_.list(cursor, count, [&](std::string_view key) {
+        page.keys.push_back(
+            {std::string(key), std::holds_alternative<set>(entries_.find(key)->second.value)});
+    });
+    return page;
+}
+
+std::string keyspace::read(std::span<const operation> commands, std::int64_t now) const {
+    std::string replies;
+    std::size_t room = most_answer;
+    for (const operation& o : commands) {
+        // Outside a transaction, a session passes only a few reads at a time. One that has failed need not fail the others.
+        if (!o.is_in_transaction) room = most_answer - std::min(most_answer, replies.size());
+        read(o, now, room, replies);
+    }
+    return replies;
+}
+
+/// `room` is the bytes that values may still take. A reply that fails uses it up, so that the work is bounded too.
+void keyspace::read(const operation& o, std::int64_t now, std::size_t& room,
+                    std::string& reply) const {
     const std::string& key = o.keys.front();
     const std::size_t before = reply.size();
     const auto fits = [&](const std::string& text) {
-        if (reply.size() + text.size() <= most_answer) return true;
+        const std::size_t size = bulk_size(text);
+        if (size <= room) {
+            room -= size;
+            return true;
+        }
+        room = 0;
         reply.resize(before);
         append_error(reply, too_large_answer);
         return false;
@@ -149,13 +181,14 @@ keyspace::answer keyspace::apply(const command& batch) {
     pass_time(batch.time());
     shift_ = time_ - batch.clock();
     answer replies;
+    std::size_t room = most_answer;
     replies.reserve(batch.operations().size());
     for (const operation& o : batch.operations()) {
         std::string& reply = replies.emplace_back();
         if (is_write(o.what))
             write(o, reply);
         else
-            read(o, time_, reply);
+            read(o, time_, room, reply);
     }
     return replies;
 }
@@ -170,10 +203,8 @@ std::int64_t keyspace::shifted(std::int64_t time) const {
 /// Keys that end by now are gone. Time never steps back.
 void keyspace::pass_time(std::int64_t now) {
     time_ = std::max(time_, now);
-    while (!deadlines_.empty() && deadlines_.begin()->first <= time_) {
-        entries_.erase(deadlines_.begin()->second);
-        deadlines_.erase(deadlines_.begin());
-    }
+    while (!deadlines_.empty() && deadlines_.begin()->first <= time_)
+        erase(entries_.find(deadlines_.begin()->second));
 }
 
 void keyspace::set_deadline(entries::iterator at, std::int64_t deadline) {
@@ -183,8 +214,15 @@ void keyspace::set_deadline(entries::iterator at, std::int64_t deadline) {
     at->second.deadline = deadline;
 }
 
+keyspace::entries::iterator keyspace::find_or_add(const std::string& key) {
+    const auto [at, is_new] = entries_.try_emplace(key);
+    if (is_new) order_.insert(at->first);
+    return at;
+}
+
 void keyspace::erase(entries::iterator at) {
     set_deadline(at, 0);
+    order_.erase(at->first);
     entries_.erase(at);
 }
 
@@ -223,7 +261,7 @@ void keyspace::write_texts(const operation& o, std::string& reply) {
         (o.when == condition::if_present && !is_there))
         return void(reply += o.answers_by_number ? ":0\r\n" : nil);
     for (std::size_t i = 0; i < o.keys.size(); ++i) {
-        const auto at = entries_.try_emplace(o.keys[i]).first;
+        const auto at = find_or_add(o.keys[i]);
         at->second.value = o.values[i];
         if (!o.keeps_deadline) set_deadline(at, o.number == 0 ? 0 : shifted(o.number));
     }
@@ -239,7 +277,7 @@ void keyspace::add(const operation& o, std::string& reply) {
     if (!before.has_value()) return append_error(reply, not_an_integer);
     std::int64_t n = 0;
     if (__builtin_add_overflow(*before, o.number, &n)) return append_error(reply, would_overflow);
-    entries_[key].value = std::to_string(n);
+    find_or_add(key)->second.value = std::to_string(n);
     append_integer(reply, n);
 }
 
@@ -248,7 +286,8 @@ void keyspace::change_set(const operation& o, std::string& reply) {
     const auto [found, is_other] = find<set>(key);
     if (is_other) return append_error(reply, wrong_type);
     if (found == nullptr && o.what == action::remove) return append_integer(reply, 0);
-    const auto at = entries_.try_emplace(key, entry{.value = set()}).first;
+    const auto at = find_or_add(key);
+    if (found == nullptr) at->second.value = set();
     set& members = std::get<set>(at->second.value);
     const std::size_t before = members.size();
     for (const std::string& m : o.values) {
@@ -304,6 +343,7 @@ std::expected<kv::keyspace, decode_error> codec<kv::keyspace>::decode(reader& r)
         constexpr std::size_t node = sizeof(keyspace::entries::value_type) + 4 * sizeof(void*);
         if (!r.ok() || !r.count_memory(deadline == 0 ? 1 : 2, node)) break;
         const auto at = k.entries_.try_emplace(k.entries_.end(), std::move(key));
+        k.order_.insert(at->first);
         k.set_deadline(at, deadline);
         if (!r.boolean()) {
             at->second.value = r.value<std::string>();

@@ -12,13 +12,16 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include <coterie/core/wire.hpp>
 
+#include "kv/engine.hpp"
 #include "kv/operation.hpp"
+#include "kv/scan_order.hpp"
 
 namespace kv {
 
@@ -61,13 +64,23 @@ public:
     using answer = std::vector<std::string>;  ///< a reply to each operation
     using set = std::set<std::string>;
 
-    /// As `consensus::replicated` asks.
+    keyspace() = default;
+    keyspace(const keyspace& other);
+    keyspace(keyspace&&) = default;
+    keyspace& operator=(const keyspace& other) { return *this = keyspace(other); }
+    keyspace& operator=(keyspace&&) = default;
+    ~keyspace() = default;
+
+    /// As `consensus::replicated` asks. Replies are limited as those of a transaction in read().
     answer apply(const command& batch);
 
-    /// Carries out a command that changes nothing; TTL counts from `now`. Requires: !is_write(o.what).
-    void read(const operation& o, std::int64_t now, std::string& reply) const;
-    /// Whether one of the command's keys has ended by this time, and is still here.
-    [[nodiscard]] bool has_ended(const operation& o, std::int64_t now) const;
+    /// Returns the replies to commands that change nothing; TTL counts from `now`. A reply that would take them above
+    /// `most_answer` is an error. In a transaction, so is each later reply with a value. Requires: no command is a write.
+    [[nodiscard]] std::string read(std::span<const operation> commands, std::int64_t now) const;
+    /// Returns one step of a scan: see scan_order.
+    [[nodiscard]] key_page scan(std::uint64_t cursor, std::size_t count) const;
+    /// Whether a key has ended by this time, and is still here.
+    [[nodiscard]] bool has_ended(std::string_view key, std::int64_t now) const;
 
     /// The latest time that a command has brought.
     [[nodiscard]] std::int64_t time() const noexcept { return time_; }
@@ -86,7 +99,9 @@ private:
     [[nodiscard]] std::int64_t shifted(std::int64_t time) const;
     void pass_time(std::int64_t now);
     void set_deadline(entries::iterator at, std::int64_t deadline);
+    entries::iterator find_or_add(const std::string& key);
     void erase(entries::iterator at);
+    void read(const operation& o, std::int64_t now, std::size_t& room, std::string& reply) const;
     void write(const operation& o, std::string& reply);
     void write_texts(const operation& o, std::string& reply);
     void add(const operation& o, std::string& reply);
@@ -95,6 +110,7 @@ private:
     [[nodiscard]] std::pair<const T*, bool> find(const std::string& key) const;
 
     entries entries_;
+    scan_order order_;  // of the keys in `entries_`
     std::set<std::pair<std::int64_t, std::string>> deadlines_;
     std::int64_t time_ = 0;
     std::int64_t shift_ = 0;  // from the times of the command that is carried out to this one's

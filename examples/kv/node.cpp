@@ -262,9 +262,11 @@ int run_node(node_options options) {
     book.teach(node);
     auto commands = start_guarded_engine(process, options, book);
     if (!commands.has_value()) return fail_to_start(commands.error());
-    auto clients = client_server::open(
-        io, node, **commands,
-        {.listen = options.clients, .password = *password, .max_clients = options.max_clients});
+    auto clients = client_server::open(io, node, **commands,
+                                       {.listen = options.clients,
+                                        .password = *password,
+                                        .max_clients = options.max_clients,
+                                        .is_engine_atomic = options.engine == "raft"});
     if (!clients.has_value()) return fail_to_start("--clients " + clients.error());
     const auto members = member_view::start(
         node, find_clients((*clients)->address(), node.address()), common_settings(options),

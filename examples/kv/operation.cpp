@@ -109,6 +109,14 @@ std::string wrong_arity(std::string_view name) {
     return "ERR wrong number of arguments for '" + std::string(name) + "' command";
 }
 
+std::string unknown_command(const words& command) {
+    std::string arguments;
+    for (std::size_t i = 1; i < command.size() && arguments.size() < 128; ++i)
+        arguments += "'" + command[i].substr(0, 128 - arguments.size()) + "' ";
+    return "ERR unknown command '" + command.front().substr(0, 128) +
+           "', with args beginning with: " + arguments;
+}
+
 bool is_word(std::string_view word, std::string_view name) noexcept {
     return std::ranges::equal(word, name, {}, small, small);
 }
@@ -193,11 +201,7 @@ std::expected<operation, std::string> parse_operation(const command_info& info, 
 std::expected<operation, std::string> parse_operation(words command, std::int64_t now) {
     if (const command_info* const info = find_command(command.front()))
         return parse_operation(*info, command, now);
-    std::string arguments;
-    for (std::size_t i = 1; i < command.size() && arguments.size() < 128; ++i)
-        arguments += "'" + command[i].substr(0, 128 - arguments.size()) + "' ";
-    return refuse("ERR unknown command '" + command.front().substr(0, 128) +
-                  "', with args beginning with: " + arguments);
+    return refuse(unknown_command(command));
 }
 
 }  // namespace kv

@@ -66,6 +66,7 @@ struct operation {
     condition when = condition::always;
     bool keeps_deadline = false;     ///< SET with KEEPTTL
     bool answers_by_number = false;  ///< SETNX: 1 or 0, not OK or nothing
+    bool is_in_transaction = false;  ///< not encoded: in the log, one entry holds the transaction
     std::int64_t number = 0;  ///< see `action`; of a SET the time at which the key goes, or 0
     std::vector<std::string> keys{};
     std::vector<std::string> values{};
@@ -92,7 +93,7 @@ struct command_info {
     action what;
 };
 
-/// The commands on keys in the order of their names. All others are of the connection: session.cpp.
+/// The commands on keys in the order of their names. All others are of the connection: session_commands.cpp.
 [[nodiscard]] std::span<const command_info> commands_on_keys() noexcept;
 /// The command of this name, in any mix of capital and small letters, or null.
 [[nodiscard]] const command_info* find_command(std::string_view name) noexcept;
@@ -104,6 +105,9 @@ struct command_info {
 }
 /// The text of the error reply where it may not.
 [[nodiscard]] std::string wrong_arity(std::string_view name);
+
+/// Returns the text of the error reply to a command that nobody knows. Requires: a first word.
+[[nodiscard]] std::string unknown_command(const words& command);
 
 /// Whether a word is this name, in any mix of capital and small letters. `name` has capital ones.
 [[nodiscard]] bool is_word(std::string_view word, std::string_view name) noexcept;

@@ -41,6 +41,12 @@ inline void append_bulk(std::string& out, std::string_view text) {
     out += text;
     out += "\r\n";
 }
+/// Returns the bytes that append_bulk() appends.
+[[nodiscard]] inline std::size_t bulk_size(std::string_view text) noexcept {
+    std::size_t digits = 1;
+    for (std::size_t rest = text.size(); rest >= 10; rest /= 10) ++digits;
+    return digits + text.size() + 5;
+}
 /// Appends the beginning of an array. So many replies must follow.
 inline void append_array(std::string& out, std::size_t size) {
     detail::append_line(out, '*', static_cast<std::int64_t>(size));

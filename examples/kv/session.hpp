@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -17,6 +18,8 @@
 #include "kv/members.hpp"
 #include "kv/operation.hpp"
 #include "kv/request_reader.hpp"
+#include "kv/resp3.hpp"
+#include "kv/transaction.hpp"
 
 namespace kv {
 
@@ -30,6 +33,7 @@ struct service {
     request_limits limits{};
     std::string password{};  // empty: none
     // NOLINTEND(readability-redundant-member-init)
+    bool is_engine_atomic = false;  // whether `commands` runs a transaction as one step
     std::size_t clients = 0;
     std::uint64_t sessions = 0;
     std::uint64_t requests = 0;
@@ -37,7 +41,7 @@ struct service {
 
 /// The commands of one client, which are carried out in their order. What carries its bytes is derived from it.
 ///
-/// It reads no more before the replies are sent. So one client makes a node hold one command within the limits, 64 KB of what came
+/// It reads no more before the replies are sent. So a session holds one command or transaction within the limits, 64 KB of what came
 /// behind it, and the replies: `most_replies`, and what one call of the engine adds, which is no more than `most_answer`. A string
 /// that grows may take twice its bytes: 140 MB at the worst. A client that says nothing takes about 1 KB.
 class session : public std::enable_shared_from_this<session> {
@@ -69,20 +73,43 @@ protected:
     void end() noexcept { is_over_ = true; }
 
 private:
-    struct own_command;
-    [[nodiscard]] static const own_command* find_own(const words& command);
-    [[nodiscard]] static std::span<const own_command> own_commands() noexcept;
+    /// What a command does between MULTI and EXEC.
+    enum class in_transaction : std::uint8_t {
+        waits,
+        runs,
+        is_refused
+    };
+
+    /// A command of the connection, or of the node.
+    struct own_command {
+        std::string_view name;  // in small letters; client|id is what CLIENT ID calls
+        int arity;
+        void (*answer)(session& s, const words& command);
+        in_transaction mode = in_transaction::waits;
+        bool is_for_strangers = false;  // who have not given the password
+        bool has_subcommands = false;   // so a second word that finds this row is unknown
+    };
 
     bool work();
     void collect();
-    void answer(const words& command);
+    void answer(words& command);
+    [[nodiscard]] std::optional<std::string> find_refusal(const own_command* own,
+                                                          const words& command) const;
+    void execute_waiting();
+    void execute_transaction();
+    void append_results(std::span<const transaction_plan::step> steps, std::string_view replies);
+    void scan(const words& command);
+    void administer(const words& command);
+    [[nodiscard]] std::shared_ptr<session> suspend();
+    void rest();
+
+    // These are in session_commands.cpp.
+    [[nodiscard]] static const own_command* find_own(const words& command);
+    [[nodiscard]] static std::span<const own_command> own_commands() noexcept;
     void greet(const words& command);
     void append_info(const words& command);
     void set_trusted(bool is_trusted);
     bool log_in(std::string_view user, std::string_view password);
-    bool set_name(const std::string& name);
-    [[nodiscard]] reply_handler on_reply();
-    void rest();
 
     std::shared_ptr<service> shared_;
     request_reader reader_;
@@ -92,8 +119,10 @@ private:
     std::vector<operation> waiting_;  // commands on keys, in their order
     std::size_t begun_ = 0;           // of these
     request* next_ = nullptr;         // another request, which comes after them
+    transaction transaction_;
     std::uint64_t id_;
     std::string name_;
+    resp protocol_ = resp::v2;
     bool is_trusted_ = false;
     bool is_busy_ = false;  // somebody will call go_on()
     bool is_going_on_ = false;

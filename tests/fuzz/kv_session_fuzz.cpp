@@ -13,10 +13,14 @@
 #include "kv/local_session.hpp"
 
 // What the fuzzer is to see, and the test of its cost to count.
-#include "kv/keyspace.cpp"        // NOLINT(bugprone-suspicious-include)
-#include "kv/operation.cpp"       // NOLINT(bugprone-suspicious-include)
-#include "kv/request_reader.cpp"  // NOLINT(bugprone-suspicious-include)
-#include "kv/session.cpp"         // NOLINT(bugprone-suspicious-include)
+#include "kv/glob.cpp"              // NOLINT(bugprone-suspicious-include)
+#include "kv/keyspace.cpp"          // NOLINT(bugprone-suspicious-include)
+#include "kv/operation.cpp"         // NOLINT(bugprone-suspicious-include)
+#include "kv/request_reader.cpp"    // NOLINT(bugprone-suspicious-include)
+#include "kv/scan_command.cpp"      // NOLINT(bugprone-suspicious-include)
+#include "kv/session.cpp"           // NOLINT(bugprone-suspicious-include)
+#include "kv/session_commands.cpp"  // NOLINT(bugprone-suspicious-include)
+#include "kv/transaction.cpp"       // NOLINT(bugprone-suspicious-include)
 
 namespace {
 

@@ -4,9 +4,11 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -63,11 +65,13 @@ public:
     }
 
     /// Sends commands that fit together to a node. Returns: whether it is up.
-    bool send(trace::node_id to, const std::vector<kv::words>& commands, kv::reply_handler done) {
+    bool send(trace::node_id to, const std::vector<kv::words>& commands, kv::reply_handler done,
+              bool is_transaction = false) {
         return world.on<sim::host>(to, [&](const sim::host& node) {
             std::vector<kv::operation> operations;
             for (const kv::words& c : commands)
                 operations.push_back(kv::parse_operation(c, kv::milliseconds_of(node)).value());
+            for (kv::operation& o : operations) o.is_in_transaction = is_transaction;
             REQUIRE(engines_[to]->execute(operations, std::move(done)) == commands.size());
         });
     }
@@ -77,7 +81,26 @@ public:
         return wait([&](kv::reply_handler done) { send(to, commands, std::move(done)); });
     }
     std::string ask(trace::node_id to, const kv::words& command) { return ask_all(to, {command}); }
-    /// The same for KV.
+    std::string transact(trace::node_id to, const std::vector<kv::words>& commands) {
+        return wait([&](kv::reply_handler done) { send(to, commands, std::move(done), true); });
+    }
+    /// Takes one step of a scan, and waits for it.
+    std::expected<kv::key_page, std::string> scan(trace::node_id at, std::uint64_t cursor) {
+        const auto page =
+            std::make_shared<std::expected<kv::key_page, std::string>>(std::unexpect, "nothing");
+        wait([&](kv::reply_handler done) {
+            world.on<sim::host>(at, [&](const sim::host&) {
+                engines_[at]->scan(cursor, 3,
+                                   [page, done = std::move(done)](
+                                       std::expected<kv::key_page, std::string> p) mutable {
+                                       *page = std::move(p);
+                                       done("");
+                                   });
+            });
+        });
+        return *page;
+    }
+    /// Sends a command KV, and waits for its reply.
     std::string administer(trace::node_id to, const kv::words& command) {
         return wait([&](kv::reply_handler done) {
             world.on<sim::host>(
@@ -407,4 +430,79 @@ TEST_CASE("commands of a pipeline go together, and those that read beside those 
     CHECK(nodes.ask_all(1, {{"SET", "a", "1"}, {"INCR", "a"}, {"EXISTS", "a", "b"}}) ==
           "+OK\r\n:2\r\n:1\r\n");
     CHECK(nodes.ask_all(2, {{"GET", "a"}, {"GET", "b"}}) == "$1\r\n2\r\n$-1\r\n");
+}
+
+TEST_CASE("no client sees a part of a transaction, at any node") {
+    cluster nodes(1, 3);
+    nodes.world.run_for(3s);
+    REQUIRE(nodes.ask(0, {"MSET", "a", "100", "b", "100"}) == "+OK\r\n");
+    int replies = 0;
+    // Each reader replies with two numbers of three digits, which must be equal.
+    const auto check_equal = [&](const std::string& reply) {
+        ++replies;
+        CHECK(reply.starts_with("$3\r\n"));
+        CHECK(reply.substr(4, 3) == reply.substr(reply.size() - 5, 3));
+    };
+    for (trace::node_id n = 0; n < 90; ++n) {
+        nodes.send(
+            n % 3, {{"INCR", "a"}, {"GET", "a"}, {"INCR", "b"}},
+            [&](const std::string&) { ++replies; }, true);
+        nodes.send((n + 1) % 3, {{"GET", "a"}, {"GET", "b"}}, check_equal, true);
+        nodes.send((n + 2) % 3, {{"GET", "a"}, {"INCR", "c"}, {"GET", "b"}}, check_equal, true);
+        nodes.world.run_for(1ms);
+    }
+    nodes.world.run_for(2s);
+    CHECK(replies == 270);
+    CHECK(nodes.ask(1, {"MGET", "a", "b"}) == "*2\r\n$3\r\n190\r\n$3\r\n190\r\n");
+}
+
+TEST_CASE("a transaction whose replies would be too large writes nothing") {
+    cluster nodes(1, 3);
+    nodes.world.run_for(3s);
+    const std::string value(100'000, 'x');
+    REQUIRE(nodes.ask(0, {"SET", "stored", value}) == "+OK\r\n");
+    for (const kv::words& first :
+         {kv::words{"SET", "stored", "short"}, {"SET", "new", value}, {"SADD", "set", value}}) {
+        std::vector<kv::words> commands(
+            200, kv::words{first[0] == "SET" ? "GET" : "SMEMBERS", first[1]});
+        commands.insert(first[1] == "stored" ? commands.end() : commands.begin(), first);
+        commands.push_back({"INCR", "n"});
+        CHECK(nodes.transact(0, commands).starts_with("-EXECABORT "));
+    }
+    kv::words many(1'000, "stored");
+    many.front() = "MGET";
+    CHECK(nodes.transact(0, {{"INCR", "n"}, many}).starts_with("-EXECABORT "));
+    CHECK(nodes.ask(0, {"EXISTS", "n", "new", "set"}) == ":0\r\n");
+}
+
+TEST_CASE("a scan continues at any node, and lists no key that has ended") {
+    for (const kv::read_mode reads : {kv::read_mode::by_index, kv::read_mode::by_lease}) {
+        cluster nodes(1, 3, 0, reads);
+        nodes.world.run_for(3s);
+        std::multiset<std::string> lasting, found;
+        for (int i = 0; i < 20; ++i) {
+            const std::string key = *lasting.insert(std::to_string(i));
+            REQUIRE(nodes.ask_all(0, {{"SET", key, "1"}, {"SET", "brief" + key, "1", "EX", "5"}}) ==
+                    "+OK\r\n+OK\r\n");
+        }
+        nodes.world.run_for(6s);
+        std::uint64_t cursor = 0;
+        trace::node_id at = 0;
+        do {
+            const kv::key_page page = nodes.scan(at++ % 3, cursor).value();
+            for (const kv::key_page::item& item : page.keys) found.insert(item.key);
+            cursor = page.cursor;
+        } while (cursor != 0);
+        CHECK(found == lasting);
+    }
+}
+
+TEST_CASE("without a majority a scan fails") {
+    cluster nodes(1, 3);
+    nodes.world.run_for(3s);
+    nodes.world.crash(1);
+    nodes.world.crash(2);
+    const auto page = nodes.scan(0, 0);
+    REQUIRE_FALSE(page.has_value());
+    CHECK(page.error() == kv::no_leader);
 }

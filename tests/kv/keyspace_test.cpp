@@ -17,7 +17,9 @@
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
 
+#include "kv/engine.hpp"
 #include "kv/operation.hpp"
+#include "kv/reply.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -258,4 +260,59 @@ TEST_CASE("damaged bytes are refused, or are other keys") {
         kv::keyspace changed = keys;
         REQUIRE(changed.apply(*read).empty() == read->operations().empty());
     });
+}
+
+TEST_CASE("a scan lists each lasting key once, across writes, copies and snapshots") {
+    rng random(1);
+    kv::keyspace keys;
+    std::map<std::string, bool> lasting;  // Whether each is a set.
+    for (int i = 0; i < 300; ++i) {
+        const std::string key = "lasting" + std::to_string(i);
+        lasting[key] = i % 3 == 0;
+        run(keys, kv::words{i % 3 == 0 ? "SADD" : i % 3 == 1 ? "SET" : "INCRBY", key, "1"}, start);
+    }
+    std::map<std::string, bool> found;
+    std::int64_t now = start;
+    std::uint64_t cursor = 0;
+    do {
+        const std::size_t count = 1 + uniform_below(random, 5);
+        const kv::key_page page = keys.scan(cursor, count);
+        CHECK((page.keys.size() == count || page.cursor == 0));
+        CHECK(page.cursor < std::uint64_t{1} << 53);
+        for (const auto& [key, is_set] : page.keys)
+            if (lasting.contains(key)) CHECK(found.emplace(key, is_set).second);
+        cursor = page.cursor;
+        for (int i = 0; i < 5; ++i) run(keys, draw_command(random), now += 20);
+        REQUIRE(keys.scan(0, 1'000).keys.size() == keys.size());
+        keys = cursor % 2 == 0 ? kv::keyspace(keys) : decode<kv::keyspace>(encode(keys)).value();
+    } while (cursor != 0);
+    CHECK(found == lasting);
+}
+
+TEST_CASE("a page of long keys ends before its count") {
+    kv::keyspace keys;
+    for (const char c : {'a', 'b', 'c'})
+        run(keys, kv::words{"SET", std::string(600'000, c), "1"}, start);
+    const kv::key_page first = keys.scan(0, 100);
+    CHECK(first.keys.size() == 2);
+    CHECK(keys.scan(first.cursor, 100).keys.size() == 1);
+}
+
+TEST_CASE("the replies to one entry of the log are bounded") {
+    kv::keyspace keys;
+    run(keys, kv::words{"SET", "a", std::string(1'000'000, 'x')}, start);
+    const std::vector<kv::operation> reads(200, kv::parse_operation({"GET", "a"}, start).value());
+    const kv::keyspace::answer replies = keys.apply({start, start, reads});
+    const auto is_value = [](const std::string& reply) { return reply.starts_with('$'); };
+    CHECK(std::ranges::count_if(replies, is_value) == kv::most_answer / 1'000'000);
+    CHECK(replies.back().starts_with("-ERR too large an answer"));
+}
+
+TEST_CASE("a read that is too large does not fail the next one of a pipeline") {
+    kv::keyspace keys;
+    run(keys, {{"SET", "a", std::string(1'000'000, 'x')}, {"SET", "b", "1"}}, start);
+    const std::vector<kv::operation> reads{
+        {.what = kv::action::get_all, .keys = kv::words(100, "a")},
+        {.what = kv::action::get, .keys = {"b"}}};
+    CHECK(keys.read(reads, start) == "-" + std::string(kv::too_large_answer) + "\r\n$1\r\n1\r\n");
 }

@@ -25,17 +25,25 @@ namespace kv::test {
 class local_engine final : public engine {
 public:
     bool is_slow = false;
+    std::string error;  ///< If not empty, each command gets this reply and does nothing.
     std::int64_t time = 1'800'000'000'000;
 
     std::size_t execute(std::span<operation> commands, reply_handler done) override {
         std::string replies;
-        for (const std::string& r : keys_.apply({time, time, {commands.begin(), commands.end()}}))
-            replies += r;
+        if (error.empty())
+            for (const std::string& r :
+                 keys_.apply({time, time, {commands.begin(), commands.end()}}))
+                replies += r;
+        else
+            for (std::size_t i = 0; i < commands.size(); ++i) replies += error;
         if (is_slow)
             waiting_.emplace_back(std::move(done), std::move(replies));
         else
             done(std::move(replies));
         return commands.size();
+    }
+    void scan(std::uint64_t cursor, std::size_t count, page_handler done) override {
+        done(keys_.scan(cursor, count));
     }
     void administer(const words& /*command*/, reply_handler done) override { done("+OK\r\n"); }
     [[nodiscard]] status_fields status() const override { return {{"engine", "local"}}; }
@@ -67,7 +75,8 @@ struct local_node {
     std::shared_ptr<service> shared{new service{.node = "a",
                                                 .time = [this] { return engine.time; },
                                                 .commands = &engine,
-                                                .members = &members}};
+                                                .members = &members,
+                                                .is_engine_atomic = true}};
 };
 
 /// A client whose replies are kept.

@@ -198,3 +198,74 @@ TEST_CASE("a client that reads no replies is answered no more") {
     CHECK(client->is_reading());
     CHECK(client->sent().size() == 1'000 * (100'000 + 11 + 7));
 }
+
+TEST_CASE("a HELLO that is refused changes nothing") {
+    local_node node;
+    node.shared->password = "secret";
+    const auto client = connect(node);
+    for (const char* const hello :
+         {"HELLO 3 SETNAME me", "HELLO 3 SETNAME me AUTH default wrong",
+          "HELLO 3 AUTH default secret NOTHING", "HELLO 3 AUTH default secret SETNAME 'm e'"}) {
+        INFO(hello);
+        client->sent().clear();
+        client->take(std::string(hello) +
+                     "\r\nGET a\r\nAUTH secret\r\nCLIENT GETNAME\r\nRESET\r\n");
+        CHECK(client->sent().ends_with(
+            "-NOAUTH Authentication required.\r\n+OK\r\n$-1\r\n+RESET\r\n"));
+    }
+}
+
+TEST_CASE("a transaction runs at EXEC, and its expiry times count from then") {
+    local_node node;
+    const auto client = connect(node), other = connect(node);
+    client->take("MULTI\r\nSET a 1 PX 100\r\nPTTL a\r\n");
+    other->take("EXISTS a\r\n");
+    CHECK(other->sent() == ":0\r\n");
+    node.engine.time += 500;
+    client->take("EXEC\r\n");
+    CHECK(client->sent() == "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n:100\r\n");
+}
+
+TEST_CASE("a transaction does nothing if its connection ends before EXEC") {
+    const local_node node;
+    for (const char* const end : {"", "*x\r\nEXEC\r\n", "POST /\r\nEXEC\r\n"})
+        connect(node)->take(std::string("MULTI\r\nSET a 1\r\n") + end);
+    const auto client = connect(node);
+    client->take("EXISTS a\r\n");
+    CHECK(client->sent() == ":0\r\n");
+}
+
+TEST_CASE("a transaction that the cluster fails has one error, and its own commands do not run") {
+    for (const char* const error : {"-CLUSTERDOWN no\r\n", "-BUSY no\r\n", "-TIMEOUT maybe\r\n"}) {
+        local_node node;
+        node.engine.error = error;
+        const auto client = connect(node);
+        client->take("MULTI\r\nCLIENT SETNAME me\r\nINCR a\r\nINCR b\r\n");
+        client->sent().clear();
+        client->take("EXEC\r\nCLIENT GETNAME\r\n");
+        CHECK(client->sent() == std::string(error) + "$-1\r\n");
+    }
+}
+
+TEST_CASE("replies of a slow engine get the RESP3 types of their own commands") {
+    local_node node;
+    node.engine.is_slow = true;
+    const auto client = connect(node);
+    client->take("HELLO 3\r\n");
+    client->sent().clear();
+    // So many reads take several calls of the engine.
+    client->take(repeated("SMEMBERS s\r\nMGET a\r\nGET a\r\n", 50));
+    while (node.engine.finish()) {
+    }
+    CHECK(client->sent() == repeated("~0\r\n*1\r\n_\r\n_\r\n", 50));
+}
+
+TEST_CASE("a pattern of SCAN has a limit, and its stars take no exponential time") {
+    const local_node node;
+    const auto client = connect(node);
+    client->take(sent({"SET", std::string(2'000, 'a'), "1"}));
+    client->take("SCAN 0 MATCH " + repeated("a*", 511) + "ab\r\n");
+    client->take("SCAN 0 MATCH " + repeated("a*", 513) + "\r\n");
+    CHECK(client->sent() ==
+          "+OK\r\n*2\r\n$1\r\n0\r\n*0\r\n-ERR too long a pattern: at most 1024 bytes\r\n");
+}
