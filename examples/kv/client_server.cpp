@@ -1,33 +1,29 @@
 // SPDX-License-Identifier: BSL-1.0
 #include "kv/client_server.hpp"
 
-#include <array>
 #include <chrono>
 #include <cstddef>
 #include <expected>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 
 #include <asio/buffer.hpp>
-#include <asio/error.hpp>
 #include <asio/error_code.hpp>
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/socket_base.hpp>
 #include <asio/steady_timer.hpp>
-#include <asio/write.hpp>
 
 #include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/host.hpp>
 
+#include "kv/client_connection.hpp"
 #include "kv/engine.hpp"
 #include "kv/members.hpp"
 #include "kv/reply.hpp"
-#include "kv/session.hpp"
 
 namespace kv {
 
@@ -35,91 +31,9 @@ namespace {
 
 using asio::ip::tcp;
 
-// Bytes of replies that clients do not read, of all clients together.
-constexpr std::size_t most_unsent = std::size_t{256} << 20;
-
-class connection;
-
-/// What all connections share, and what may outlive the server: the engine may still hold one of them.
-struct shared_service : service {
-    std::set<connection*> connections{};
-    std::array<char, std::size_t{64} << 10> buffer{};  // for what one of them reads
-    std::size_t unsent = 0;                            // bytes of replies that clients do not read
-};
-
-/// A client on its socket. It is there as long as something is under way.
-class connection final : public session {
-public:
-    connection(std::shared_ptr<shared_service> shared, tcp::socket socket)
-        : session(shared), shared_(std::move(shared)), socket_(std::move(socket)) {
-        shared_->connections.insert(this);
-    }
-    ~connection() override { shared_->connections.erase(this); }
-    connection(const connection&) = delete;
-    connection& operator=(const connection&) = delete;
-
-    void begin() { go_on(); }
-    /// Ends when what is under way is answered.
-    void stop() {
-        end();
-        if (is_reading_) close();
-    }
-    void close() {
-        asio::error_code ignored;
-        socket_.close(ignored);
-    }
-
-private:
-    [[nodiscard]] std::shared_ptr<connection> self() {
-        return std::static_pointer_cast<connection>(shared_from_this());
-    }
-
-    // It waits without a buffer, so that a client that says nothing takes none.
-    void read() override {
-        is_reading_ = true;
-        socket_.async_wait(tcp::socket::wait_read, [me = self()](const asio::error_code& error) {
-            me->is_reading_ = false;
-            if (!error) me->read_now();
-        });
-    }
-    void read_now() {
-        asio::error_code error;
-        auto& buffer = shared_->buffer;
-        const std::size_t size = socket_.read_some(asio::buffer(buffer), error);
-        if (error == asio::error::would_block) return read();
-        if (!error) receive({buffer.data(), size});
-    }
-
-    bool send() override {
-        asio::error_code error;
-        const std::size_t size = socket_.write_some(asio::buffer(replies()), error);
-        if (error && error != asio::error::would_block) return false;
-        if (size == replies().size()) {
-            replies().clear();
-            return true;
-        }
-        // The client reads slowly. Where too many do, it is given up.
-        const std::size_t rest = replies().size() - size;
-        if (shared_->unsent + rest > most_unsent) return false;
-        shared_->unsent += rest;
-        asio::async_write(socket_, asio::buffer(replies()) + size,
-                          [me = self(), rest](const asio::error_code& failure, std::size_t) {
-                              me->shared_->unsent -= rest;
-                              if (failure) return;
-                              me->replies().clear();
-                              me->go_on();
-                          });
-        return false;
-    }
-
-    std::shared_ptr<shared_service> shared_;
-    tcp::socket socket_;
-    bool is_reading_ = false;
-};
-
 class server final : public client_server {
 public:
-    server(asio::io_context& io, std::shared_ptr<shared_service> shared, std::size_t max_clients)
+    server(asio::io_context& io, std::shared_ptr<connected_service> shared, std::size_t max_clients)
         : shared_(std::move(shared)), max_clients_(max_clients), acceptor_(io), timer_(io) {}
 
     asio::error_code listen(const tcp::endpoint& at) {
@@ -142,7 +56,7 @@ public:
         acceptor_.close(ignored);
         stop_by_ = std::chrono::steady_clock::now() + limit;
         stopped_ = std::move(done);
-        for (connection* const c : shared_->connections) c->stop();
+        for (client_connection* const c : shared_->connections) c->stop();
         await_end();
     }
 
@@ -156,7 +70,7 @@ private:
                 if (!stopped) await_end();
             });
         }
-        for (connection* const c : shared_->connections) c->close();
+        for (client_connection* const c : shared_->connections) c->close();
         if (auto done = std::exchange(stopped_, {})) done();
     }
 
@@ -187,10 +101,10 @@ private:
             socket.write_some(asio::buffer(refusal), ignored);
             return;
         }
-        std::make_shared<connection>(shared_, std::move(socket))->begin();
+        std::make_shared<client_connection>(shared_, std::move(socket))->begin();
     }
 
-    std::shared_ptr<shared_service> shared_;
+    std::shared_ptr<connected_service> shared_;
     std::size_t max_clients_;
     tcp::acceptor acceptor_;
     asio::steady_timer timer_;
@@ -207,14 +121,14 @@ std::expected<std::unique_ptr<client_server>, std::string> client_server::open(
     if (!at.has_value())
         return std::unexpected(options.listen +
                                ": expected an IP address and a port, as 127.0.0.1:6379");
-    const std::shared_ptr<shared_service> shared(
-        new shared_service{{.node = node.name(),
-                            .time = [&node] { return milliseconds_of(node); },
-                            .commands = &commands,
-                            .members = nullptr,
-                            .limits = options.requests,
-                            .password = options.password,
-                            .is_engine_atomic = options.is_engine_atomic}});
+    const std::shared_ptr<connected_service> shared(
+        new connected_service{{.node = node.name(),
+                               .time = [&node] { return milliseconds_of(node); },
+                               .commands = &commands,
+                               .members = nullptr,
+                               .limits = options.requests,
+                               .password = options.password,
+                               .is_engine_atomic = options.is_engine_atomic}});
     auto made = std::make_unique<server>(io, shared, options.max_clients);
     if (const auto error = made->listen({at->address(), at->port()}))
         return std::unexpected(options.listen + ": " + error.message());
