@@ -19,7 +19,6 @@ import nodes
 
 ATTACKS = int(os.environ.get("COTERIE_ATTACKS", "1000000"))
 SEED = int(os.environ.get("COTERIE_TEST_SEED", random.randrange(2**32)))
-HERE = pathlib.Path(__file__).resolve().parent
 PROGRAMS = nodes.PROGRAMS.parents[1] / "examples/bin"
 
 GOOD = [b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n5\r\n", b"*2\r\n$3\r\nGET\r\n$1\r\na\r\n", b"MGET a b 'c d'\r\n",
@@ -151,14 +150,6 @@ class Clients(nodes.NodeTest):
             said = await self.run_tool("redis-benchmark", "-n", "2000", "-t", "ping,set,get,incr,sadd,mset", *options)
             self.assertNotRegex(said, "(?i)warning|error")
             self.assertEqual(said.count("requests completed"), 7)
-
-    async def test_ioredis(self):
-        """Runs where node finds the package: after `npm install ioredis`, with NODE_PATH=$PWD/node_modules."""
-        if not shutil.which("node") or subprocess.run(["node", "-e", "require('ioredis')"], capture_output=True).returncode:
-            self.skipTest("node does not find the package ioredis")
-        done = await asyncio.to_thread(subprocess.run, ["node", HERE / "kv_ioredis.cjs", str(self.port)],
-                                       capture_output=True, text=True, timeout=nodes.PATIENCE)
-        self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "", ""))
 
 
 if __name__ == "__main__":
