@@ -105,6 +105,10 @@ TEST_CASE("options of a replica") {
     SET_ALONE(good, is_restored) = true;
     SET_ALONE(good, rejoin_delay) = seconds(0);
     SET_ALONE(good, rejoin_delay) = test::no_time_limit;
+    SET_ALONE(good, page_bytes) = 1;
+    SET_ALONE(good, page_bytes) = test::no_size_limit;
+    SET_ALONE(good, scan_rate) = 1;
+    SET_ALONE(good, scan_rate) = test::no_size_limit;
     test::check_good(good, [](const replica_options& o) { outage({.copies = o}); });
 
     SET_ALONE(bad, grace) = nanoseconds(-1);
@@ -115,6 +119,8 @@ TEST_CASE("options of a replica") {
     SET_ALONE(bad, compare_retry) = seconds(0);
     SET_ALONE(bad, page) = 0;
     SET_ALONE(bad, rejoin_delay) = nanoseconds(-1);
+    SET_ALONE(bad, page_bytes) = 0;
+    SET_ALONE(bad, scan_rate) = 0;
     test::check_aborts(bad, [](const replica_options& o) { start_with({.copies = o}); });
 }
 

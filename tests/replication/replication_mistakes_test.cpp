@@ -795,7 +795,7 @@ std::vector<planted> all_mistakes() {
         in_number("a read may be older than what its client has seen", session_ignored, 2),
         in_siblings("a repair replaces a value instead of being merged", repair_overwrites, 35),
         in_number("a write is called durable before the sync has ended", durable_too_early, 51),
-        in_siblings("an update is named before it is on the disk", update_not_durable, 23),
+        in_siblings("an update is named before it is on the disk", update_not_durable, 705),
         in_siblings("a replica that gets a key again reuses its names", lives_reused, 12),
         in_number("a hint is replayed after deletions are forgotten", hint_never_expires, 3897),
         in_number("a deletion is forgotten before its grace is over", deletion_forgotten_early, 2),

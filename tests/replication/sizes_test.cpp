@@ -96,7 +96,7 @@ TEST_CASE("copies that are too large together keep no other key from being copie
     s.start("b");  // It has forgotten its hints.
     s.heal();
     s.pass(seconds(300));
-    CHECK(s["a"].status().copies.too_large > 0);
+    CHECK(s.at("a", "large").values().size() == 2);
     CHECK(s.keys("a").size() == 21);
 }
 

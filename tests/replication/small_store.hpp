@@ -76,6 +76,8 @@ public:
     using answer = replication::answered<Value>;
     using store = replication::memory_store<std::string, Value>;
     using names = std::vector<std::string>;
+    using fault = std::function<std::optional<replication::store_errc>(
+        const replication::store_operation<std::string, Value>&)>;
 
     struct letter {
         std::string from, to;
@@ -150,6 +152,20 @@ public:
         replication::stored<Value> found;
         (void)keys(name).get(token_of(key), key, found);
         return found.value;
+    }
+    /// An operation of a node's store fails if `f` returns an error for it.
+    void fail_if(const std::string& name, fault f) { machines_.at(name).fails = std::move(f); }
+    /// The scans of a node's store fail when they reach this key.
+    void fail_scans_at(const std::string& name, std::optional<std::string> key) {
+        machines_.at(name).unreadable = std::move(key);
+    }
+    /// A key vanishes from the store of a node, and nobody tells the node.
+    void lose_row(const std::string& name, const std::string& key) {
+        (void)machines_.at(name).seen.erase(token_of(key), key);
+    }
+    /// Returns the number of rows that the scans of a node have read.
+    [[nodiscard]] std::size_t scanned_rows(const std::string& name) const {
+        return machines_.at(name).scanned_rows;
     }
     /// The nodes that should have a key, in order.
     [[nodiscard]] names replicas(const std::string& key) const {
@@ -337,6 +353,43 @@ private:
         std::optional<store> syncing;
         bool holds = false;
         std::chrono::nanoseconds ahead{0}, gained{0};
+        fault fails;
+        std::optional<std::string> unreadable;
+        std::size_t scanned_rows = 0;
+    };
+    /// The store of a machine, whose scans are counted and may fail.
+    struct watched_store {
+        machine* m;
+
+        auto get(std::uint64_t token, const std::string& key,
+                 replication::stored<Value>& into) const {
+            return m->seen.get(token, key, into);
+        }
+        auto put(std::uint64_t token, const std::string& key,
+                 const replication::stored<Value>& what) const {
+            return m->seen.put(token, key, what);
+        }
+        auto erase(std::uint64_t token, const std::string& key) const {
+            return m->seen.erase(token, key);
+        }
+        auto set_mark(std::uint64_t n) const { return m->seen.set_mark(n); }
+        auto mark() const { return m->seen.mark(); }
+        auto commit() const { return m->seen.commit(); }
+        auto sync() const { return m->seen.sync(); }
+        template <class Visit>
+        std::expected<void, replication::store_errc> scan(std::uint64_t first, std::uint64_t last,
+                                                          const std::string* after,
+                                                          Visit&& visit) const {
+            bool has_failed = false;
+            (void)m->seen.scan(first, last, after,
+                               [&](auto token, const auto& key, const auto& value) {
+                                   ++m->scanned_rows;
+                                   has_failed = key == m->unreadable;
+                                   return !has_failed && visit(token, key, value);
+                               });
+            if (has_failed) return std::unexpected(replication::store_errc::failed);
+            return {};
+        }
     };
     struct wall {
         small_store* all;
@@ -371,7 +424,11 @@ private:
             } else if (auto* o = std::get_if<replication::store_operation<std::string, Value>>(
                            &e.event)) {
                 replication::store_result<std::string, Value> result;
-                replication::carry_out(m.seen, *o, secret, result);
+                watched_store watched{&m};
+                if (const auto failure = m.fails ? m.fails(*o) : std::nullopt)
+                    result.outcome = std::unexpected(*failure);
+                else
+                    replication::carry_out(watched, *o, secret, result);
                 call(name,
                      [&](map& n, steady_time now, output& more) { n.done(result, now, more); });
             } else if (auto* r = std::get_if<replication::ready_for_change>(&e.event)) {

@@ -30,6 +30,7 @@
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/tally.hpp>
 #include <coterie/replication/clock.hpp>
+#include <coterie/replication/detail/message_parts.hpp>
 #include <coterie/replication/detail/payload.hpp>
 #include <coterie/replication/latency_quantile.hpp>
 #include <coterie/replication/replication_mistake.hpp>
@@ -407,6 +408,7 @@ private:
     hybrid_clock clock_;
     decode_limits limits_ = detail::any_payload;
     std::vector<std::byte> scratch_;
+    detail::part_receiver parts_;
     causality::replica_id writer_;
     ring_view view_;
     std::vector<peer> peers_;                                    // all that were ever in a ring

@@ -3,6 +3,7 @@
 
 // The class behind replication/replica.hpp, which programs include.
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -24,6 +25,8 @@
 #include <coterie/core/status_text.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/clock.hpp>
+#include <coterie/replication/detail/blocked_tokens.hpp>
+#include <coterie/replication/detail/message_parts.hpp>
 #include <coterie/replication/detail/payload.hpp>
 #include <coterie/replication/fifo.hpp>
 #include <coterie/replication/held_ranges.hpp>
@@ -87,6 +90,12 @@ struct replica_options {
     /// has acknowledged must end in this time, so make it the longest timeout of any write. A new cluster does not wait.
     std::chrono::nanoseconds rejoin_delay = std::chrono::seconds(1);
 
+    // The bytes of its scans.
+    /// A page ends when its keys and values have reached this size in bytes; > 0.
+    std::size_t page_bytes = std::size_t{1} << 20;
+    /// Bytes a second that the background scan reads; > 0. The first scan after a start has no such limit.
+    std::size_t scan_rate = std::size_t{1} << 20;
+
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (grace.count() < 0) return "grace: expected 0 or more";
@@ -97,6 +106,8 @@ struct replica_options {
         if (compare_retry.count() <= 0) return "compare_retry: expected more than 0";
         if (page == 0) return "page: expected more than 0";
         if (rejoin_delay.count() < 0) return "rejoin_delay: expected 0 or more";
+        if (page_bytes == 0) return "page_bytes: expected more than 0";
+        if (scan_rate == 0) return "scan_rate: expected more than 0";
         return nullptr;
     }
 };
@@ -128,6 +139,11 @@ struct replica_status {
     std::uint64_t too_large = 0;       ///< changes that were above a limit of the store or the host
     std::uint64_t store_failures = 0;  ///< operations and syncs in which the disk failed
     std::uint64_t other_cluster = 0;  ///< comparisons that a node with another secret has asked for
+    std::uint64_t damaged = 0;        ///< keys that it has lost to damage of the store
+    /// Tokens whose keys it has failed to copy, or has lost and not copied again yet.
+    std::uint64_t blocked = 0;
+    /// What is left of the pass that `verify_now` has asked for, in millionths of the ring.
+    std::uint64_t to_verify = 0;
 
     /// Appends them as name=value.
     void append_to(std::string& out) const {
@@ -153,7 +169,18 @@ struct replica_status {
         append_field(out, "too_large", too_large);
         append_field(out, "store_failures", store_failures);
         append_field(out, "other_cluster", other_cluster);
+        append_field(out, "damaged", damaged);
+        append_field(out, "blocked", blocked);
+        append_field(out, "to_verify", to_verify);
     }
+};
+
+/// The keys of one replica from a token on, in the order of their tokens.
+template <class Key, class Value>
+struct scanned_page {
+    std::vector<stored_entry<Key, Value>> entries{};  ///< with the deleted ones
+    std::uint64_t last = 0;  ///< the page has all keys of the replica up to this token
+    std::size_t bytes = 0;   ///< that were read from the store
 };
 
 /// Holds the copies of keys on one node. Use it by its name `replica`.
@@ -184,6 +211,21 @@ public:
     void set_ring(const ring_view& view);
     /// Compares each range with each other replica as soon as possible, without waiting for `compare_interval`.
     void compare_now(steady_time now);
+    /// Reads the whole store once without waiting for `scan_rate`, to find damage. `to_verify` in the status shows it.
+    void verify_now(steady_time now) noexcept;
+    /// Returns the nodes with which a comparison that `compare_now` has asked for has not succeeded yet.
+    [[nodiscard]] std::vector<std::string> awaited_peers() const { return ranges_.awaited(); }
+    /// Stops waiting for a dead node. Ranges become complete with what the other replicas have, so acknowledged writes
+    /// may be lost. This holds until the node answers again, or this one restarts.
+    void accept_loss(const std::string& node, steady_time now);
+
+    /// Reads this node's keys from a token on: about `max_keys`, or `page_bytes`. Returns: the number of the request,
+    /// or nothing if 64 scans are open. Its event `answered` says `ok`, and then `take_page` must be called. It says
+    /// `partial` if the replica is not complete or its store has failed.
+    std::optional<std::uint64_t> scan(std::uint64_t first, std::size_t max_keys, output& out);
+    /// Returns the result of a scan that has ended with `ok`, and closes the scan.
+    scanned_page<Key, Value> take_page(std::uint64_t request);
+
     /// Stops the copying of ranges, or goes on with it. Copied keys stay.
     void pause_copying(bool is_paused) noexcept { is_copying_paused_ = is_paused; }
 
@@ -216,6 +258,8 @@ private:
         copy,
         fetch,
         question,
+        reindex,
+        scan,
         other
     };
 
@@ -246,6 +290,7 @@ private:
         std::string to;
         std::pair<std::uint64_t, Key> key;
         Value value;
+        unsigned failures = 0;  // attempts in a row that this node has not answered or has refused
     };
 
     /// A range that is compared with another replica. Then what is missing here is fetched.
@@ -264,14 +309,7 @@ private:
         // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
         steady_time due{};
         unsigned attempts = 0;
-    };
-    /// Keys that another replica has asked for.
-    struct delivery {
-        std::string to;
-        std::uint64_t request;
-        std::size_t left;  // tokens that are still to be looked up
-        std::size_t bytes = 0;
-        fetch_answer<Key, Value> keys{};
+        bool needs_pause = false;  // the next attempt is likely to fail in the same way
     };
     /// What another replica asks of a range. It waits until the store has done what came before.
     struct question {
@@ -280,11 +318,24 @@ private:
         reconcile_message part;
     };
     using item_set = range_reconciler<8>;
+    using scan_slot = std::pair<std::uint64_t, scanned_page<Key, Value>>;
+
+    static constexpr std::uint64_t last_token = ~std::uint64_t{0};
+
+    /// Returns the time that some bytes take at a rate in bytes a second.
+    static std::chrono::nanoseconds time_for(std::uint64_t bytes, std::uint64_t rate) noexcept {
+        return std::chrono::nanoseconds(static_cast<std::int64_t>(
+            1'000'000'000 * std::min(bytes, std::uint64_t{1} << 32) / rate));
+    }
 
     void begin_life(steady_time now);
     void count(store_errc failure) noexcept;
     template <class What>
     void answer(const std::string& to, std::uint64_t request, What&& what, output& out);
+    void send_in_parts(steady_time now, output& out);
+    void on_part(const message& m, const message_part& part, const address& from, steady_time now,
+                 output& out);
+    void on_failure(const task& t, store_result<Key, Value>& result, steady_time now, output& out);
     void refuse(const std::string& to, std::uint64_t request, refusal why, output& out);
     [[nodiscard]] std::optional<refusal> objection(const message& m) const;
     void ask(operation o, task t, output& out);
@@ -298,9 +349,15 @@ private:
 
     void on_hint_value(const task& t, const Value& value, bool is_held, steady_time now,
                        output& out);
-    void send_or_compare(const handover& h, bool is_likely_there, output& out);
+    void send_or_compare(const handover& h, bool is_likely_there, steady_time now, output& out);
     void on_handed_over(const message& m, const address& from, steady_time now, output& out);
-    void on_page(std::vector<stored_entry<Key, Value>>& entries, steady_time now, output& out);
+    void on_page(store_result<Key, Value>& page, steady_time now, output& out);
+    void on_page_failed(const store_result<Key, Value>& page, steady_time now);
+    void find_vanished(const std::vector<stored_entry<Key, Value>>& page, bool is_last,
+                       steady_time now, output& out);
+    void on_damaged(std::uint64_t token, steady_time now, output& out);
+    void reindex(std::uint64_t token, const std::vector<stored_entry<Key, Value>>& entries);
+    void on_scanned(const task& t, store_result<Key, Value>& page, output& out);
     void hand_over(const stored_entry<Key, Value>& e, steady_time now);
     void forget(std::uint64_t token, const Key& key, const Value& value, output& out);
 
@@ -318,7 +375,14 @@ private:
                     steady_time now, output& out);
     void on_copied(const task& t, std::optional<store_errc> failure, steady_time now, output& out);
     void on_fetch(const message& m, const fetch_request& f, const address& from, output& out);
-    void on_looked_up(const task& t, std::vector<stored_entry<Key, Value>>& entries, output& out);
+    void on_looked_up(const task& t, store_result<Key, Value>& found, steady_time now, output& out);
+    void on_fetch_refused(comparison& c, refusal why, steady_time now, output& out);
+    void block(comparison& c, std::uint64_t token, steady_time now);
+    /// Whether a key that cannot be copied may hide acknowledged writes. While the ring changes, so may a complete range.
+    [[nodiscard]] bool may_lack_writes(std::uint64_t token) const noexcept {
+        return !ranges_.is_complete(token) || view_.next() != nullptr;
+    }
+    void release_tokens();
     void end(comparison& c, bool is_good, steady_time now, output& out);
     void drop_ended() {
         std::erase_if(comparisons_, [](const comparison& c) { return c.search == 0; });
@@ -360,14 +424,17 @@ private:
     typename item_set::output found_;
     static constexpr std::size_t most_tokens = 128;  // of a fetch_request
     std::vector<comparison> comparisons_;
-    std::vector<delivery> deliveries_;
+    std::size_t deliveries_ = 0;  // fetches of others that wait for the store
+    detail::blocked_tokens blocked_;
+    unsigned copy_failures_ = 0;  // rounds in a row in which the store has taken no copy
+    steady_time copy_pause_end_ = steady_time::min();
     std::vector<question> questions_;
     std::optional<steady_time> next_comparison_;
     steady_time next_turn_ = steady_time::min();  // of the comparisons by compare_interval
     bool is_indexed_ = false;                     // items_ has all keys
     bool is_copying_paused_ = false;
     // Each mark that is a hash has this bit. The bit alone is the mark of a store that fits no ring.
-    static constexpr std::uint64_t hashed_mark = std::uint64_t{1} << 62;
+    static constexpr std::uint64_t hashed_mark = detail::incomplete_mark;
     std::uint64_t marked_ = 0;
     std::uint64_t full_mark_ = 0;  // of a store that is complete by the settled ring
     steady_time rejoin_at_;        // comparisons that begin earlier complete no range
@@ -375,6 +442,16 @@ private:
 
     std::optional<steady_time> next_page_;
     std::optional<std::pair<std::uint64_t, Key>> page_end_;
+    unsigned page_failures_ = 0;  // in a row
+    bool is_page_asked_ = false;
+    bool is_verify_wanted_ = false;  // The next page begins a pass without pauses.
+    bool is_verifying_ = false;
+    static constexpr std::size_t most_scans = 64;
+    std::vector<scan_slot> scans_;
+
+    std::set<std::uint64_t> oversize_;  // tokens that have had a value above the message limit
+    detail::part_sender sent_parts_;
+    detail::part_receiver received_parts_;
     replica_status counts_;
 };
 

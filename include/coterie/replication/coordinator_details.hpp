@@ -586,6 +586,15 @@ std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>:
         }
         return {};
     }
+    if (std::holds_alternative<message_part>(m.what)) {
+        auto next = parts_.take(from, m, limits_, now);
+        if (const auto due = parts_.next_deadline()) wake(*due);
+        if (!next.has_value()) return {};
+        if (!std::holds_alternative<message_part>(next->what))
+            return receive(from, *next, now, out);
+        send(*q, *slot, std::move(next->what), out);
+        return {};
+    }
     if (const auto* state = std::get_if<state_answer<Value>>(&m.what)) {
         if (q->at == phase::reading) slow_.add(now - q->began);
         on_state(*q, *slot, *state, now, out);
@@ -853,7 +862,8 @@ void basic_coordinator<Key, Value, Mistakes>::on_due(request& q, steady_time now
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::tick(steady_time now, output& out) {
     if (!due_.has_value() || now < *due_) return;
-    due_.reset();
+    parts_.tick(now);
+    due_ = parts_.next_deadline();
     for (request& q : requests_) {
         if (q.id != 0 && q.due <= now) on_due(q, now, out);
         if (q.id != 0) wake(q.due);

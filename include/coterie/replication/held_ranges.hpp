@@ -28,7 +28,7 @@ namespace coterie::inline v0::replication {
 
 namespace detail {
 
-/// The state of a comparison that was requested out of turn. It is overdue if its peer has not answered.
+/// The state of a comparison that was requested out of turn. It is overdue if an attempt has failed.
 enum class compare_request : std::uint8_t {
     none,
     waiting,
@@ -85,6 +85,17 @@ public:
         for (held_range& r : ranges_) r.is_complete = r.is_complete || !r.is_new;
     }
 
+    /// The store may lack acknowledged writes in the range of a token. It is compared as on a new disk.
+    void distrust(std::uint64_t token) {
+        auto* const r = const_cast<held_range*>(at(token));
+        if (r == nullptr || r->peers.empty()) return;
+        r->is_complete = false;
+        r->asked_all.reset();
+        for (range_peer& p : r->peers) p.compared.reset();
+    }
+    /// Stops waiting for a node until it answers again. A range is then complete with what the other peers have.
+    void accept_loss(const std::string& node);
+
     /// A range and the peer to compare it with.
     struct comparison {
         std::uint64_t first = 0;
@@ -108,7 +119,12 @@ public:
                 if (p.name == node) p.again = std::max(p.again, until);
     }
 
-    /// Requests a comparison of each range with each peer. A request stays until its peer has answered.
+    /// Requests a comparison of a token's range with each peer.
+    void request_range(std::uint64_t token) {
+        if (auto* const r = const_cast<held_range*>(at(token)))
+            for (range_peer& p : r->peers) p.request = request::waiting;
+    }
+    /// Requests a comparison of each range with each peer. A request stays until its comparison has succeeded.
     void request_all() {
         for (held_range& r : ranges_)
             for (range_peer& p : r.peers) p.request = request::waiting;
@@ -123,6 +139,8 @@ public:
     [[nodiscard]] bool has_requests() const noexcept { return count_of(request::none) < pairs(); }
     /// How many requested comparisons have not begun, without those whose peer does not answer.
     [[nodiscard]] std::size_t waiting() const noexcept { return count_of(request::waiting); }
+    /// Returns the peers with which a requested comparison has not ended, in order.
+    [[nodiscard]] std::vector<std::string> awaited() const;
     /// How many comparisons there are: of each range with each other replica.
     [[nodiscard]] std::size_t pairs() const noexcept {
         std::size_t sum = 0;
@@ -140,6 +158,27 @@ public:
     [[nodiscard]] bool is_new(std::uint64_t token) const noexcept {
         const held_range* const r = at(token);
         return r != nullptr && r->is_new;
+    }
+    /// Whether other nodes have the range of a token too.
+    [[nodiscard]] bool has_peers(std::uint64_t token) const noexcept {
+        const held_range* const r = at(token);
+        return r != nullptr && !r->peers.empty();
+    }
+    /// Whether a token's range has been compared after a time with all peers that are not lost.
+    [[nodiscard]] bool has_compared_all(std::uint64_t token, steady_time after) const noexcept {
+        const held_range* const r = at(token);
+        return r == nullptr || std::ranges::all_of(r->peers, [&](const range_peer& p) {
+                   return p.compared > after || is_lost(p);
+               });
+    }
+    /// Whether a token's range has been compared after a time with enough peers to have all acknowledged writes.
+    [[nodiscard]] bool has_compared_enough(std::uint64_t token, steady_time after) const noexcept {
+        const held_range* const r = at(token);
+        const auto counts = [&](const range_peer& p) {
+            return p.compared > after && p.was_complete;
+        };
+        return r == nullptr ||
+               static_cast<std::size_t>(std::ranges::count_if(r->peers, counts)) >= needed(*r);
     }
     /// Every write that was acknowledged before this time is here, as far as the token goes. Empty: nobody knows.
     [[nodiscard]] std::optional<steady_time> current_as_of(std::uint64_t token,
@@ -191,6 +230,9 @@ private:
         return !r.is_complete || (r.is_shrinking && static_cast<std::size_t>(std::ranges::count_if(
                                                         r.peers, is_done)) < without_write(r));
     }
+    [[nodiscard]] bool is_lost(const range_peer& p) const noexcept {
+        return std::ranges::find(lost_, p.name) != lost_.end();
+    }
     [[nodiscard]] bool will_lack_writes(const ring_view& view, std::uint64_t token) const;
     range_peer* find(const comparison& c) noexcept;
     void add(held_range r);
@@ -200,6 +242,7 @@ private:
     std::vector<held_range> ranges_;  // in order
     std::size_t next_ = 0;            // range and peer of the next comparison of complete ones
     std::size_t next_peer_ = 0;
+    std::vector<std::string> lost_;  // see accept_loss
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -242,6 +285,7 @@ inline void held_ranges::set_view(const ring_view& view) {
     const held_ranges old(std::move(*this));
     self_ = old.self_;
     least_w_ = old.least_w_;
+    lost_ = old.lost_;
     ranges_.clear();
     next_ = next_peer_ = 0;
     constexpr std::uint64_t end = std::numeric_limits<std::uint64_t>::max();
@@ -262,7 +306,9 @@ inline void held_ranges::set_view(const ring_view& view) {
         }
         std::ranges::sort(r.peers, {}, &range_peer::name);
         // What it had by an earlier ring may lack what was written since.
-        r.is_complete = r.peers.empty() || (!r.is_new && old.is_complete(r.first, r.last));
+        r.is_complete =
+            std::ranges::all_of(r.peers, [this](const auto& p) { return is_lost(p); }) ||
+            (!r.is_new && old.is_complete(r.first, r.last));
         r.is_shrinking = is_ours && will_lack_writes(view, first);
         const std::uint64_t last = r.last;
         if (is_ours || r.is_new) add(std::move(r));
@@ -270,6 +316,25 @@ inline void held_ranges::set_view(const ring_view& view) {
         first = last + 1;
     }
     if (old.has_requests()) request_all();
+}
+
+inline void held_ranges::accept_loss(const std::string& node) {
+    if (std::ranges::find(lost_, node) == lost_.end()) lost_.push_back(node);
+    for (held_range& r : ranges_)
+        if (std::ranges::all_of(r.peers, [this](const range_peer& p) { return is_lost(p); }))
+            r.is_complete = true;
+    // The other ranges are judged at the end of their next comparison.
+    request_all();
+}
+
+inline std::vector<std::string> held_ranges::awaited() const {
+    std::vector<std::string> names;
+    for (const held_range& r : ranges_)
+        for (const range_peer& p : r.peers)
+            if (p.request != request::none && std::ranges::find(names, p.name) == names.end())
+                names.push_back(p.name);
+    std::ranges::sort(names);
+    return names;
 }
 
 inline bool held_ranges::is_complete(std::uint64_t first, std::uint64_t last) const noexcept {
@@ -324,7 +389,7 @@ inline void held_ranges::failed(const comparison& c, steady_time again) {
     range_peer* const p = find(c);
     if (p == nullptr) return;
     p->is_busy = false;
-    if (p->request == request::in_flight) p->request = request::none;
+    if (p->request == request::in_flight) p->request = request::overdue;
     p->again = again;
 }
 
@@ -334,6 +399,7 @@ inline void held_ranges::succeeded(const comparison& c, steady_time began, bool 
     if (p == nullptr) return;
     p->is_busy = false;
     if (p->request == request::in_flight) p->request = request::none;
+    std::erase(lost_, c.peer);
     p->compared = began;
     p->was_complete = was_complete;
     p->again = again;
@@ -343,11 +409,14 @@ inline void held_ranges::succeeded(const comparison& c, steady_time began, bool 
         return static_cast<std::size_t>(std::ranges::count_if(r.peers, f));
     };
     const auto is_last = [&](const range_peer& x) {
-        return x.compared.has_value() && (x.was_complete || x.compared >= r.asked_all);
+        return is_lost(x) ||
+               (x.compared.has_value() &&
+                (x.was_complete || (r.asked_all.has_value() && x.compared >= r.asked_all)));
     };
-    if (r.asked_all.has_value())
-        r.is_complete = count(is_last) == r.peers.size();
-    else if (count([](const range_peer& x) { return x.compared.has_value(); }) == r.peers.size())
+    r.is_complete = count(is_last) == r.peers.size();
+    if (!r.asked_all.has_value() && count([&](const range_peer& x) {
+                                        return x.compared.has_value() || is_lost(x);
+                                    }) == r.peers.size())
         r.asked_all = began;
     r.is_complete = r.is_complete || count([](const range_peer& x) {
                                          return x.compared.has_value() && x.was_complete;

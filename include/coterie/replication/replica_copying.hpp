@@ -9,7 +9,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <optional>
 #include <string>
 #include <utility>
@@ -18,9 +17,10 @@
 #include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/hash_key.hpp>
-#include <coterie/core/wire.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/replication/basic_replica.hpp>
+#include <coterie/replication/detail/blocked_tokens.hpp>
+#include <coterie/replication/detail/payload.hpp>
 #include <coterie/replication/held_ranges.hpp>
 #include <coterie/replication/reconcile_options.hpp>
 #include <coterie/replication/replication_mistake.hpp>
@@ -51,6 +51,8 @@ void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     for (const comparison& c : comparisons_) items_.cancel(c.search);
     comparisons_.clear();
     adopt_view();
+    release_tokens();
+    blocked_.retry_all();
     if (is_indexed_ && compares()) next_comparison_ = steady_time::min();
     // Who has come for them gets these keys when their page is read.
     hints_.remove_if(
@@ -170,9 +172,18 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::compare_now(steady_time now) {
-    if (!compares() || !is_indexed_) return;
+    if (!compares()) return;
     ranges_.request_all();
-    next_comparison_ = now;
+    blocked_.retry_all();
+    if (is_indexed_) next_comparison_ = now;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::accept_loss(const std::string& node, steady_time now) {
+    if (!compares()) return;
+    ranges_.accept_loss(node);
+    release_tokens();
+    compare_now(now);
 }
 
 /// Sends what items_ asks for or answers, and notes what it has found. `is_complete` is said of the range that was asked for.
@@ -195,7 +206,8 @@ void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, 
         switch (e.what) {
             case reconcile_news::missing_here:
                 for (const auto& x : e.items)
-                    if (c->tokens.empty() || c->tokens.back() != x.token)
+                    if ((c->tokens.empty() || c->tokens.back() != x.token) &&
+                        !blocked_.skip(x.token, may_lack_writes(x.token), now))
                         c->tokens.push_back(x.token);
                 break;
             case reconcile_news::missing_there: break;  // the other one finds out itself
@@ -251,7 +263,9 @@ void basic_replica<Key, Value, Mistakes>::on_question(steady_time now, output& o
     questions_.erase(questions_.begin());
     if (q.ring != view_.number()) return;  // writes by the earlier ring may have come after it
     [[maybe_unused]] const auto taken = items_.receive(q.from, q.part, now, found_);
-    pass_on(now, out, ranges_.is_complete(q.part.first, q.part.last));
+    pass_on(now, out,
+            ranges_.is_complete(q.part.first, q.part.last) &&
+                !blocked_.is_missing(q.part.first, q.part.last));
 }
 
 // --- details: copying --------------------------------------------------------------------------------
@@ -259,11 +273,9 @@ void basic_replica<Key, Value, Mistakes>::on_question(steady_time now, output& o
 /// Fetches more of what is missing, or ends the comparison. Then its `search` is 0.
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::go_on(comparison& c, steady_time now, output& out) {
-    if (c.search == 0 || !c.is_found || c.request != 0) return;
-    if (c.tokens.empty()) {
-        if (c.in_store == 0) end(c, !c.is_void, now, out);
-        return;
-    }
+    // The next fetch waits for the store, so a slow disk holds up the copying instead of filling the memory.
+    if (c.search == 0 || !c.is_found || c.request != 0 || c.in_store > 0) return;
+    if (c.tokens.empty()) return end(c, !c.is_void, now, out);
     if (is_copying_paused_) return;
     c.request = message::replica_request | ++last_request_;
     c.due = saturating_add(now, options_.compare_retry * (1 << c.attempts++));
@@ -299,72 +311,100 @@ void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
     }
     c->tokens.erase(begin, end_of_done);
     for (const auto& [key, value] : f.entries) {
+        const std::uint64_t token = identity_.token_of(key);
         // Some clock is wrong. If it is this node's, it lacks the value.
         if (!clock_.receive(value.changed()).has_value()) {
-            c->is_void = true;
+            block(*c, token, now);
             continue;
         }
         ++c->in_store;
-        ++counts_.copied;
-        const std::uint64_t token = identity_.token_of(key);
         ask({.action = store_action::merge,
              .token = token,
              .key = key,
              .value = value,
-             .forgotten = forgotten_before(now)},
+             .forgotten = forgotten_before(now),
+             .may_outgrow = true},
             {.what = purpose::copy, .request = c->search, .key = {token, key}}, out);
     }
     go_on(*c, now, out);
     drop_ended();
 }
 
-/// The range is not complete without a key that the store refuses. If that key is only too large, the others are still copied.
+/// The peer cannot read the first token of the fetch. The others are fetched without it.
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_fetch_refused(comparison& c, refusal why,
+                                                           steady_time now, output& out) {
+    if (c.request == 0 || why == refusal::overloaded)
+        return;  // The fetch is repeated when it is due.
+    c.request = 0;
+    c.attempts = 0;
+    const auto first =
+        c.tokens.end() - static_cast<std::ptrdiff_t>(std::min(c.tokens.size(), most_tokens));
+    block(c, *first, now);
+    c.tokens.erase(first);
+    go_on(c, now, out);
+}
+
+/// Sets a token aside, so that its range can become complete without it.
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::block(comparison& c, std::uint64_t token,
+                                                steady_time now) {
+    if (!blocked_.block(token, may_lack_writes(token), options_.compare_retry, now))
+        c.is_void = c.needs_pause = true;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::release_tokens() {
+    blocked_.release(
+        [this](std::uint64_t token, steady_time t) {
+            return ranges_.has_compared_enough(token, t);
+        },
+        [this](std::uint64_t token, steady_time t) { return ranges_.has_compared_all(token, t); });
+}
+
+/// A key that is too large for the store is set aside. Any other failure would meet the next keys too.
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_copied(const task& t,
                                                     std::optional<store_errc> failure,
                                                     steady_time now, output& out) {
+    if (!failure.has_value()) {
+        ++counts_.copied;
+        copy_failures_ = 0;
+    }
     const auto c = std::ranges::find(comparisons_, t.request, &comparison::search);
     if (c == comparisons_.end()) return;
     --c->in_store;
-    c->is_void = c->is_void || failure.has_value();
-    if (failure.value_or(store_errc::too_large) == store_errc::too_large)
+    if (failure == store_errc::too_large) block(*c, t.key.first, now);
+    if (failure.value_or(store_errc::too_large) == store_errc::too_large) {
         go_on(*c, now, out);
-    else
+    } else {
+        c->needs_pause = true;
         end(*c, false, now, out);
+    }
     drop_ended();
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_fetch(const message& m, const fetch_request& f,
                                                    const address& from, output& out) {
-    if (f.tokens.empty() || f.tokens.size() > most_tokens || deliveries_.size() >= 64) return;
-    deliveries_.push_back({.to = from, .request = m.request, .left = f.tokens.size()});
-    for (const std::uint64_t token : f.tokens)
-        ask({.action = store_action::scan,
-             .token = token,
-             .last = token,
-             .limit = std::numeric_limits<std::size_t>::max()},
-            {.what = purpose::fetch, .request = m.request, .from = from}, out);
+    if (f.tokens.empty() || f.tokens.size() > most_tokens || deliveries_ >= 64) return;
+    ++deliveries_;
+    // What does not fit any more is asked for again.
+    ask({.action = store_action::scan, .max_bytes = options_.page_bytes, .tokens = f.tokens},
+        {.what = purpose::fetch, .request = m.request, .from = from}, out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_looked_up(
-    const task& t, std::vector<stored_entry<Key, Value>>& entries, output& out) {
-    const std::size_t enough = std::min(std::size_t{1} << 20, limits_.max_bytes);
-    const auto d = std::ranges::find_if(
-        deliveries_, [&](const delivery& x) { return x.request == t.request && x.to == t.from; });
-    if (d == deliveries_.end()) return;
-    --d->left;
-    // What does not fit any more is asked for again.
-    if (d->bytes <= enough)
-        for (const auto& e : entries) d->bytes += encode(e.key).size() + encode(e.value).size();
-    if (d->bytes <= enough || d->keys.done == 0) {
-        ++d->keys.done;
-        for (auto& e : entries) d->keys.entries.emplace_back(std::move(e.key), std::move(e.value));
-    }
-    if (d->left > 0) return;
-    answer(d->to, d->request, std::move(d->keys), out);
-    deliveries_.erase(d);
+void basic_replica<Key, Value, Mistakes>::on_looked_up(const task& t,
+                                                       store_result<Key, Value>& found,
+                                                       steady_time now, output& out) {
+    --deliveries_;
+    if (found.bytes > detail::limits_in_parts(limits_).max_bytes)
+        return refuse(t.from, t.request, refusal::not_possible, out);
+    fetch_answer<Key, Value> keys{.done = found.tokens_done};
+    for (auto& e : found.entries) keys.entries.emplace_back(std::move(e.key), std::move(e.value));
+    answer(t.from, t.request, std::move(keys), out);
+    if (!found.oversize.empty()) send_in_parts(now, out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -373,9 +413,17 @@ void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, stead
     items_.cancel(c.search);
     c.search = 0;
     c.request = 0;
-    if (!is_good) return ranges_.failed(c.what, saturating_add(now, options_.compare_retry));
+    if (!is_good) {
+        ranges_.failed(c.what, saturating_add(now, options_.compare_retry));
+        if (!c.needs_pause) return;
+        if (copy_pause_end_ <= now)
+            copy_pause_end_ =
+                saturating_add(now, detail::doubled(options_.compare_retry, copy_failures_++, 6));
+        return ranges_.avoid(c.what.peer, copy_pause_end_);
+    }
     ++counts_.compared;
     ranges_.succeeded(c.what, c.began, c.was_complete, saturating_add(now, options_.compare_retry));
+    release_tokens();
     if (ranges_.complete() < ranges_.size() || ranges_.has_requests())
         next_comparison_ = now;  // with the next range
     tell_ready(out);
@@ -384,7 +432,7 @@ void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, stead
 /// When all ranges are complete, the store remembers it, and the application hears of it while the ring changes.
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
-    if (!ranges_.is_ready()) return;
+    if (!ranges_.is_ready() || blocked_.has_missing()) return;
     if (view_.next() == nullptr) {
         if (marked_ != full_mark_) write_mark(full_mark_, out);
     } else if (std::exchange(told_ready_, view_.number()) != view_.number()) {

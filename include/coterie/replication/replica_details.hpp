@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
-#include <limits>
 #include <optional>
 #include <string>
 #include <utility>
@@ -24,7 +23,9 @@
 #include <coterie/placement/node.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/clock.hpp>
+#include <coterie/replication/detail/blocked_tokens.hpp>
 #include <coterie/replication/detail/life_number.hpp>
+#include <coterie/replication/detail/payload.hpp>
 #include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
@@ -82,6 +83,10 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
     s.keys = items_.status().items;
     s.to_compare = ranges_.waiting();
     s.other_cluster = items_.status().refused_other_cluster;
+    s.blocked = blocked_.size();
+    const std::uint64_t passed = page_end_.has_value() && !is_verify_wanted_ ? page_end_->first : 0;
+    if (is_verify_wanted_ || is_verifying_)
+        s.to_verify = 1'000'000 - passed / (last_token / 1'000'000 + 1);
     return s;
 }
 
@@ -97,6 +102,39 @@ void basic_replica<Key, Value, Mistakes>::answer(const std::string& to, std::uin
     sent.message.request = request;
     sent.message.ring = view_.number();
     sent.message.what = std::forward<What>(what);
+}
+
+/// Replaces the last message of the output by its first part.
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::send_in_parts(steady_time now, output& out) {
+    auto& last = out.messages.back();
+    auto part = sent_parts_.offer(last.to, ++last_request_, encode(last.message), limits_, now);
+    if (part.has_value())
+        last.message.what = *std::move(part);
+    else if (std::holds_alternative<write_request<Key, Value>>(last.message.what))
+        out.messages.pop_back();  // The handover is repeated later.
+    else
+        last.message.what = refusal_answer{refusal::overloaded};
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_part(const message& m, const message_part& part,
+                                                  const address& from, steady_time now,
+                                                  output& out) {
+    if (part.bytes.empty()) {
+        if (auto next = sent_parts_.next(from, part, limits_, now))
+            answer(from, m.request, *std::move(next), out);
+        return;
+    }
+    auto next = received_parts_.take(from, m, limits_, now);
+    if (!next.has_value()) return;
+    if (!std::holds_alternative<message_part>(next->what))
+        return (void)receive(from, *next, now, out);
+    answer(from, m.request, std::move(next->what), out);
+    // A fetch whose parts arrive needs no retry.
+    for (comparison& c : comparisons_)
+        if (c.request == m.request)
+            c.due = saturating_add(now, detail::doubled(options_.compare_retry, c.attempts, 5));
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -129,7 +167,8 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
     if ((!is_read && update == nullptr) || !compares()) return std::nullopt;
     const std::uint64_t token =
         identity_.token_of(is_read ? std::get<read_request<Key>>(m.what).key : update->key);
-    if (ranges_.is_complete(token) || !is_ours(token)) return std::nullopt;
+    if ((ranges_.is_complete(token) && !blocked_.is_missing(token, token)) || !is_ours(token))
+        return std::nullopt;
     // While the ring changes, the old replicas answer as well. The new ones tell what is written to them alone.
     const bool is_half_of_it = is_read && ranges_.is_new(token) && m.ring <= own;
     return is_half_of_it ? std::nullopt : std::optional(refusal::incomplete);
@@ -139,6 +178,8 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) {
     waiting_.push(std::move(t));
     o.limits = limits_;
+    // Without other replicas, a damaged row is all that is left of its key.
+    o.drops_damaged = compares() && ranges_.size() > 0 && !ranges_.all().front().peers.empty();
     out.events.emplace_back().event = std::move(o);
 }
 
@@ -152,6 +193,16 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
     if (const auto* f = std::get_if<fetch_answer<Key, Value>>(&m.what)) {
         on_fetched(m, *f, from, now, out);
         return {};
+    }
+    if (const auto* part = std::get_if<message_part>(&m.what)) {
+        on_part(m, *part, from, now, out);
+        return {};
+    }
+    if (const auto* no = std::get_if<refusal_answer>(&m.what)) {
+        for (comparison& c : comparisons_)
+            if (c.request == m.request && c.what.peer == from)
+                on_fetch_refused(c, no->why, now, out);
+        drop_ended();
     }
     if (m.what.index() > 4) {
         on_handed_over(m, from, now, out);
@@ -193,7 +244,8 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
              .key = write->key,
              .value = write->value,
              .forgotten = forgotten_before(now),
-             .is_held = !write->hinted_for.empty() && !is_ours(token)},
+             .is_held = !write->hinted_for.empty() && !is_ours(token),
+             .may_outgrow = (m.request & message::replica_request) != 0},
             {.what = purpose::write,
              .request = m.request,
              .from = from,
@@ -247,8 +299,9 @@ std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::age_of(const K
                                                                          steady_time now) const {
     // While the ring changes, some writes may go by the next one already.
     if (!compares() || view_.next() != nullptr) return std::nullopt;
-    const auto time = ranges_.current_as_of(identity_.token_of(key), now);
-    if (!time.has_value()) return std::nullopt;
+    const std::uint64_t token = identity_.token_of(key);
+    const auto time = ranges_.current_as_of(token, now);
+    if (!time.has_value() || blocked_.contains(token)) return std::nullopt;
     return static_cast<std::uint64_t>((now - *time).count());
 }
 
@@ -291,28 +344,13 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
     COTERIE_ASSERT(!waiting_.empty());
     const task t = waiting_.pop();
     if (t.what == purpose::question) return on_question(now, out);
-    const bool is_request = t.what <= purpose::update;
-    if (!result.outcome.has_value()) {
-        if (t.what == purpose::page)
-            next_page_ =
-                saturating_add(now, std::max(options_.page_interval, options_.compare_retry));
-        const store_errc failure = result.outcome.error();
-        count(failure);
-        if (is_request)
-            refuse(t.from, t.request,
-                   failure == store_errc::failed      ? refusal::store_failed
-                   : failure == store_errc::too_large ? refusal::not_possible
-                                                      : refusal::overloaded,
-                   out);
-        if (t.what == purpose::other) marked_ = 0;
-        if (t.what == purpose::mark) next_comparison_ = now;  // then its store is not trusted
-        if (t.what == purpose::fetch)                         // it is asked for again
-            std::erase_if(deliveries_, [&](const delivery& d) {
-                return d.request == t.request && d.to == t.from;
-            });
-        if (t.what == purpose::copy) on_copied(t, failure, now, out);
-        return;
-    }
+    for (const std::uint64_t token : result.damaged) on_damaged(token, now, out);
+    if (!result.outcome.has_value()) return on_failure(t, result, now, out);
+    oversize_.insert(result.oversize.begin(), result.oversize.end());
+    // The key may have been dropped as damaged while this read was waiting.
+    if (t.what <= purpose::fingerprint && (t.request & message::replica_request) == 0 &&
+        blocked_.is_missing(t.key.first, t.key.first) && !ranges_.is_new(t.key.first))
+        return refuse(t.from, t.request, refusal::incomplete, out);
     note_change(t.key.first, result.before, result.after);
     if (result.before != result.after) {
         unsynced_keys_.insert(t.key.first);
@@ -322,10 +360,16 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
     const bool is_durable =
         !unsynced_keys_.contains(t.key.first) && !syncing_keys_.contains(t.key.first);
     switch (t.what) {
-        case purpose::value:
+        case purpose::value: {
+            std::vector<std::byte> scratch;
+            const bool is_oversize =
+                oversize_.contains(t.key.first) &&
+                !detail::read_back(t.key.second, result.value, limits_, scratch);
             answer(t.from, t.request,
                    state_answer<Value>{std::move(result.value), t.age, is_durable}, out);
+            if (is_oversize) send_in_parts(now, out);
             break;
+        }
         case purpose::fingerprint:
             // Another replica forgets the key when this one has it.
             if ((t.request & message::replica_request) != 0)
@@ -357,14 +401,34 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
                 hold(t, {.what = state_answer<Value>{std::move(result.value)}}, out);
             break;
         case purpose::hint: on_hint_value(t, result.value, result.is_held, now, out); break;
-        case purpose::page: on_page(result.entries, now, out); break;
+        case purpose::page: on_page(result, now, out); break;
         case purpose::forget: break;
         case purpose::mark: on_mark(result.mark, now, out); break;
         case purpose::copy: on_copied(t, std::nullopt, now, out); break;
-        case purpose::fetch: on_looked_up(t, result.entries, out); break;
+        case purpose::fetch: on_looked_up(t, result, now, out); break;
+        case purpose::reindex: reindex(t.key.first, result.entries); break;
+        case purpose::scan: on_scanned(t, result, out); break;
         case purpose::question:
         case purpose::other: break;
     }
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
+                                                     store_result<Key, Value>& result,
+                                                     steady_time now, output& out) {
+    const store_errc failure = result.outcome.error();
+    if (result.damaged.empty()) count(failure);
+    const refusal why = failure == store_errc::failed      ? refusal::store_failed
+                        : failure == store_errc::too_large ? refusal::not_possible
+                                                           : refusal::overloaded;
+    if (t.what <= purpose::update || t.what == purpose::fetch) refuse(t.from, t.request, why, out);
+    if (t.what == purpose::fetch) --deliveries_;
+    if (t.what == purpose::page) on_page_failed(result, now);
+    if (t.what == purpose::other) marked_ = 0;
+    if (t.what == purpose::mark) next_comparison_ = now;  // then its store is not trusted
+    if (t.what == purpose::copy) on_copied(t, failure, now, out);
+    if (t.what == purpose::scan) on_scanned(t, result, out);
 }
 
 /// Keeps an answer until what has been done so far is durable.
@@ -457,12 +521,22 @@ void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Val
             forget(t.key.first, t.key.second, value, out);
         return;
     }
-    std::erase_if(handovers_, [&](const handover& h) { return h.to == t.from; });
+    unsigned failures = 0;
+    if (const auto last = std::ranges::find(handovers_, t.from, &handover::to);
+        last != handovers_.end()) {
+        failures = last->failures + 1;
+        handovers_.erase(last);
+    }
+    // If this attempt fails too, a large value waits longer than `hint_retry`, and twice as long each time.
+    const auto pause =
+        detail::doubled(time_for(encode(value).size(), options_.hint_rate), failures, 8);
+    hints_.call_again(t.from, saturating_add(now, std::max(options_.hint_retry, pause)));
     handovers_.push_back({.request = message::replica_request | ++last_request_,
                           .to = t.from,
                           .key = t.key,
-                          .value = value});
-    send_or_compare(handovers_.back(), t.is_likely_there, out);
+                          .value = value,
+                          .failures = failures});
+    send_or_compare(handovers_.back(), t.is_likely_there, now, out);
     if (Mistakes::has(replication_mistake::hint_dropped_unanswered) &&
         hints_.remove(t.from, t.key) && !is_ours(t.key.first))
         forget(t.key.first, t.key.second, value, out);
@@ -471,13 +545,15 @@ void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Val
 /// After a change of the ring its new replicas have most keys already. Then they need not be sent once more.
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::send_or_compare(const handover& h, bool is_likely_there,
-                                                          output& out) {
+                                                          steady_time now, output& out) {
     if (is_likely_there)
-        answer(h.to, h.request, read_request<Key>{.key = h.key.second, .only_fingerprint = true},
-               out);
-    else
-        answer(h.to, h.request,
-               write_request<Key, Value>{h.key.second, h.value, {.durable = true}, {}}, out);
+        return answer(h.to, h.request,
+                      read_request<Key>{.key = h.key.second, .only_fingerprint = true}, out);
+    answer(h.to, h.request, write_request<Key, Value>{h.key.second, h.value, {.durable = true}, {}},
+           out);
+    if (std::vector<std::byte> scratch; oversize_.contains(h.key.first) &&
+                                        !detail::read_back(h.key.second, h.value, limits_, scratch))
+        send_in_parts(now, out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -490,20 +566,22 @@ void basic_replica<Key, Value, Mistakes>::on_handed_over(const message& m, const
         theirs != nullptr && theirs->fingerprint == at->value.fingerprint(identity_.secret);
     if (theirs != nullptr && !is_there) {
         at->request = message::replica_request | ++last_request_;
-        return send_or_compare(*at, false, out);
+        return send_or_compare(*at, false, now, out);
+    }
+    if (!is_there && !std::holds_alternative<write_answer>(m.what)) {
+        // Only the count of failures is needed until the next attempt.
+        at->request = 0;
+        at->value = Value();
+        return;
     }
     const handover h = std::move(*at);
     handovers_.erase(at);
-    if (!is_there && !std::holds_alternative<write_answer>(m.what)) return;
     ++counts_.handed_over;
     const std::uint64_t bytes = is_there ? 0 : encode(h.value).size();
-    hints_.call_again(from, saturating_add(now, std::chrono::nanoseconds(static_cast<std::int64_t>(
-                                                    1'000'000'000 * bytes / options_.hint_rate))));
+    hints_.call_again(from, saturating_add(now, time_for(bytes, options_.hint_rate)));
     if (hints_.remove(from, h.key) && !is_ours(h.key.first))
         forget(h.key.first, h.key.second, h.value, out);
 }
-
-// --- details: going through all keys -----------------------------------------------------------------
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
@@ -517,46 +595,15 @@ void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
              .is_likely_there = next->is_likely_there},
             out);
     }
+    sent_parts_.tick(now);
+    received_parts_.tick(now);
+    blocked_.tick(now, [&](std::uint64_t token) {
+        ranges_.request_range(token);
+        if (is_indexed_) next_comparison_ = now;
+    });
     compare_next(now, out);
     if (next_page_.has_value() && now >= *next_page_) ask_for_page(out);
     if (next_sync_.has_value() && now >= *next_sync_) begin_sync(out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::ask_for_page(output& out) {
-    next_page_.reset();
-    operation o{.action = store_action::scan,
-                .last = std::numeric_limits<std::uint64_t>::max(),
-                .limit = options_.page};
-    if (page_end_.has_value()) {
-        std::tie(o.token, o.key) = *page_end_;
-        o.is_after_key = true;
-    }
-    ask(std::move(o), {.what = purpose::page}, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_page(std::vector<stored_entry<Key, Value>>& entries,
-                                                  steady_time now, output& out) {
-    const causality::hybrid_timestamp limit = surely_forgotten_before(now);
-    for (const stored_entry<Key, Value>& e : entries) {
-        if (!is_indexed_) note_change(e.token, 0, fingerprint_of(identity_.secret, e.key, e.value));
-        if (detail::is_deleted_before(e.value, limit)) {
-            ++counts_.forgotten;
-            forget(e.token, e.key, e.value, out);
-        } else if (!is_ours(e.token)) {
-            hand_over(e, now);
-        }
-    }
-    const bool is_last = entries.size() < options_.page;
-    counts_.passes += is_last ? 1 : 0;
-    page_end_.reset();
-    if (!is_last) page_end_.emplace(entries.back().token, std::move(entries.back().key));
-    if (!is_indexed_ && !is_last) return ask_for_page(out);
-    if (!std::exchange(is_indexed_, true) && compares())
-        ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
-    if (options_.page_interval.count() > 0)
-        next_page_ = saturating_add(now, options_.page_interval);
 }
 
 /// A key that this node should not have any more, or has got for others before it was restarted.
@@ -587,6 +634,9 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
         if (t.has_value() && (!first.has_value() || *t < *first)) first = t;
     };
     add(next_page_);
+    add(blocked_.next_deadline());
+    add(sent_parts_.next_deadline());
+    add(received_parts_.next_deadline());
     if (!is_syncing_) add(next_sync_);
     if (!is_copying_paused_) add(next_comparison_);
     add(items_.next_deadline());

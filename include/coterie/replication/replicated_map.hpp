@@ -11,12 +11,14 @@
 //
 // It is a `coordinator` and a `replica`. Their headers list all options and events.
 
+#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/hash_key.hpp>
@@ -131,6 +133,18 @@ public:
     void compare_now(steady_time now) { copies_.compare_now(now); }
     /// \copydoc compare_now
     void pause_copying(bool is_paused) noexcept { copies_.pause_copying(is_paused); }
+    /// \copydoc compare_now
+    void verify_now(steady_time now) noexcept { copies_.verify_now(now); }
+    /// \copydoc compare_now
+    [[nodiscard]] std::vector<std::string> awaited_peers() const { return copies_.awaited_peers(); }
+    /// Stops waiting for a dead node, and so may lose acknowledged writes: see basic_replica.
+    void accept_loss(const std::string& node, steady_time now) { copies_.accept_loss(node, now); }
+    /// Reads a page of this node's own keys: see basic_replica.
+    std::optional<std::uint64_t> scan(std::uint64_t first, std::size_t max_keys, output& out) {
+        return copies_.scan(first, max_keys, out);
+    }
+    /// \copydoc scan
+    scanned_page<Key, Value> take_page(std::uint64_t request) { return copies_.take_page(request); }
     /// Takes note of a step of the ring.
     void set_ring(const ring_view& view) {
         requests_.set_ring(view);

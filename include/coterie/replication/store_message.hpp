@@ -3,6 +3,7 @@
 
 // The messages between `coordinator` and `replica`.
 
+#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <optional>
@@ -11,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/reconcile_message.hpp>
 #include <coterie/replication/value.hpp>
@@ -150,6 +152,17 @@ struct refusal_answer {
     friend bool operator==(const refusal_answer&, const refusal_answer&) = default;
 };
 
+/// A part of a message that is above the limit of the host, or the request for one.
+struct message_part {
+    std::uint64_t transfer = 0;  ///< the sender's number of the whole message
+    std::uint64_t size = 0;      ///< bytes of the whole message; 0 in a request
+    std::uint64_t offset = 0;    ///< where the part begins, in bytes
+    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
+    std::vector<std::byte> bytes{};  ///< empty in a request
+
+    friend bool operator==(const message_part&, const message_part&) = default;
+};
+
 /// A request between nodes of a replicated map, or its answer.
 template <class Key, replicated_value Value>
 struct store_message {
@@ -159,7 +172,7 @@ struct store_message {
     std::uint64_t ring = 0;
     std::variant<read_request<Key>, write_request<Key, Value>, update_request<Key, Value>,
                  fetch_request, range_comparison, state_answer<Value>, fingerprint_answer,
-                 write_answer, refusal_answer, fetch_answer<Key, Value>>
+                 write_answer, refusal_answer, fetch_answer<Key, Value>, message_part>
         what{};
 
     /// The bit that marks the numbers of requests between replicas.
@@ -167,13 +180,16 @@ struct store_message {
 
     /// Returns whether the message is for a replica, and not the answer to a coordinator.
     [[nodiscard]] bool is_for_replica() const noexcept {
-        return (request & replica_request) != 0 || what.index() <= 4;
+        const auto* const part = std::get_if<message_part>(&what);
+        return (request & replica_request) != 0 || what.index() <= 4 ||
+               (part != nullptr && part->bytes.empty());
     }
 
     /// Appends what it is, for traces.
     void append_to(std::string& out) const {
-        constexpr const char* names[] = {"read",  "write",       "update", "fetch",   "compare",
-                                         "state", "fingerprint", "done",   "refused", "fetched"};
+        constexpr const char* names[] = {"read",    "write",   "update",      "fetch",
+                                         "compare", "state",   "fingerprint", "done",
+                                         "refused", "fetched", "part"};
         out += names[what.index()];
     }
 
@@ -224,6 +240,11 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
             w.boolean(d->is_durable);
         } else if (const auto* no = std::get_if<refusal_answer>(&m.what)) {
             w.fixed(static_cast<std::uint8_t>(no->why));
+        } else if (const auto* p = std::get_if<message_part>(&m.what)) {
+            w.varint(p->transfer);
+            w.varint(p->size);
+            w.varint(p->offset);
+            w.bytes(p->bytes);
         }
     }
 
@@ -271,8 +292,36 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
                 fa.entries = r.value<std::vector<std::pair<Key, Value>>>();
                 break;
             }
+            case 10: {
+                auto& p = m.what.template emplace<message_part>();
+                p.transfer = r.varint();
+                p.size = r.varint();
+                p.offset = r.varint();
+                const auto bytes = r.bytes();
+                if (r.count_memory(bytes.size(), 1)) p.bytes.assign(bytes.begin(), bytes.end());
+                break;
+            }
             default: r.fail(decode_errc::invalid_value);
         }
         return r.result(std::move(m));
+    }
+};
+
+/// Version 2 adds `message_part`. Every other message is sent in version 1, which all releases read.
+template <coterie::encodable_with_default Key, coterie::replication::replicated_value Value>
+struct coterie::versioned_codec<coterie::replication::store_message<Key, Value>> {
+    using message = replication::store_message<Key, Value>;
+
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+
+    static std::uint8_t version_of(const message& m) noexcept {
+        return std::holds_alternative<replication::message_part>(m.what) ? newest : oldest;
+    }
+    static void encode(writer& w, const message& m, std::uint8_t /*version*/) {
+        codec<message>::encode(w, m);
+    }
+    static std::expected<message, decode_error> decode(reader& r, std::uint8_t /*version*/) {
+        return codec<message>::decode(r);
     }
 };

@@ -76,6 +76,8 @@ enum class store_errc : std::uint8_t {
 /// `last`, in order, until it returns false. If `after` is not null, it begins after that key of token `first`.
 /// - `mark()`: returns the number that `set_mark(n)` has set last, as a part of the batch; 0 at first.
 /// - `sync()`: returns when everything committed is durable.
+/// - `drop_damaged()` (optional): erases the rows whose damage has made a call fail, as a part of the batch. Returns
+/// their tokens. The replica then copies these keys from other replicas.
 template <class S, class Key, class Value>
 concept key_value_store =
     requires(S& s, std::uint64_t token, const Key& key, const Key* after, stored<Value>& into,
@@ -125,6 +127,16 @@ struct store_operation {
     std::size_t limit = 0;
     /// A merge or an update fails with `too_large` if the key and its new value do not decode within these limits.
     decode_limits limits = detail::any_payload;
+    /// Whether the result of a merge may be 16 times as large as `limits`. It then travels in parts.
+    bool may_outgrow = false;
+    /// A scan also ends when its keys and values have reached this size in bytes.
+    std::size_t max_bytes = ~std::size_t{0};
+    bool keeps_tokens_whole = false;  ///< a scan does not end between two keys of one token
+    /// If there are any, a scan reads all keys of these tokens instead of a range.
+    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
+    std::vector<std::uint64_t> tokens{};
+    bool drops_damaged =
+        false;  ///< damaged rows are erased, because other replicas have their keys
 };
 
 /// The result of a store operation.
@@ -141,6 +153,13 @@ struct store_result {
     bool is_refused = false;  ///< the update cannot be made
     std::vector<stored_entry<Key, Value>> entries{};
     std::uint64_t mark = 0;
+    std::size_t bytes = 0;        ///< of the keys and values that a scan has read
+    bool has_more = false;        ///< a scan that keeps tokens whole has ended before its range
+    std::size_t tokens_done = 0;  ///< the number of `tokens` whose keys are in `entries`
+    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns
+    std::vector<std::uint64_t> oversize{};  ///< tokens of values that are above `limits`
+    std::vector<std::uint64_t> damaged{};   ///< tokens of rows that were erased as damaged
+    // NOLINTEND(readability-redundant-member-init)
 };
 
 /// Returns the fingerprint of a key with its value. It is 0 if the key was never written.
@@ -151,8 +170,8 @@ template <class Key, replicated_value Value>
     return print == 0 ? 0 : detail::hash_with_key(secret, key, print);
 }
 
-/// Carries out an operation on a store. `secret` is that of the cluster. Complexity: a scan is linear in `limit`; the
-/// others take a few calls of the store.
+/// Carries out an operation on a store. `secret` is that of the cluster. Complexity: a scan is linear in `limit` and
+/// `max_bytes`; the others take a few calls of the store.
 template <class Key, replicated_value Value, key_value_store<Key, Value> Store>
 void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_key& secret,
                store_result<Key, Value>& result);
@@ -160,6 +179,27 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
 // --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
+
+/// The mark of a store that is complete for no ring.
+inline constexpr std::uint64_t incomplete_mark = std::uint64_t{1} << 62;
+
+/// Returns whether other nodes can receive the new value of a key. Otherwise it could never be read or copied again.
+template <class Key, replicated_value Value>
+bool can_travel(const Value& value, const store_operation<Key, Value>& o,
+                store_result<Key, Value>& result) {
+    std::vector<std::byte> payload;
+    encode_payload(o.key, value, payload);
+    // Decoding a large value would be most of the cost of a small change. Its delta shows a fault of the codec as well.
+    constexpr std::size_t large = std::size_t{16} << 10;
+    if (payload.size() < large ? decode<std::pair<Key, Value>>(payload, o.limits).has_value()
+                               : fits<Key, Value>(payload, o.limits))
+        return payload.size() < large || o.action != store_action::update ||
+               read_back(o.key, result.value, o.limits, payload).has_value();
+    if (!o.may_outgrow || !decode<std::pair<Key, Value>>(payload, limits_in_parts(o.limits)))
+        return false;
+    result.oversize.push_back(o.token);
+    return true;
+}
 
 template <class Key, replicated_value Value, class Store>
 std::expected<void, store_errc> change(Store& store, const store_operation<Key, Value>& o,
@@ -194,9 +234,9 @@ std::expected<void, store_errc> change(Store& store, const store_operation<Key, 
     if (!*found && is_deleted_before(now.value, o.forgotten)) return {};
     result.after = fingerprint_of(secret, o.key, now.value);
     if (result.after == result.before && now.is_held == was_held) return {};
-    // A value that cannot travel could never be read or copied again. One that has just arrived needs no check.
-    if (std::vector<std::byte> scratch;
-        (is_update || !(now.value <= o.value)) && !read_back(o.key, now.value, o.limits, scratch))
+    // A value that has just arrived in one message needs no check.
+    if ((is_update || o.may_outgrow || !(now.value <= o.value)) &&
+        !can_travel(now.value, o, result))
         return std::unexpected(store_errc::too_large);
     if (const auto done = store.put(o.token, o.key, now); !done.has_value()) return done;
     return store.commit();
@@ -216,6 +256,75 @@ std::expected<void, store_errc> forget(Store& store, const store_operation<Key, 
     return store.commit();
 }
 
+/// Adds a key that a scan has read to its result.
+template <class Key, replicated_value Value>
+void collect(stored_entry<Key, Value> e, const decode_limits& limits,
+             std::vector<std::byte>& payload, store_result<Key, Value>& result) {
+    encode_payload(e.key, e.value, payload);
+    result.bytes += payload.size();
+    if (!fits<Key, Value>(payload, limits)) result.oversize.push_back(e.token);
+    result.entries.push_back(std::move(e));
+}
+
+template <class Key, replicated_value Value, class Store>
+std::expected<void, store_errc> scan_range(Store& store, const store_operation<Key, Value>& o,
+                                           store_result<Key, Value>& result) {
+    std::vector<std::byte> payload;
+    bool is_full = false;
+    return store.scan(o.token, o.last, o.is_after_key ? &o.key : nullptr,
+                      [&](std::uint64_t token, const Key& key, const Value& value) {
+                          result.has_more = is_full && token != result.entries.back().token;
+                          if (result.has_more) {
+                              encode_payload(key, value, payload);
+                              result.bytes += payload.size();
+                              return false;
+                          }
+                          collect<Key, Value>({token, key, value}, o.limits, payload, result);
+                          is_full = result.entries.size() >= o.limit || result.bytes >= o.max_bytes;
+                          return !is_full || o.keeps_tokens_whole;
+                      });
+}
+
+/// A token that fails, or that would make the result too large for a message, is left for an operation of its own.
+template <class Key, replicated_value Value, class Store>
+std::expected<void, store_errc> scan_tokens(Store& store, const store_operation<Key, Value>& o,
+                                            store_result<Key, Value>& result) {
+    std::vector<std::byte> payload;
+    for (const std::uint64_t wanted : o.tokens) {
+        const std::size_t entries = result.entries.size(), bytes = result.bytes;
+        const auto read =
+            store.scan(wanted, wanted, static_cast<const Key*>(nullptr),
+                       [&](std::uint64_t token, const Key& key, const Value& value) {
+                           collect<Key, Value>({token, key, value}, o.limits, payload, result);
+                           return true;
+                       });
+        const bool is_oversize = !result.oversize.empty() || result.bytes > o.limits.max_bytes;
+        if (result.tokens_done > 0 && (!read.has_value() || is_oversize)) {
+            while (result.entries.size() > entries) result.entries.pop_back();
+            result.bytes = bytes;
+            result.oversize.clear();
+            break;
+        }
+        if (!read.has_value()) return read;
+        ++result.tokens_done;
+        if (is_oversize) result.oversize.push_back(wanted);
+        if (is_oversize || result.bytes >= o.max_bytes) break;
+    }
+    return {};
+}
+
+/// The rows and the mark change in one batch, so that no restart finds a complete store without these rows.
+template <class Store>
+std::vector<std::uint64_t> drop_damaged([[maybe_unused]] Store& store) {
+    if constexpr (requires { store.drop_damaged(); }) {
+        std::vector<std::uint64_t> tokens = store.drop_damaged();
+        if (!tokens.empty() && store.set_mark(incomplete_mark).has_value() &&
+            store.commit().has_value())
+            return tokens;
+    }
+    return {};
+}
+
 }  // namespace detail
 
 template <class Key, replicated_value Value, key_value_store<Key, Value> Store>
@@ -224,6 +333,10 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
     result.before = result.after = 0;
     result.is_refused = false;
     result.entries.clear();
+    result.bytes = result.tokens_done = 0;
+    result.has_more = false;
+    result.oversize.clear();
+    result.damaged.clear();
     switch (o.action) {
         case store_action::read: {
             stored<Value> now;
@@ -233,32 +346,25 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
             result.is_held = now.is_held;
             result.outcome = found.has_value() ? std::expected<void, store_errc>()
                                                : std::unexpected(found.error());
-            return;
+            break;
         }
         case store_action::merge:
-        case store_action::update:
-            result.outcome = detail::change(store, o, secret, result);
-            return;
-        case store_action::forget:
-            result.outcome = detail::forget(store, o, secret, result);
-            return;
+        case store_action::update: result.outcome = detail::change(store, o, secret, result); break;
+        case store_action::forget: result.outcome = detail::forget(store, o, secret, result); break;
         case store_action::scan:
-            result.outcome =
-                store.scan(o.token, o.last, o.is_after_key ? &o.key : nullptr,
-                           [&](std::uint64_t token, const Key& key, const Value& value) {
-                               result.entries.push_back({token, key, value});
-                               return result.entries.size() < o.limit;
-                           });
-            return;
+            result.outcome = o.tokens.empty() ? detail::scan_range(store, o, result)
+                                              : detail::scan_tokens(store, o, result);
+            break;
         case store_action::read_mark:
             result.outcome = {};
             result.mark = store.mark();
-            return;
+            break;
         case store_action::set_mark:
             result.outcome = store.set_mark(o.token);
             if (result.outcome.has_value()) result.outcome = store.commit();
-            return;
+            break;
     }
+    if (o.drops_damaged) result.damaged = detail::drop_damaged(store);
 }
 
 }  // namespace coterie::inline v0::replication
