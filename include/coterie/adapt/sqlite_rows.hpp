@@ -153,6 +153,10 @@ public:
     [[nodiscard]] std::span<const std::byte> key() const noexcept { return key_; }
     [[nodiscard]] std::span<const std::byte> value() const noexcept { return value_; }
 
+    /// Returns whether the last `find` or `next` has found a row that does not match its checksum. It has returned
+    /// SQLITE_CORRUPT, but `number()` and `key()` of a `next` name the row, and the reading can go on.
+    [[nodiscard]] bool is_row_damaged() const noexcept { return is_row_damaged_; }
+
     /// Begins a transaction. `commit` ends it, and returns when the changes are durable. After any error call
     /// `roll_back`: then none of them has happened.
     int begin() { return run(begin_.get()); }
@@ -164,6 +168,14 @@ public:
     int drop_recent(std::uint64_t last);
     int commit() { return run(commit_.get()); }
     void roll_back();
+    /// Takes the unused pages out of the file, as a part of the transaction. A file that was made by the release ec43dc4
+    /// keeps them for later rows.
+    int drop_free_pages() { return run("PRAGMA incremental_vacuum"); }
+    /// Copies the log into the file, and shrinks both. Requires: no transaction.
+    int empty_log() {
+        return ::sqlite3_wal_checkpoint_v2(db_->get(), nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr,
+                                           nullptr);
+    }
     /// Calls `visit(number, what)` for each element of the list, in order, until it returns false.
     template <class Visit>
     int each_recent(Visit visit);
@@ -242,6 +254,7 @@ private:
     std::span<const std::byte> value_;
     std::vector<std::byte> row_;
     std::uint64_t mark_ = 0;
+    bool is_row_damaged_ = false;
     bool had_log_ = false;  // before the file was opened
 };
 
@@ -275,6 +288,7 @@ inline int sqlite_rows::run(sqlite3_stmt* s) noexcept {
 }
 
 inline int sqlite_rows::step_to_row(sqlite3_stmt* s) {
+    is_row_damaged_ = false;
     const int result = ::sqlite3_step(s);
     if (result != SQLITE_ROW) return result;
     // A text of the same bytes has another place in the order.
@@ -284,10 +298,11 @@ inline int sqlite_rows::step_to_row(sqlite3_stmt* s) {
     number_ = unsigned_of(::sqlite3_column_int64(s, 0));
     key_ = blob(s, 1);
     const auto row = blob(s, 2);
-    if (row.size() < sum_bytes) return SQLITE_CORRUPT;
-    value_ = row.subspan(sum_bytes);
-    const auto sum = coterie::detail::load<std::uint32_t, std::endian::little>(row.data());
-    return sum == sum_of(number_, key_, value_) ? result : SQLITE_CORRUPT;
+    value_ = row.subspan(std::min(sum_bytes, row.size()));
+    is_row_damaged_ = row.size() < sum_bytes ||
+                      coterie::detail::load<std::uint32_t, std::endian::little>(row.data()) !=
+                          sum_of(number_, key_, value_);
+    return is_row_damaged_ ? SQLITE_CORRUPT : result;
 }
 
 inline int sqlite_rows::find(std::uint64_t number, std::span<const std::byte> key) {
@@ -492,8 +507,13 @@ inline std::expected<void, sqlite_error> sqlite_rows::take(const sqlite_options&
     // that somebody cuts off is an error, and no signal. Without fullfsync, macOS leaves a commit in the drive's cache.
     for (const char* sql :
          {"PRAGMA locking_mode = EXCLUSIVE", "PRAGMA synchronous = EXTRA", "PRAGMA fullfsync = ON",
-          "PRAGMA mmap_size = 0", "PRAGMA cell_size_check = ON", cache.c_str(), "BEGIN EXCLUSIVE"})
+          "PRAGMA mmap_size = 0", "PRAGMA cell_size_check = ON", cache.c_str()})
         if (const int done = run(sql); done != SQLITE_OK) return fail(done);
+    // Only a new file can be made to shrink, and this statement would change an old one before it is checked.
+    if (const int done = run(is_empty() ? "PRAGMA auto_vacuum = INCREMENTAL; BEGIN EXCLUSIVE"
+                                        : "BEGIN EXCLUSIVE");
+        done != SQLITE_OK)
+        return fail(done);
     if (const auto good = check_or_create(options, is_newer); !good.has_value()) return good;
     if (const int done = run("COMMIT"); done != SQLITE_OK) return fail(done);
 

@@ -28,6 +28,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/detail/decoded_rows.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/store_operation.hpp>
@@ -38,8 +39,8 @@ namespace coterie::inline v0::adapt {
 /// A key_value_store in an SQLite file, for more keys than fit in memory. Keys of one token are sorted by their
 /// encodings.
 ///
-/// If a row has changed on the disk since the file was opened, reading it returns store_errc::failed. After a failed
-/// sync the next one writes the same changes again.
+/// If a row has changed on the disk since the file was opened, reading it returns store_errc::failed, until
+/// `drop_damaged` has erased it. After a failed sync the next one writes the same changes again.
 ///
 /// Complexity: logarithmic in the keys; a sync is linear in the changes. Thread safety: none; one thread after another
 /// may use it.
@@ -79,6 +80,7 @@ public:
     std::expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
                                          Visit&& visit);
     std::expected<void, store_errc> sync();
+    std::vector<std::uint64_t> drop_damaged();
 
 private:
     using bytes = std::vector<std::byte>;
@@ -147,6 +149,10 @@ private:
         return reader(row, {.max_bytes = most, .max_elements = most, .max_memory = memory});
     }
     bool decode(view row, stored<Value>& into) const {
+        if (const stored<Value>* const known = decoded_.find(row)) {
+            into = *known;
+            return true;
+        }
         reader r = read(row, options_);
         return decode(r, into);
     }
@@ -169,6 +175,8 @@ private:
     bool recover();
     void apply(change c);
     view list_unsynced();
+    void note_size(const place& at, std::size_t size);
+    std::expected<void, store_errc> compact();
 
     sqlite_rows rows_;
     sqlite_options options_;
@@ -188,6 +196,13 @@ private:
     std::uint64_t mark_;
     std::uint64_t next_mark_;
     bytes key_;
+    detail::decoded_rows<stored<Value>> decoded_;
+    std::optional<place> damaged_;  // the row at which the last failed call has stopped
+    bool has_dropped_ = false;      // The file still has a damaged row, which `open` would refuse.
+    std::uint64_t read_token_ = 0;  // of the last `get`
+    std::size_t read_bytes_ = 0;    // of its row
+    std::size_t freed_bytes_ =
+        0;  // by rows that were erased or have shrunk, since the last compaction
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -196,16 +211,39 @@ template <encodable_with_default Key, replication::replicated_value Value>
 auto sqlite_store<Key, Value>::get(std::uint64_t token, const Key& key, stored<Value>& into)
     -> std::expected<bool, store_errc> {
     const place_ref at{token, encoded(key)};
+    read_token_ = token;
+    read_bytes_ = 0;
+    view row;
     if (const auto fresh = recent_.find(at); fresh != recent_.end()) {
         if (!fresh->second.row.has_value()) return false;
-        if (!decode(view_of(fresh->second.row), into)) return std::unexpected(store_errc::failed);
-        return true;
+        row = view_of(fresh->second.row);
+    } else {
+        const int result = rows_.find(token, at.key);
+        if (result == SQLITE_DONE) return false;
+        if (rows_.is_row_damaged()) damaged_ = place{token, key_};
+        if (result != SQLITE_ROW) return fail(result);
+        row = rows_.value();
     }
-    const int result = rows_.find(token, at.key);
-    if (result == SQLITE_DONE) return false;
-    if (result != SQLITE_ROW) return fail(result);
-    if (!decode(rows_.value(), into)) return std::unexpected(store_errc::failed);
+    if (!decode(row, into)) return std::unexpected(store_errc::failed);
+    decoded_.add(row, into);
+    read_bytes_ = row.size();
     return true;
+}
+
+/// A replica reads a key before it changes it, so the size of the old row is known without another read.
+template <encodable_with_default Key, replication::replicated_value Value>
+void sqlite_store<Key, Value>::note_size(const place& at, std::size_t size) {
+    const std::size_t before = at.token == read_token_ ? std::exchange(read_bytes_, 0) : 0;
+    if (size < before / 2) freed_bytes_ += before - size;
+}
+
+template <encodable_with_default Key, replication::replicated_value Value>
+std::vector<std::uint64_t> sqlite_store<Key, Value>::drop_damaged() {
+    if (!damaged_.has_value()) return {};
+    batch_.push_back({.at = *std::move(damaged_), .row = std::nullopt});
+    damaged_.reset();
+    has_dropped_ = true;
+    return {batch_.back().at.token};
 }
 
 template <encodable_with_default Key, replication::replicated_value Value>
@@ -221,6 +259,8 @@ auto sqlite_store<Key, Value>::put(std::uint64_t token, const Key& key, const st
     change c{.at = {token, std::move(name)}, .row = std::move(row)};
     if (size_of(c.at, c.row) > options_.max_row_bytes)
         return std::unexpected(store_errc::too_large);
+    decoded_.add(view_of(c.row), what);
+    note_size(c.at, view_of(c.row).size());
     batch_.push_back(std::move(c));
     return {};
 }
@@ -230,6 +270,7 @@ auto sqlite_store<Key, Value>::erase(std::uint64_t token, const Key& key)
     -> std::expected<void, store_errc> {
     const view at = encoded(key);
     batch_.push_back({.at = {token, bytes(at.begin(), at.end())}, .row = std::nullopt});
+    note_size(batch_.back().at, 0);
     return {};
 }
 
@@ -248,6 +289,7 @@ auto sqlite_store<Key, Value>::commit() -> std::expected<void, store_errc> {
 
 template <encodable_with_default Key, replication::replicated_value Value>
 void sqlite_store<Key, Value>::apply(change c) {
+    if (damaged_.has_value() && compare(*damaged_, c.at) == 0) damaged_.reset();
     auto at = recent_.lower_bound(c.at);
     if (at == recent_.end() || compare(at->first, c.at) != 0)
         at = recent_.emplace_hint(at, std::move(c.at), entry{.row = {}, .is_synced = true});
@@ -305,12 +347,18 @@ template <encodable_with_default Key, replication::replicated_value Value>
 template <class Visit>
 auto sqlite_store<Key, Value>::scan(std::uint64_t first, std::uint64_t last, const Key* after,
                                     Visit&& visit) -> std::expected<void, store_errc> {
-    const bytes behind = after != nullptr ? encode(*after) : bytes();
+    // No key lies between a key and the same with a zero at its end. So the row of `after` is not read again.
+    bytes behind = after != nullptr ? encode(*after) : bytes();
+    if (after != nullptr) behind.push_back(std::byte{0});
     const place_ref from{first, behind};
     auto fresh = recent_.lower_bound(from);
     rows_.seek(first, behind, last);
     int result = rows_.next();
     for (bool goes_on = true; goes_on;) {
+        while (rows_.is_row_damaged() && recent_.contains(place_ref{rows_.number(), rows_.key()}))
+            result = rows_.next();
+        if (rows_.is_row_damaged())
+            damaged_ = place{rows_.number(), bytes(rows_.key().begin(), rows_.key().end())};
         const bool has_row = result == SQLITE_ROW;
         if (!has_row && result != SQLITE_DONE) break;
         const bool has_fresh = fresh != recent_.end() && fresh->first.token <= last;
@@ -319,7 +367,7 @@ auto sqlite_store<Key, Value>::scan(std::uint64_t first, std::uint64_t last, con
         const int which = !has_fresh ? 1 : !has_row ? -1 : compare(fresh->first, row);
         const place_ref at = which <= 0 ? place_ref{fresh->first.token, fresh->first.key} : row;
         const bool is_there = which > 0 || fresh->second.row.has_value();
-        if (is_there && (after == nullptr || compare(at, from) != 0)) {
+        if (is_there) {
             reader r = read(at.key, options_);
             const Key key = r.template value<Key>();
             stored<Value> found;
@@ -338,11 +386,46 @@ auto sqlite_store<Key, Value>::scan(std::uint64_t first, std::uint64_t last, con
     return {};
 }
 
+/// Puts all recent entries in their places, drops the lists, and gives the free pages back to the file system.
+template <encodable_with_default Key, replication::replicated_value Value>
+auto sqlite_store<Key, Value>::compact() -> std::expected<void, store_errc> {
+    int result = rows_.begin();
+    for (const auto& [at, e] : recent_) {
+        if (result != SQLITE_OK) break;
+        result = e.row.has_value() ? rows_.put(at.token, at.key, view_of(e.row))
+                                   : rows_.erase(at.token, at.key);
+    }
+    if (result == SQLITE_OK) result = rows_.set_mark(mark_);
+    if (result == SQLITE_OK) result = rows_.drop_recent(last_list_);
+    if (result == SQLITE_OK) result = rows_.drop_free_pages();
+    if (result == SQLITE_OK) result = rows_.commit();
+    if (result != SQLITE_OK) {
+        const auto error = fail(result);
+        rows_.roll_back();
+        return error;
+    }
+    unsynced_.clear();
+    recent_.clear();
+    unsynced_bytes_ = listed_bytes_ = 0;
+    first_list_ = last_list_ + 1;
+    synced_mark_ = mark_;
+    is_passing_ = false;
+    (void)rows_.empty_log();  // The changes are durable also if this fails.
+    return {};
+}
+
 // An entry that has gone to its place may still be in a list. Then a later start reads it from there, and all that came
 // after it.
 template <encodable_with_default Key, replication::replicated_value Value>
 auto sqlite_store<Key, Value>::sync() -> std::expected<void, store_errc> {
     if (unsynced_.empty() && mark_ == synced_mark_) return {};
+    // A compaction moves every recent entry, so it must free enough for each one. If it fails, for example for lack of
+    // room, the changes are appended as usual.
+    if (has_dropped_ || freed_bytes_ >= std::max(std::size_t{1} << 20, 256 * recent_.size())) {
+        has_dropped_ = false;
+        freed_bytes_ = 0;
+        if (compact().has_value()) return {};
+    }
     int result = rows_.begin();
     std::size_t listed = 0;
     if (result == SQLITE_OK && !unsynced_.empty()) {
