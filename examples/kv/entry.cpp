@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <limits>
@@ -19,6 +20,7 @@
 #include <coterie/crdt/pn_counter.hpp>
 #include <coterie/replication/value.hpp>
 
+#include "kv/additions.hpp"
 #include "kv/operation.hpp"
 
 namespace kv {
@@ -47,9 +49,10 @@ std::optional<std::int64_t> number_of(const std::optional<std::string>& text) {
 
 }  // namespace
 
-const additions& some_additions::operator*() const {
-    static const additions none;
-    return all_ == nullptr ? none : *all_;
+std::size_t entry::content_bytes() const {
+    std::size_t sum = base_.text.has_value() ? base_.text->size() : 0;
+    for (const std::string& m : members()) sum += m.size();
+    return sum;
 }
 
 std::optional<std::int64_t> entry::number() const {
@@ -170,7 +173,9 @@ void entry::merge(const entry& other) {
         deadline_ = other.deadline_;
         return;
     }
-    if (!other.added_.empty())
+    if (added_.empty())
+        added_ = other.added_;
+    else if (!other.added_.empty())
         added_.change([&](additions& all) {
             all.number.merge(other.added_->number);
             all.members.merge(other.members());
@@ -192,7 +197,7 @@ std::uint64_t entry::fingerprint(const coterie::hash_key& key) const {
                                  : write_stamp{*deadline_.timestamp(), *deadline_.writer()};
     const std::uint64_t stamps = hash_of(key, changed_, s.time, s.writer, ends.time, ends.writer);
     if (added_.empty()) return stamps;
-    return hash_of(key, stamps, coterie::encode(added_->number), coterie::encode(members()));
+    return added_.fingerprint(key, stamps);
 }
 
 bool operator<=(const entry& a, const entry& b) {
@@ -263,9 +268,7 @@ void codec<kv::entry>::encode(writer& w, const kv::entry& e) {
     kv::encode_generation(w, e.base_);
     encode_to(w, e.deadline_);
     w.boolean(!e.added_.empty());
-    if (e.added_.empty()) return;
-    encode_to(w, e.added_->number);
-    encode_to(w, e.members());
+    if (!e.added_.empty()) e.added_.encode(w);
 }
 
 std::expected<kv::entry, decode_error> codec<kv::entry>::decode(reader& r) {
@@ -274,10 +277,7 @@ std::expected<kv::entry, decode_error> codec<kv::entry>::decode(reader& r) {
     e.base_ = kv::decode_generation(r);
     e.deadline_ = r.value<kv::deadline_register>();
     if (r.boolean()) {
-        e.added_.change([&](kv::additions& all) {
-            all.number = r.value<crdt::pn_counter<>>();
-            all.members = r.value<kv::entry::set>();
-        });
+        e.added_ = kv::some_additions::decode(r);
         if (r.ok() && e.added_.empty()) return r.fail(decode_errc::invalid_value);
     }
     if (r.ok() && !e.is_consistent()) return r.fail(decode_errc::invalid_value);

@@ -20,16 +20,14 @@
 //   INCR beside SADD, no key yet    both stay, and the key is a set. The number shows when the set is empty
 //   first INCRs at two nodes        one may be lost in the second in which an old deletion of the key is forgotten: `grace` after it
 //
-// Each change sends the whole entry of its key about: large sets are slow. engine_dynamo.hpp has a limit.
+// A change sends only its delta, but each replica stores the whole entry again. engine_dynamo.hpp has a limit.
 
 #include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
-#include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
@@ -39,6 +37,8 @@
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/pn_counter.hpp>
 #include <coterie/replication/value.hpp>
+
+#include "kv/additions.hpp"
 
 namespace kv {
 
@@ -84,49 +84,6 @@ struct entry_update {
     friend bool operator==(const entry_update&, const entry_update&) = default;
 };
 
-/// What was added to a key since its generation began.
-struct additions {
-    coterie::crdt::pn_counter<> number;  ///< to the number that the text is
-    coterie::crdt::or_set<std::string> members;
-
-    friend bool operator==(const additions&, const additions&) = default;
-};
-
-/// Additions, or none at all. Most keys have none, and are copied and moved a lot.
-class some_additions {
-public:
-    some_additions() = default;
-    some_additions(const some_additions& other)
-        : all_(other.all_ == nullptr ? nullptr : new additions(*other.all_)) {}
-    some_additions(some_additions&&) noexcept = default;
-    some_additions& operator=(const some_additions& other) { return *this = some_additions(other); }
-    some_additions& operator=(some_additions&&) noexcept = default;
-    ~some_additions() = default;
-
-    [[nodiscard]] bool empty() const noexcept { return all_ == nullptr; }
-    [[nodiscard]] const additions& operator*() const;
-    [[nodiscard]] const additions* operator->() const { return &**this; }
-    /// Calls `f(additions&)`. Returns: what that does.
-    template <class F>
-    auto change(F&& f) {
-        if (all_ == nullptr) all_ = std::make_unique<additions>();
-        struct tidy {
-            std::unique_ptr<additions>* all;
-            ~tidy() {
-                if (**all == additions()) all->reset();
-            }
-        } const at_end{&all_};
-        return std::forward<F>(f)(*all_);
-    }
-
-    friend bool operator==(const some_additions& a, const some_additions& b) {
-        return a.empty() || b.empty() ? a.empty() == b.empty() : *a.all_ == *b.all_;
-    }
-
-private:
-    std::unique_ptr<additions> all_;  // not equal to additions()
-};
-
 /// A value for replication/value.hpp.
 class entry {
 public:
@@ -150,6 +107,12 @@ public:
     [[nodiscard]] std::int64_t deadline() const noexcept {
         return deadline_.value() == nullptr ? 0 : *deadline_.value();
     }
+    /// Whether its deadline has passed at a time.
+    [[nodiscard]] bool has_ended(std::int64_t now) const noexcept {
+        return deadline() != 0 && deadline() <= now;
+    }
+    /// The bytes of its text and its members, also after its deadline.
+    [[nodiscard]] std::size_t content_bytes() const;
     /// Who has replaced the key last, and when.
     [[nodiscard]] const coterie::replication::write_stamp& replaced() const noexcept {
         return base_.since;
@@ -179,9 +142,6 @@ private:
     }
     [[nodiscard]] bool has_number() const {
         return !added_.empty() && added_->number != coterie::crdt::pn_counter<>();
-    }
-    [[nodiscard]] bool has_ended(std::int64_t now) const noexcept {
-        return deadline() != 0 && deadline() <= now;
     }
     [[nodiscard]] bool is_consistent() const;
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #include "kv/entry.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -136,4 +137,41 @@ TEST_CASE("an entry that no change leads to is refused", "[entry]") {
     CHECK(!decoded("5", true, false).has_value());
     CHECK(!decoded("x", false, true).has_value());
     CHECK(!decoded("x", false, false, 9).has_value());
+}
+
+TEST_CASE("copies of a set share their members until one of them changes", "[entry]") {
+    const auto insert = [](entry& into, const char* member, std::uint64_t ms) {
+        auto u = into.change(kind::insert, static_cast<std::int64_t>(ms));
+        u.members = {member};
+        REQUIRE(into.apply(u, at(ms)).has_value());
+    };
+    entry first;
+    insert(first, "a", 10);
+    const auto bytes = encode(first);
+    entry second = first;
+    CHECK(&second.members() == &first.members());
+    insert(second, "b", 20);
+    CHECK(first.members().size() == 1);
+    CHECK(encode(first) == bytes);
+    // An encoding that was remembered does not outlive a change.
+    CHECK(decode<entry>(encode(second)) == second);
+    insert(second, "c", 30);
+    CHECK(decode<entry>(encode(second)).value().members().size() == 3);
+}
+
+TEST_CASE("a large set that this process holds is not decoded again", "[entry]") {
+    entry large;
+    auto u = large.change(kind::insert, 10);
+    for (int i = 0; i < 5000; ++i) u.members.push_back("member " + std::to_string(i));
+    REQUIRE(large.apply(u, at(10)).has_value());
+    auto bytes = encode(large);
+    const entry same = decode<entry>(bytes).value();
+    CHECK(&same.members() == &large.members());
+    CHECK(same.fingerprint({.k0 = 1, .k1 = 2}) != large.fingerprint({.k0 = 3, .k1 = 4}));
+
+    *std::ranges::find(bytes.rbegin(), bytes.rend(), std::byte{'m'}) = std::byte{'n'};
+    CHECK(decode<entry>(bytes).value() != large);
+    bytes = encode(large);
+    bytes.pop_back();
+    CHECK(!decode<entry>(bytes).has_value());
 }
