@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSL-1.0
 #include "kv/disk_guard.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <expected>
 #include <functional>
@@ -45,6 +47,7 @@ public:
           commands_(std::move(commands)) {
         notes.on_event([this](const disk_notes::event& e) { note_full(e.first); });
         look_after();
+        report_damage();
     }
 
     std::size_t execute(std::span<operation> commands, reply_handler done) override {
@@ -57,6 +60,9 @@ public:
                         {std::move(replies), std::move(done), node_->now() + 2 * interval});
                 done(full_.empty() ? std::move(replies) : explain(replies));
             });
+    }
+    void scan(std::uint64_t cursor, std::size_t count, page_handler done) override {
+        commands_->scan(cursor, count, std::move(done));
     }
     void administer(const words& command, reply_handler done) override {
         commands_->administer(command, std::move(done));
@@ -111,6 +117,30 @@ private:
                                   : problem + "; this node stores no writes meanwhile");
     }
 
+    /// A failing store fails again and again, so it is reported once. So are blocked keys, until none is left.
+    void report_damage() {
+        node_->after(10 * interval, [this] { report_damage(); });
+        const status_fields status = commands_->status();
+        const auto number = [&](std::string_view name) {
+            const auto field = std::ranges::find(status, name, &status_fields::value_type::first);
+            return field == status.end() ? 0 : parse_integer(field->second).value_or(0);
+        };
+        const std::int64_t damaged = number("damaged");
+        if (const std::int64_t more = damaged - std::exchange(damaged_, damaged); more > 0)
+            tell_("damaged rows in the store: " + std::to_string(more) +
+                  "; they are dropped and copied from other nodes; check the disk");
+        if (number("store_failures") > 0 && !std::exchange(has_failed_, true))
+            tell_(
+                "the store cannot be read or written in places; it may be damaged; check the disk, "
+                "and start this node with an empty folder if other nodes have its keys");
+        const bool is_blocked = number("blocked") > 0;
+        if (std::exchange(was_blocked_, is_blocked) != is_blocked)
+            tell_(is_blocked
+                      ? "some keys wait to be copied: a row is damaged, a value is too large, "
+                        "or a clock is wrong; this node tries again, with growing pauses"
+                      : "no key waits to be copied any more");
+    }
+
     // The replies are parsed, because a value may look like an error.
     [[nodiscard]] std::string explain(std::string_view replies) const {
         std::string all;
@@ -136,6 +166,9 @@ private:
     std::map<std::string, coterie::steady_time> full_;  // until when each disk counts as full
     std::deque<held_replies> held_;
     bool had_problem_ = false;
+    std::int64_t damaged_ = 0;  // rows that have been reported
+    bool has_failed_ = false;
+    bool was_blocked_ = false;
     std::unique_ptr<engine> commands_;
 };
 

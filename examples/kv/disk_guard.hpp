@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Names full disks: in the log of their node, in KV STATUS, and in the errors that the clients of any node get.
+// Names full disks: in the log of their node, in KV STATUS, and in the errors that the clients of any node get. It also
+// logs damage of the store of the engine dynamo.
 
 #include <expected>
 #include <functional>

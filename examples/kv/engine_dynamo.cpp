@@ -34,9 +34,14 @@
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/value.hpp>
 
+#include "kv/clock_watch.hpp"
 #include "kv/engine.hpp"
 #include "kv/entry.hpp"
+#include "kv/expiry_sweep.hpp"
+#include "kv/key_listing.hpp"
+#include "kv/name_list.hpp"
 #include "kv/operation.hpp"
+#include "kv/own_pages.hpp"
 #include "kv/reply.hpp"
 
 namespace kv {
@@ -134,17 +139,33 @@ std::string text_of(const coterie::replication::write_stamp& s) {
     return fmt::format("{:016x}-{:016x}{:016x}", s.time.word(), s.writer.id, s.writer.incarnation);
 }
 
-std::size_t bytes_of(const entry::set& members) {
-    std::size_t sum = 0;
-    for (const std::string& m : members) sum += m.size();
-    return sum;
+bool is_of_set(action what) {
+    return what == action::members || what == action::contains || what == action::count ||
+           what == action::insert || what == action::remove;
+}
+
+/// Returns the number of replicas that a read must ask to see every acknowledged write.
+unsigned sure_quorum(const dynamo_engine_options& o) { return std::max(o.r, o.n - o.w + 1); }
+
+/// A node whose clock is ahead takes keys to have expired that have not. Without a clock guard it trusts its clock.
+bool is_clock_right(const coterie::host& node) {
+    const auto* const watch = node.find<clock_watch>("clocks");
+    return watch == nullptr || watch->protocol().judge(node.now()) == clock_state::right;
 }
 
 class dynamo_engine final : public engine {
 public:
     dynamo_engine(coterie::host& node, coterie::hosted<entry_map>& map,
-                  const dynamo_engine_options& options, const store_connector& connect)
-        : node_(&node), map_(&map), options_(options) {
+                  coterie::hosted<key_listing::notes>& peers,
+                  const coterie::placement::hash_ring& ring, const dynamo_engine_options& options,
+                  const store_connector& connect)
+        : node_(&node),
+          map_(&map),
+          options_(options),
+          pages_(map),
+          listing_(node, peers, map, pages_, ring, sure_quorum(options)),
+          sweep_(node, map, pages_, sure_quorum(options),
+                 [&node] { return is_clock_right(node); }) {
         waiting_.reserve(options.max_under_way);
         map.on_event(connect(map, [this](const entry_answer& a) { on_answer(a); }));
     }
@@ -172,12 +193,25 @@ public:
         return count;
     }
 
+    void scan(std::uint64_t cursor, std::size_t count, page_handler done) override {
+        listing_.scan(cursor, count, std::move(done));
+    }
+
     void administer(const words& command, reply_handler done) override {
         const auto is = [&](std::string_view name, std::size_t size) {
             return command.size() >= size && is_word(command[1], name);
         };
         if (is("REPAIR", 2)) {
-            map_->call([](entry_map& m, steady_time now, auto&) { m.compare_now(now); });
+            map_->call([](entry_map& m, steady_time now, auto&) {
+                m.compare_now(now);
+                m.verify_now(now);
+            });
+            done(std::string(ok));
+        } else if (is("ACCEPT-LOSS", 3)) {
+            if (command[2] == node_->name() || !has_name(options_.nodes, command[2]))
+                return done("-ERR expected the name of another node of the ring\r\n");
+            map_->call(
+                [&](entry_map& m, steady_time now, auto&) { m.accept_loss(command[2], now); });
             done(std::string(ok));
         } else if (is("COPY", 3)) {
             ask(std::move(done),
@@ -209,13 +243,14 @@ public:
             wait(std::move(done), id, stamp_of);
         } else {
             done(
-                "-ERR the engine dynamo knows KV REPAIR, KV COPY key, KV SET key value, KV STAMP "
-                "key\r\n");
+                "-ERR the engine dynamo knows KV REPAIR, KV ACCEPT-LOSS node, KV COPY key, "
+                "KV SET key value, KV STAMP key\r\n");
         }
     }
 
     void set_reachable(const std::string& node, bool is_reachable) override {
         if (is_reachable) joined_at_ = node_->now();
+        listing_.set_reachable(node, is_reachable);
         map_->call([&](entry_map& m, steady_time now, auto&) {
             m.set_reachable(node, is_reachable, now);
         });
@@ -251,6 +286,12 @@ public:
         add("partial", s.requests.partial);
         add("refused", s.copies.refused);
         add("forgotten", s.copies.forgotten);
+        add("reclaimed", sweep_.reclaimed());
+        add("damaged", s.copies.damaged);
+        add("blocked", s.copies.blocked);
+        add("to_verify", s.copies.to_verify);
+        add("store_failures", s.copies.store_failures);
+        all.emplace_back("awaits", join_names(map_->protocol().awaited_peers()));
         return all;
     }
 
@@ -417,10 +458,11 @@ private:
     void read(step s) {
         s.is_write = false;
         send(std::move(s), [&](const step& x, entry_map& m, steady_time now, auto& out) {
-            return m.read(
-                x.name(),
-                {.r = options_.r, .is_atomic = x.is_sure, .by_fingerprint = usual_size_ >= 1024},
-                now, out);
+            return m.read(x.name(),
+                          {.r = options_.r,
+                           .is_atomic = x.is_sure,
+                           .by_fingerprint = usual_size_ >= 1024 || is_of_set(x.what().what)},
+                          now, out);
         });
     }
     void write(step s, const entry_update& u) {
@@ -455,6 +497,7 @@ private:
     void on_answer(const entry_answer& a) {
         auto found = waiting_.extract(a.request);
         if (!found) {
+            if (pages_.take(a)) return;
             if (auto admin = asked_.extract(a.request)) answer_operator(admin.mapped(), a);
             return;
         }
@@ -565,9 +608,7 @@ private:
         const operation& o = t.command;
         const std::int64_t now = s.of->now;
         const entry_type type = found.type(now);
-        const bool is_set = o.what == action::members || o.what == action::contains ||
-                            o.what == action::count || o.what == action::insert ||
-                            o.what == action::remove;
+        const bool is_set = is_of_set(o.what);
         const bool is_text = o.what == action::get || o.what == action::add;
         if ((is_set && type == entry_type::text) || (is_text && type == entry_type::set))
             return fail(s, std::string(wrong_type), true);
@@ -690,7 +731,7 @@ private:
     void insert(step s, const entry& found, entry_type type) {
         const crowd_name name(s.what().what, s.name());
         entry_update u = found.change(kind::insert, s.of->now);
-        std::size_t bytes = bytes_of(found.members());
+        std::size_t bytes = type == entry_type::set ? found.content_bytes() : 0;
         std::set<std::string> all_new;
         std::vector<step> fitting, too_large, unchanged;
         for (step& x : split(std::move(s))) {
@@ -735,6 +776,9 @@ private:
     coterie::host* node_;
     coterie::hosted<entry_map>* map_;
     dynamo_engine_options options_;
+    own_pages pages_;
+    key_listing listing_;
+    expiry_sweep sweep_;
     std::unordered_map<std::uint64_t, step> waiting_;  // by their requests
     std::unordered_map<std::uint64_t, admin_request> asked_;
     std::deque<step> queue_;
@@ -755,8 +799,8 @@ std::expected<std::unique_ptr<engine>, coterie::host_error> start_dynamo_engine(
     // Nodes with other rings have nothing to say to each other: writes of one would not meet the reads of another.
     std::string ring_text = std::to_string(options.n);
     for (const auto& n : nodes) ring_text += ' ' + n.name;
-    const std::string name =
-        fmt::format("entries {:016x}", coterie::hash_of(coterie::hash_key(), ring_text));
+    const std::string ring_name =
+        fmt::format("{:016x}", coterie::hash_of(coterie::hash_key(), ring_text));
     const auto ring = coterie::placement::hash_ring::make(nodes, {.copies = options.n});
     if (!ring.has_value())
         return std::unexpected(coterie::host_error{coterie::host_errc::bad_name, "the ring"});
@@ -765,9 +809,12 @@ std::expected<std::unique_ptr<engine>, coterie::host_error> start_dynamo_engine(
     limits.requests.via = limits.copies.via = coterie::channel::stream;
     limits.copies.grace = options.grace;
     limits.copies.is_new_cluster = options.is_new_cluster;
-    const auto map = node.add(name, entry_map(node, *ring, limits, options.secret));
+    const auto map =
+        node.add("entries " + ring_name, entry_map(node, *ring, limits, options.secret));
     if (!map.has_value()) return std::unexpected(map.error());
-    return std::make_unique<dynamo_engine>(node, **map, options, connect);
+    const auto peers = node.add("listing " + ring_name, key_listing::notes());
+    if (!peers.has_value()) return std::unexpected(peers.error());
+    return std::make_unique<dynamo_engine>(node, **map, **peers, *ring, options, connect);
 }
 
 }  // namespace kv

@@ -54,7 +54,7 @@ struct dynamo_engine_options {
     std::size_t max_under_way = 2048;             ///< keys; the others wait
     std::size_t max_text = std::size_t{8} << 20;  ///< bytes of a text
     std::size_t max_set = std::size_t{1}
-                          << 20;  ///< bytes of the members of a set: each change sends all of them
+                          << 20;  ///< bytes of the members of a set: each change stores all of them
     std::size_t max_waiting = std::size_t{1} << 20;  ///< keys that wait; the next command gets BUSY
 };
 

@@ -10,8 +10,6 @@
 #include <expected>
 #include <functional>
 #include <memory>
-#include <set>
-#include <sstream>
 #include <string>
 #include <thread>
 #include <utility>
@@ -31,6 +29,8 @@
 #include "kv/cluster_view.hpp"
 #include "kv/name_list.hpp"
 #include "kv/raft_view.hpp"
+#include "kv/repair.hpp"
+#include "kv/say.hpp"
 #include "kv/tools.hpp"
 
 namespace kv {
@@ -41,11 +41,6 @@ using namespace std::chrono_literals;
 using std::chrono::steady_clock;
 
 constexpr auto limit = 60s;  // for a change of the members that makes no progress
-
-void say(const std::string& line) {
-    fmt::print("{}\n", examples::for_terminal(line));
-    std::fflush(stdout);
-}
 
 /// Adds a command that is carried out with the address of the cluster.
 CLI::App* add_command(CLI::App& app, const char* name, const char* what, tool& chosen,
@@ -297,60 +292,6 @@ int force_member(const cluster_address& cluster, const std::string& name, bool i
     return waits.give_up();
 }
 
-// --- repair ---
-
-int repair(const cluster_address& cluster) {
-    auto nodes = look_at(cluster);
-    if (!nodes.has_value()) return fail("--at: " + nodes.error());
-    if (runs(*nodes, "raft"))
-        return fail("expected a cluster of the engine dynamo; raft copies by itself");
-    std::vector<std::string> asked;
-    std::set<std::string> silent;
-    for (const node_view& node : *nodes) {
-        // Those that this node has not heard of since its start are silent as well.
-        std::istringstream all(node.text("nodes"));
-        for (std::string name; all >> name;)
-            if (std::ranges::find(*nodes, name, &node_view::name) == nodes->end())
-                silent.insert(name);
-        if (!node.silence.empty()) {
-            silent.insert(node.name);
-            continue;
-        }
-        const auto said = ask_node(node.clients, cluster.password, {"KV", "REPAIR"}, 5s);
-        if (!said.has_value()) return fail(node.name + ": " + said.error());
-        asked.push_back(node.name);
-    }
-    std::string missing;
-    for (const std::string& name : silent) missing += (missing.empty() ? "" : " ") + name;
-    if (!missing.empty()) say("not repaired, since they do not answer: " + missing);
-    std::string told;
-    for (;;) {
-        nodes = look_at(cluster);
-        if (!nodes.has_value()) return fail("--at: " + nodes.error());
-        std::string line;
-        std::uint64_t left = 0, incomplete = 0, copied = 0;
-        for (const node_view& node : *nodes) {
-            if (std::ranges::find(asked, node.name) == asked.end()) continue;
-            if (!node.silence.empty()) return fail(node.name + " has ended: " + node.silence);
-            line += fmt::format("{} {}, ", node.name, node.number("to_compare"));
-            left += node.number("to_compare");
-            incomplete += node.number("ranges") - node.number("complete");
-            copied += node.number("copied");
-        }
-        line += fmt::format("keys copied since the start {}", copied);
-        if (line != told) say("comparisons left: " + line);
-        told = line;
-        if (left == 0 && !missing.empty())
-            return fail("not all copies were compared; start " + missing +
-                        ", and call kv repair again");
-        if (left == 0 && incomplete == 0) {
-            say("all ranges are complete");
-            return 0;
-        }
-        std::this_thread::sleep_for(500ms);
-    }
-}
-
 }  // namespace
 
 void add_cluster_arguments(CLI::App& command, cluster_arguments& into) {
@@ -421,8 +362,15 @@ void add_members(CLI::App& app, tool& chosen) {
 }
 
 void add_repair(CLI::App& app, tool& chosen) {
+    const auto lost = std::make_shared<name_list>();
     add_command(app, "repair", "dynamo: compare all copies now, and copy what is missing", chosen,
-                repair);
+                [lost](const cluster_address& c) { return repair(c, *lost); })
+        ->add_option("--accept-loss-of", *lost,
+                     "stop waiting for these dead nodes; writes that no\nother node has are lost")
+        ->delimiter(',')
+        ->allow_extra_args(false)
+        ->type_name("NODE")
+        ->check(examples::not_empty("a name"));
 }
 
 }  // namespace kv
