@@ -90,3 +90,9 @@ if(libuuid_FOUND)
     target_link_libraries(uuid_peers PRIVATE PkgConfig::libuuid)
     target_compile_definitions(uuid_peers PRIVATE COTERIE_LIBUUID_VERSION="${libuuid_VERSION}")
 endif()
+
+# A host with many idle Raft groups; state/table.py runs it.
+if(TARGET coterie::asio)
+    add_executable(many_groups EXCLUDE_FROM_ALL state/groups.cpp)
+    target_link_libraries(many_groups PRIVATE coterie::asio coterie_warnings)
+endif()

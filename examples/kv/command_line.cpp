@@ -228,6 +228,10 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
     app.add_flag("--lease", into.reads_by_lease,
                  "the leader reads without a question to the others,\nand trusts their clocks")
         ->group(raft);
+    app.add_flag("--state-on-disk", into.is_state_on_disk,
+                 "keep the keys in SQLite, not in memory, which takes\n256 MiB at most; the folder "
+                 "then stays so")
+        ->group(raft);
 }
 
 std::expected<node_options, std::string> read_node_arguments(const node_arguments& a) {
@@ -254,6 +258,7 @@ std::expected<node_options, std::string> read_node_arguments(const node_argument
     o.engine = a.engine;
     if (o.engine.empty()) o.engine = a.join.empty() ? "dynamo" : "raft";
     o.reads_by_lease = a.reads_by_lease;
+    o.is_state_on_disk = a.is_state_on_disk;
     o.coordination = a.coordination;
     o.key_file = a.key_file;
     o.clients = a.clients;
@@ -286,6 +291,7 @@ std::expected<node_options, std::string> read_node_arguments(const node_argument
         return o;
     }
     if (a.reads_by_lease) return refusal("--lease: expected --engine raft beside it");
+    if (a.is_state_on_disk) return refusal("--state-on-disk: expected --engine raft beside it");
     if (!a.coordination.empty()) return refusal("--coordination: expected --engine raft beside it");
     if (auto read = read_copies(a, o); !read.has_value())
         return std::unexpected(std::move(read.error()));

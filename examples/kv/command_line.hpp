@@ -27,6 +27,7 @@ struct node_arguments {
     std::optional<unsigned> n, r, w;
     std::optional<bool> syncs;
     bool reads_by_lease = false;
+    bool is_state_on_disk = false;
     std::string coordination;
     std::string key_file;
     std::string password_file;

@@ -41,7 +41,9 @@ using namespace std::chrono_literals;
 using coterie::steady_time;
 using event_kind = coterie::consensus::replicated_event_kind;
 
-constexpr std::size_t most_bytes = std::size_t{1} << 20;     // of the commands that go together
+// Bytes of the commands that go together. A node applies them in one step, which takes longer on disk.
+constexpr std::size_t batch_in_memory = std::size_t{1} << 20;
+constexpr std::size_t batch_on_disk = std::size_t{128} << 10;
 constexpr std::size_t most_waiting = std::size_t{64} << 20;  // bytes of commands without a leader
 // Every node keeps the replies to an entry of the log for a while.
 constexpr std::size_t most_logged_replies = std::size_t{16} << 20;
@@ -49,6 +51,10 @@ constexpr std::string_view no_first_leader =
     "CLUSTERDOWN no leader yet: nodes with empty disks begin when all nodes run; see kv status";
 constexpr std::string_view no_data =
     "CLUSTERDOWN this node has an empty disk and no data yet; see kv status";
+constexpr std::string_view out_of_memory =
+    "OOM the keys are above the limit for memory; delete some, or restart the nodes with "
+    "--state-on-disk; nothing was done";
+constexpr std::string_view store_failed = "IOERR the disk of this node has failed";
 constexpr std::string_view unknown_outcome =
     "TIMEOUT no majority has answered; it may have been done, or may be yet";
 
@@ -150,7 +156,7 @@ public:
                                 : is_write(commands.front().what);
         const auto goes_along = [&](action next) {
             return r.is_transaction ||
-                   (r.bytes < most_bytes && (writes ? is_short(next) : !is_write(next)));
+                   (r.bytes < most_bytes() && (writes ? is_short(next) : !is_write(next)));
         };
         std::size_t count = 0;
         while (count < commands.size() && goes_along(commands[count].what))
@@ -213,6 +219,9 @@ private:
 
     [[nodiscard]] const keyspace& machine() const { return keys_->protocol().machine(); }
     [[nodiscard]] const shared_keys::raft_type& log() const { return keys_->protocol().log(); }
+    [[nodiscard]] std::size_t most_bytes() const {
+        return options_.rows == nullptr ? batch_in_memory : batch_on_disk;
+    }
     std::int64_t time_now() { return clock_.now(machine().time()); }
 
     void after(std::chrono::nanoseconds d, void (raft_engine::*f)()) {
@@ -269,8 +278,8 @@ private:
         std::size_t bytes = 0;
         // A transaction has an entry of its own, since the limit on replies holds for a whole entry.
         const auto goes_along = [&](const request& r) {
-            return !r.is_transaction && !next_.from.front().is_transaction &&
-                   bytes + r.bytes <= most_bytes;
+            return !r.is_transaction && !next_.from.front().is_transaction && !is_full_ &&
+                   bytes + r.bytes <= most_bytes();
         };
         while (!writes_.empty() && (next_.from.empty() || goes_along(writes_.front()))) {
             request& r = next_.from.emplace_back(std::move(writes_.front()));
@@ -292,15 +301,22 @@ private:
     template <class Output>
     bool submit(shared_keys& k, steady_time now, Output& out) {
         const auto number = k.submit(next_.commands, now, out);
-        const bool is_too_large =
-            !number.has_value() && number.error() == coterie::consensus::raft_errc::too_large;
-        if (!number.has_value() && !is_too_large) return false;
+        using coterie::consensus::raft_errc;
+        const bool is_too_large = !number.has_value() && number.error() == raft_errc::too_large;
+        if (keyspace::may_grow(next_.commands))
+            is_full_ = !number.has_value() && number.error() == raft_errc::state_too_large;
+        if (!number.has_value() && !is_too_large && number.error() != raft_errc::state_too_large)
+            return false;
         queue sent = std::exchange(next_, {}).from;
         for (const request& r : sent) waiting_bytes_ -= r.bytes;
         if (number.has_value()) return submitted_.emplace(*number, std::move(sent)).second;
-        for (request& r : sent)
-            fail(r, std::string(r.is_transaction ? exec_abort : "ERR ") +
-                        "command too large for the log");
+        for (request& r : sent) {
+            if (is_too_large)
+                fail(r, std::string(r.is_transaction ? exec_abort : "ERR ") +
+                            "command too large for the log");
+            else
+                fail(r, std::string(r.is_transaction ? exec_abort : "").append(out_of_memory));
+        }
         return true;
     }
 
@@ -319,8 +335,12 @@ private:
             r.time = now;
             return wait(writes_, std::move(r));
         }
+        std::string replies = machine().read(r.operations, now);
+        // A row that cannot be read looks like a missing key.
+        if (options_.rows != nullptr && !options_.rows->failure().empty())
+            return fail(r, store_failed);
         if (r.scan != nullptr) return r.scan->done(std::move(page));
-        r.done(machine().read(r.operations, now));
+        r.done(std::move(replies));
     }
 
     static void fail(request& r, std::string_view why) {
@@ -431,6 +451,7 @@ private:
     group next_;
     std::size_t waiting_bytes_ = 0;
     bool will_send_ = false;
+    bool is_full_ = false;  // Then requests go alone, so that a DEL is not refused with a SET.
     std::map<std::uint64_t, queue> submitted_;
     std::map<std::uint64_t, queue> asked_;
 };
@@ -442,13 +463,14 @@ std::expected<std::unique_ptr<engine>, coterie::host_error> start_raft_engine(
     coterie::consensus::replicated_options limits;
     limits.raft.election_timeout = options.election_timeout;
     limits.raft.heartbeat_interval = options.election_timeout / 10;
+    limits.max_state_bytes = options.max_state_bytes;
     const bool founds = is_founded(options.founding);
     const auto keys = node.add(
         "keys",
         shared_keys({.name = node.name(),
                      .boot = node.boot(),
                      .first_voters = founds ? options.first_voters : std::vector<std::string>()},
-                    limits));
+                    limits, options.rows == nullptr ? keyspace() : keyspace(options.rows)));
     if (!keys.has_value()) return std::unexpected(keys.error());
     const auto claims = node.add("claims", founding_guard::claims());
     if (!claims.has_value()) return std::unexpected(claims.error());

@@ -4,6 +4,8 @@
 // The engine with a leader: each node has all keys, and a command is done when a majority has it on disk.
 
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <expected>
 #include <functional>
 #include <memory>
@@ -11,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coterie/consensus/state_store.hpp>
 #include <coterie/core/host.hpp>
 
 #include "kv/engine.hpp"
@@ -39,6 +42,13 @@ struct raft_engine_options {
     std::function<void(const std::string&)> tell = [](const std::string&) {};
     /// Called when the node finds that it has founded a second cluster, before it tells anybody.
     std::function<void()> before_stop = [] {};
+    /// The store of the keys. Without one they are in memory.
+    std::shared_ptr<coterie::consensus::state_store> rows = nullptr;
+    std::size_t max_state_bytes = std::size_t{256} << 20;  ///< of keys in memory
+    /// Called with the reason when the store has failed. The process must end.
+    std::function<void(const std::string&)> on_failure = [](const std::string&) {};
+    /// Returns the bytes that have come from other nodes, for the status.
+    std::function<std::uint64_t()> bytes_received = [] { return 0; };
 };
 
 /// Adds its protocols to the node. Errors: those of host::add.

@@ -13,7 +13,7 @@
 #include <optional>
 #include <string>
 
-#include <coterie/consensus/replicated.hpp>
+#include <coterie/consensus/stored_machine.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/hosted.hpp>

@@ -7,21 +7,22 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
-#include <map>
 #include <memory>
-#include <set>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
+#include <coterie/consensus/state_store.hpp>
 #include <coterie/core/wire.hpp>
 
+#include "kv/disk_table.hpp"
 #include "kv/engine.hpp"
+#include "kv/key_table.hpp"
+#include "kv/memory_table.hpp"
 #include "kv/operation.hpp"
-#include "kv/scan_order.hpp"
 
 namespace kv {
 
@@ -62,14 +63,13 @@ class keyspace {
 public:
     using command = command_batch;
     using answer = std::vector<std::string>;  ///< a reply to each operation
-    using set = std::set<std::string>;
+    using in_memory = keyspace;  ///< A state on disk imports the snapshots of one in memory.
 
+    /// Keeps the keys in memory.
     keyspace() = default;
-    keyspace(const keyspace& other);
-    keyspace(keyspace&&) = default;
-    keyspace& operator=(const keyspace& other) { return *this = keyspace(other); }
-    keyspace& operator=(keyspace&&) = default;
-    ~keyspace() = default;
+    /// Keeps the keys in a store. Copies share it.
+    explicit keyspace(std::shared_ptr<coterie::consensus::state_store> rows)
+        : disk_(std::in_place, std::move(rows)) {}
 
     /// As `consensus::replicated` asks. Replies are limited as those of a transaction in read().
     answer apply(const command& batch);
@@ -78,41 +78,49 @@ public:
     /// `most_answer` is an error. In a transaction, so is each later reply with a value. Requires: no command is a write.
     [[nodiscard]] std::string read(std::span<const operation> commands, std::int64_t now) const;
     /// Returns one step of a scan: see scan_order.
-    [[nodiscard]] key_page scan(std::uint64_t cursor, std::size_t count) const;
+    [[nodiscard]] key_page scan(std::uint64_t cursor, std::size_t count) const {
+        return table().scan(cursor, count);
+    }
     /// Whether a key has ended by this time, and is still here.
-    [[nodiscard]] bool has_ended(std::string_view key, std::int64_t now) const;
+    [[nodiscard]] bool has_ended(std::string_view key, std::int64_t now) const {
+        return table().has_ended(key, now);
+    }
 
     /// The latest time that a command has brought.
-    [[nodiscard]] std::int64_t time() const noexcept { return time_; }
+    [[nodiscard]] std::int64_t time() const { return table().time(); }
     /// The number of keys.
-    [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
+    [[nodiscard]] std::size_t size() const { return table().size(); }
+
+    /// These are for `consensus::replicated`, too.
+    [[nodiscard]] static bool may_grow(const command& batch);
+    [[nodiscard]] coterie::consensus::state_store* store() const {
+        return disk_.has_value() ? &disk_->rows() : nullptr;
+    }
+    void reload() {
+        if (disk_.has_value()) disk_->reload();
+    }
+    void import_state(const keyspace& old) {
+        reload();
+        old.memory_.copy_to(table());
+    }
 
 private:
     friend struct coterie::codec<keyspace>;
 
-    struct entry {
-        std::variant<std::string, set> value;
-        std::int64_t deadline = 0;  // 0: none
-    };
-    using entries = std::map<std::string, entry, std::less<>>;
-
+    [[nodiscard]] key_table& table() {
+        return disk_.has_value() ? static_cast<key_table&>(*disk_) : memory_;
+    }
+    [[nodiscard]] const key_table& table() const {
+        return disk_.has_value() ? static_cast<const key_table&>(*disk_) : memory_;
+    }
     [[nodiscard]] std::int64_t shifted(std::int64_t time) const;
-    void pass_time(std::int64_t now);
-    void set_deadline(entries::iterator at, std::int64_t deadline);
-    entries::iterator find_or_add(const std::string& key);
-    void erase(entries::iterator at);
     void read(const operation& o, std::int64_t now, std::size_t& room, std::string& reply) const;
     void write(const operation& o, std::string& reply);
     void write_texts(const operation& o, std::string& reply);
     void add(const operation& o, std::string& reply);
-    void change_set(const operation& o, std::string& reply);
-    template <class T>
-    [[nodiscard]] std::pair<const T*, bool> find(const std::string& key) const;
 
-    entries entries_;
-    scan_order order_;  // of the keys in `entries_`
-    std::set<std::pair<std::int64_t, std::string>> deadlines_;
-    std::int64_t time_ = 0;
+    memory_table memory_;
+    std::optional<disk_table> disk_;
     std::int64_t shift_ = 0;  // from the times of the command that is carried out to this one's
 };
 
@@ -125,7 +133,7 @@ struct coterie::codec<kv::command_batch> {
     static std::expected<kv::command_batch, decode_error> decode(reader& r);
 };
 
-/// For snapshots.
+/// For snapshots of keys in memory.
 template <>
 struct coterie::codec<kv::keyspace> {
     static void encode(writer& w, const kv::keyspace& k);

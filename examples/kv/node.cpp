@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <expected>
 #include <filesystem>
 #include <memory>
@@ -48,6 +49,7 @@
 #include "kv/founding_state.hpp"
 #include "kv/members.hpp"
 #include "kv/name_list.hpp"
+#include "kv/state_folder.hpp"
 #include "kv/store_folder.hpp"
 
 namespace kv {
@@ -67,6 +69,12 @@ constexpr auto longest_reconnect = 500ms;
 void tell(const std::string& what) {
     const std::string line = "kv: " + examples::for_terminal(what) + '\n';
     (void)std::fwrite(line.data(), 1, line.size(), stderr);
+}
+
+/// Whatever was acknowledged is in the log, so an orderly end would save nothing.
+[[noreturn]] void end_at_once(const std::string& why) {
+    tell(why + "; this node has stopped");
+    std::_Exit(1);
 }
 
 /// Sees to it that clients cannot take the files that the disk needs. Returns: how many clients there may be.
@@ -117,14 +125,26 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
         };
         // The engine with the coordination port owns this one, and is set before the host runs.
         const auto outer = std::make_shared<engine*>();
+        const auto rows = open_state(options);
+        if (!rows.has_value()) return std::unexpected(rows.error());
         auto made = start_raft_engine(
             node, {.first_voters = names,
                    .reads = options.reads_by_lease ? read_mode::by_lease : read_mode::by_index,
                    .founding = *founding,
                    .save_founding = save,
                    .tell = tell,
-                   .before_stop = [outer] { (*outer)->stop(); }});
-        if (!made.has_value()) return std::unexpected(coterie::to_string(made.error()));
+                   .before_stop = [outer] { (*outer)->stop(); },
+                   .rows = *rows,
+                   .on_failure = end_at_once,
+                   .bytes_received = [&process] { return process.network().bytes_received; }});
+        if (!made.has_value()) {
+            const bool may_lack_store =
+                *rows == nullptr && made.error().detail.starts_with("state in the snapshot");
+            return std::unexpected(
+                coterie::to_string(made.error()) +
+                (may_lack_store ? "; if this node had --state-on-disk, keys.state is missing"
+                                : ""));
+        }
         // Both logs are made before either has an entry. Without this one the node would count for keys, but not for locks.
         const std::string store = options.store + "/coordination-keys";
         if (std::error_code ignored;

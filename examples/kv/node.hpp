@@ -35,6 +35,7 @@ struct node_options {
 
     std::string cluster = default_cluster;  ///< nodes of other clusters are not heard
     std::string former_cluster;             ///< a folder of this cluster is renamed to `cluster`
+    bool is_state_on_disk = false;          ///< of the engine raft
 };
 
 /// Runs until Ctrl-C. Returns: the status of the process.

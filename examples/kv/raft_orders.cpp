@@ -134,6 +134,17 @@ void raft_orders::hear(const shared_keys::event& e) {
             return options_->tell(e.node +
                                   " has lost entries that it had acknowledged, and gets "
                                   "them again; check its disk");
+        case coterie::consensus::replicated_event_kind::snapshot_failed:
+            return options_->tell(
+                "no snapshot brings " + e.node + " up to date, so it is retried with backoff; " +
+                (options_->rows == nullptr ? "" : "check that it runs with --state-on-disk, and ") +
+                "check its log, its disk and its link");
+        case coterie::consensus::replicated_event_kind::state_too_large:
+            return options_->tell("the keys take " + std::to_string(e.number >> 20) +
+                                  " MiB, so writes are refused; delete some, or restart the nodes "
+                                  "with --state-on-disk");
+        case coterie::consensus::replicated_event_kind::storage_failed:
+            return options_->on_failure(options_->rows->failure());
         case coterie::consensus::replicated_event_kind::other_cluster: {
             const auto until = node_->now() + 3 * options_->election_timeout;
             if (other_clusters_.insert_or_assign(e.node, until).second)
@@ -196,6 +207,8 @@ status_fields raft_orders::status() const {
     };
     name_list others;
     for (const auto& [name, until] : other_clusters_) others.push_back(name);
+    add("bytes_received", std::to_string(options_->bytes_received()));
+    add("state", options_->rows == nullptr ? "" : "disk");
     add("lost_disks", join_names(lost_disks_));
     add("reverted_logs", join_names(reverted_logs_));
     add("refused_leader", refused_leader_);

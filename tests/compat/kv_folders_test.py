@@ -96,7 +96,7 @@ class ReleasedFolders(FolderTest):
                 await cluster.call(name, command, age + key, *rest)
                 model.apply(command, age + key, *rest)
 
-    async def open_and_write_on(self, engine, path):
+    async def open_and_write_on(self, engine, path, *options):
         async with self.unpacked(engine, path) as cluster:
             expected = json.loads((cluster.folder / "expected.json").read_text())
             model = Model(expected["values"], expected["deadlines"])
@@ -107,7 +107,7 @@ class ReleasedFolders(FolderTest):
                     await self.assert_values(cluster, name, model)
                     await cluster.kill(name)
             for is_first_start in (True, False):
-                await cluster.start(NAMES, TODAY)
+                await cluster.start(NAMES, TODAY, *options)
                 for name in NAMES:
                     await self.assert_values(cluster, name, model)
                 if engine == "raft":
@@ -122,6 +122,11 @@ class ReleasedFolders(FolderTest):
         for path in self.archives("raft"):
             with self.subTest(release=path.parent.name):
                 await self.open_and_write_on("raft", path)
+
+    async def test_raft_on_disk(self):
+        for path in self.archives("raft"):
+            with self.subTest(release=path.parent.name):
+                await self.open_and_write_on("raft", path, "--state-on-disk")
 
     async def test_dynamo(self):
         for path in self.archives("dynamo"):

@@ -163,7 +163,7 @@ class Upgrade:
             print(f"{self.cluster.engine}{f', {leader} leads' if leader else ''}: acknowledged by",
                   ", ".join(f"{self.label(name)} {self.acknowledged[name]}" for name in names), flush=True)
 
-    async def restart(self, name, programs, is_killed=False, needs_snapshot=False):
+    async def restart(self, name, programs, *options, is_killed=False, needs_snapshot=False):
         await (self.cluster.kill if is_killed else self.cluster.stop)(name)
         await self.stage()
         needs_snapshot = needs_snapshot and self.is_raft
@@ -171,7 +171,7 @@ class Upgrade:
         segments = set(log.glob("*.log"))
         for _ in range(FILLER_WRITES if needs_snapshot else 0):
             await self.cluster.insist(min(self.cluster.running), "SET", "filler", FILLER)
-        await self.cluster.start(name, programs)
+        await self.cluster.start(name, programs, *options)
         if needs_snapshot:
             if await self.cluster.insist(name, "GET", "filler") != FILLER:
                 raise AssertionError(f"{name} has not caught up")
@@ -197,6 +197,8 @@ class Upgrade:
             await self.restart("b", TODAY, is_killed=True)
             await self.restart("c", self.old, needs_snapshot=True)
             await self.restart("c", TODAY)
+            for name in NAMES if self.is_raft else "":
+                await self.restart(name, TODAY, "--state-on-disk", is_killed=name == "b", needs_snapshot=name == "a")
         finally:
             for client in self.clients:
                 client.is_stopping = True

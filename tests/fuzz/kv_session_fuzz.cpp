@@ -13,8 +13,10 @@
 #include "kv/local_session.hpp"
 
 // What the fuzzer is to see, and the test of its cost to count.
+#include "kv/disk_table.cpp"        // NOLINT(bugprone-suspicious-include)
 #include "kv/glob.cpp"              // NOLINT(bugprone-suspicious-include)
 #include "kv/keyspace.cpp"          // NOLINT(bugprone-suspicious-include)
+#include "kv/memory_table.cpp"      // NOLINT(bugprone-suspicious-include)
 #include "kv/operation.cpp"         // NOLINT(bugprone-suspicious-include)
 #include "kv/request_reader.cpp"    // NOLINT(bugprone-suspicious-include)
 #include "kv/scan_command.cpp"      // NOLINT(bugprone-suspicious-include)

@@ -59,6 +59,7 @@ public:
                 .timeout = 2s};
             net_.add(names[n], [this, n, options](host& node) mutable {
                 options.founding = founding;
+                options.max_state_bytes = max_state_bytes;
                 engines_[n] = kv::start_raft_engine(node, options).value();
             });
         }
@@ -124,6 +125,7 @@ public:
 
     sim::world world;
     kv::founding_state founding = kv::founding_state::settled;  ///< Nodes start in this state.
+    std::size_t max_state_bytes = kv::raft_engine_options().max_state_bytes;
 
 private:
     template <class Start>
@@ -505,4 +507,19 @@ TEST_CASE("without a majority a scan fails") {
     const auto page = nodes.scan(0, 0);
     REQUIRE_FALSE(page.has_value());
     CHECK(page.error() == kv::no_leader);
+}
+
+TEST_CASE("keys above the limit of memory refuse writes, until some are deleted") {
+    cluster nodes(1, 1);
+    nodes.max_state_bytes = 10'000;
+    nodes.world.run_for(2s);
+    int stored = 0;
+    while (nodes.ask(0, {"SET", std::to_string(stored), std::string(1'000, 'v')}) == "+OK\r\n")
+        REQUIRE(++stored < 14);
+    CHECK(stored >= 9);
+    CHECK(nodes.ask(0, {"INCR", "n"}).starts_with("-OOM "));
+    CHECK(nodes.transact(0, {{"DEL", "0"}, {"SADD", "s", "m"}}).starts_with("-EXECABORT "));
+    CHECK(nodes.ask(0, {"DEL", "0", "1", "2", "3", "4", "5"}) == ":6\r\n");
+    nodes.world.run_for(10 * election_timeout);
+    CHECK(nodes.ask(0, {"INCR", "n"}) == ":1\r\n");
 }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -14,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/consensus/simulated_state.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -195,6 +197,52 @@ TEST_CASE("commands have the replies of a naive model") {
         REQUIRE(copy.has_value());
         CHECK(encode(*copy) == bytes);
     }
+}
+
+TEST_CASE("keys on disk have the replies of keys in memory, also after an import") {
+    rng random(2);
+    for (int i = 0; i < 100; ++i) {
+        kv::keyspace memory;
+        std::int64_t now = start;
+        for (int n = 0; n < i; ++n) (void)run(memory, draw_command(random), now += 10);
+        consensus::simulated_state::disk disk;
+        kv::keyspace stored(std::make_shared<consensus::simulated_state>(disk, 1));
+        stored.import_state(memory);
+        for (int n = 0; n < 200; ++n) {
+            now += static_cast<std::int64_t>(uniform_below(random, 50));
+            const kv::words first = draw_command(random), second = draw_command(random);
+            CAPTURE(i, n, first, second);
+            REQUIRE(run(stored, {first, second}, now) == run(memory, {first, second}, now));
+            if (n % 7 == 0) stored.reload();
+            REQUIRE(stored.size() == memory.size());
+            REQUIRE(stored.has_ended("a", now + 100) == memory.has_ended("a", now + 100));
+            REQUIRE(stored.scan(0, 2).cursor == memory.scan(0, 2).cursor);
+            REQUIRE(stored.scan(0, 9).keys.size() == memory.size());
+        }
+    }
+}
+
+TEST_CASE("a large set and many keys expire at once on disk, and their rows go little by little") {
+    consensus::simulated_state::disk disk;
+    kv::keyspace keys(std::make_shared<consensus::simulated_state>(disk, 1));
+    const auto rows = [&] {
+        std::size_t count = 0;
+        keys.store()->scan("", [&](auto, auto) { return ++count > 0; });
+        return count;
+    };
+    for (int i = 0; i < 2'000; ++i) {
+        (void)run(keys,
+                  {{"SADD", "set", std::to_string(i)}, {"SET", std::to_string(i), "v", "PX", "10"}},
+                  start);
+    }
+    (void)run(keys, {"PEXPIRE", "set", "5"}, start);
+    CHECK(run(keys, {{"SCARD", "set"}, {"GET", "999"}}, start + 10) == ":0\r\n$-1\r\n");
+    CHECK(keys.scan(0, 10'000).keys.empty());
+    CHECK(rows() > 5'000);
+    CHECK(run(keys, {{"SADD", "set", "7"}, {"SCARD", "set"}}, start + 10) == ":1\r\n:1\r\n");
+    for (int i = 0; i < 40; ++i) (void)run(keys, {"DEL", "set"}, start + 10);
+    CHECK(rows() == 1);
+    CHECK(keys.size() == 0);
 }
 
 TEST_CASE("equal keys have equal bytes, whatever came before") {

@@ -206,8 +206,11 @@ class Faults(Cluster):
             number += 1
         self.log(", ".join(f"{count} {what}" for what, count in sorted(self.done.items())))
 
-    async def test_raft_is_linearizable(self):
-        await self.open("raft")
+    async def test_raft_on_disk_is_linearizable(self):
+        await self.test_raft_is_linearizable("--state-on-disk")
+
+    async def test_raft_is_linearizable(self, *options):
+        await self.open("raft", *options)
         history = self.folder / "history.edn"
         async for number, status, said in self.rounds(
                 "--types", "text,lock,number", "--keys", 10, "--rate", 500, "--history", history):
