@@ -31,11 +31,9 @@ async function main(port, engine) {
     await assert.rejects(client.incr("fruit"), /WRONGTYPE/);
     await assert.rejects(client.lpush("list", "a"), /unknown command/);
 
-    if (engine === "raft") {
-        const keys = new Set();
-        for await (const page of client.scanStream({ count: 1 })) page.forEach((key) => keys.add(key));
-        assert.deepEqual(keys, new Set(["colour", "fruit", "n"]));
-    }
+    const keys = new Set();
+    for await (const page of client.scanStream({ count: 1 })) page.forEach((key) => keys.add(key));
+    assert.deepEqual(keys, new Set(["colour", "fruit", "n"]));
     await client.quit();
     console.log("passed");
 }

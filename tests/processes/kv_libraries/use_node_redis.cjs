@@ -28,11 +28,9 @@ async function main(port, engine) {
     await assert.rejects(client.multi().incr("n").exec(), /EXECABORT.*WATCH/);
     assert.deepEqual(await Promise.all([client.incr("n"), client.incrBy("n", 5), client.get("n")]), [1, 6, "6"]);
 
-    if (engine === "raft") {
-        const keys = new Set();
-        for await (const page of client.scanIterator({ COUNT: 1 })) page.forEach((key) => keys.add(key));
-        assert.deepEqual(keys, new Set(["colour", "fruit", "n"]));
-    }
+    const keys = new Set();
+    for await (const page of client.scanIterator({ COUNT: 1 })) page.forEach((key) => keys.add(key));
+    assert.deepEqual(keys, new Set(["colour", "fruit", "n"]));
     await client.close();
     console.log("passed");
 }

@@ -38,9 +38,8 @@ for _ in range(200):
     pipeline.set("large", value).get("large")
 check.assertTrue(pipeline.execute() == [True, value] * 200)
 
-if engine == "raft":
-    check.assertEqual(set(client.scan_iter(count=1)), {b"colour", b"fruit", b"n", b"large"})
-    check.assertEqual(list(client.scan_iter(match="*r*", _type="set")), [b"fruit"])
+check.assertEqual(set(client.scan_iter(count=1)), {b"colour", b"fruit", b"n", b"large"})
+check.assertEqual(list(client.scan_iter(match="*r*", _type="set")), [b"fruit"])
 
 # The limits that docs/kv.md names.
 lock = client.lock("lock", timeout=1000)
