@@ -23,6 +23,7 @@ import resource
 import shutil
 import socket
 import statistics
+import struct
 import subprocess
 import sys
 import tempfile
@@ -34,6 +35,7 @@ ELECTION_TIMEOUT = 1.0  # That of kv, in seconds.
 WRITE_RATE = 5_000_000  # Bytes of values in a second.
 STEADY_SECONDS = 30
 RESTARTS = 5
+SO_TIMESTAMP = 29  # That of Linux; Python has no name for it.
 
 
 def free_ports(count: int) -> list[int]:
@@ -89,11 +91,17 @@ def time_pings(port: int, longest: "multiprocessing.sharedctypes.Synchronized[fl
     while True:
         with contextlib.suppress(OSError):
             client = Client(port)
+            client.socket.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMP, 1)
             client.ask("PING")
             while True:
-                start = time.monotonic()
-                client.ask("PING")
-                longest.value = max(longest.value, time.monotonic() - start)
+                client.socket.sendall(b"PING\r\n")
+                start = time.time()
+                # The kernel stamps the arrival of the response, so a pause of this process does not count.
+                reply, stamps, _, _ = client.socket.recvmsg(100, 100)
+                if not reply:
+                    break
+                seconds, microseconds = struct.unpack("ll", stamps[0][2])
+                longest.value = max(longest.value, seconds + microseconds / 1e6 - start)
                 time.sleep(0.005)
         time.sleep(0.05)
 

@@ -252,10 +252,11 @@ inline std::size_t sqlite_state_file::copy_log() {
     return pages < 0 ? 0 : static_cast<std::size_t>(pages) * page_bytes;
 }
 
+// Frames are not aligned to pages, so overwriting an old log would make the writer wait for reads.
 inline void sqlite_state_file::restart_log() {
     if (!error_)
-        check(
-            ::sqlite3_wal_checkpoint_v2(db_, nullptr, SQLITE_CHECKPOINT_RESTART, nullptr, nullptr));
+        check(::sqlite3_wal_checkpoint_v2(db_, nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr,
+                                          nullptr));
     // The first commit to a restarted log syncs its header. This one does that in place of the writer.
     run("PRAGMA user_version = " + std::to_string(version));
 }

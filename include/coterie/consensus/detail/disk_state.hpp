@@ -57,6 +57,8 @@ public:
     [[nodiscard]] bool must_refuse(const Message& m) const noexcept {
         return is_overloaded_ && !m.entries.empty();
     }
+    /// The next `settle` belongs to a tick.
+    void tick() noexcept { may_scan_ = true; }
     [[nodiscard]] steady_time next_deadline() const noexcept { return wake_at_; }
 
 private:
@@ -64,7 +66,7 @@ private:
     static constexpr std::array marker{std::byte{1}, std::byte{1}};
     static constexpr std::uint8_t header_version = 1;
     // One call applies so many bytes of commands, and a commit ends about as many, so that neither pauses the node for long.
-    static constexpr std::size_t slice_bytes = std::size_t{64} << 10;
+    static constexpr std::size_t slice_bytes = std::size_t{32} << 10;
     static constexpr std::size_t commit_bytes = std::size_t{256} << 10;
     static constexpr std::chrono::milliseconds poll_interval{1};
     static constexpr decode_limits no_limits{.max_bytes = ~std::size_t{0},
@@ -136,6 +138,7 @@ private:
 
     std::vector<outgoing> outgoing_;
     std::uint64_t last_stream_ = 0;
+    bool may_scan_ = false;
     incoming incoming_;
 };
 
@@ -300,6 +303,7 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
         (progress.copy_has_room || incoming_.term_and_number.first != raft.term()))
         take_rows(r, out);
     send_rows(r, now, out);
+    may_scan_ = false;
     if (!store.failure().empty()) return stop(r, out);
 
     const bool is_behind = raft.applied() < raft.committed();
@@ -313,7 +317,7 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
         wake_at_ = now;
     else if (progress.is_busy || commits || is_behind || checkpoint_ || installing_ ||
              incoming_.owes_response)
-        wake_at_ = saturating_add(now, poll_interval);
+        wake_at_ = std::min(wake_at_, saturating_add(now, poll_interval));
 }
 
 template <class R>

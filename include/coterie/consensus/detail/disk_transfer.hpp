@@ -97,21 +97,24 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
         m.part.assign(part.begin(), part.end());
         return part.size();
     };
-    // Each response comes here again, so two reads of the disk in a call are enough to fill the window.
-    for (int scans = 0; o.window.has_room(options);) {
-        if (o.window.next() == o.rows.end()) {
-            if (o.rows.is_finished() || ++scans > 2) break;
-            const bool has_more =
-                o.rows.scan(store_of(r), std::min(options.snapshot_part_bytes, commit_bytes));
-            // A scan that has failed ends early, and must not pass for the whole state.
-            if (!store_of(r).failure().empty()) return false;
-            if (!has_more) {
-                o.rows.finish(encode_header(header_of(r)));
-                p.catch_up_from = raft.applied() + 1;
-            }
+    // A scan may wait for the disk at each row, so each is short and has a tick of its own.
+    const auto can_scan = [&] {
+        return !o.rows.is_finished() && o.window.next() == o.rows.end() &&
+               o.window.has_room(options);
+    };
+    if (may_scan_ && can_scan()) {
+        const bool has_more =
+            o.rows.scan(store_of(r), std::min(options.snapshot_part_bytes, slice_bytes));
+        // A scan that has failed ends early, and must not pass for the whole state.
+        if (!store_of(r).failure().empty()) return false;
+        if (!has_more) {
+            o.rows.finish(encode_header(header_of(r)));
+            p.catch_up_from = raft.applied() + 1;
         }
-        o.window.sent(send(options.snapshot_part_bytes), now);
     }
+    while (o.window.next() < o.rows.end() && o.window.has_room(options))
+        o.window.sent(send(options.snapshot_part_bytes), now);
+    if (can_scan()) wake_at_ = now;
     if (o.window.begin_probe(now, options)) (void)send(0);
     return true;
 }

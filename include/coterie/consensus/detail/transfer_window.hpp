@@ -39,7 +39,8 @@ public:
     }
     /// Returns whether to send a probe now.
     bool begin_probe(steady_time now, const raft_options& options) noexcept {
-        if (now < saturating_add(active_at_, 2 * options.heartbeat_interval)) return false;
+        if (next_ == 0 || now < saturating_add(active_at_, 2 * options.heartbeat_interval))
+            return false;
         active_at_ = now;
         return is_probing_ = true;
     }
