@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/adapt/sqlite_store.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/store_operation.hpp>

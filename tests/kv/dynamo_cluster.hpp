@@ -78,6 +78,7 @@ public:
         std::optional<std::string> replies;
         world.on<sim::host>(static_cast<trace::node_id>(node), [&](host& h) {
             std::vector<kv::operation> all;
+            all.reserve(commands.size());
             for (const kv::words& c : commands)
                 all.push_back(kv::parse_operation(c, kv::milliseconds_of(h)).value());
             const std::size_t begun =

@@ -76,7 +76,6 @@ class Upkeep(kv_operate_test.OperatorTest):
         await asyncio.sleep(1.1)  # The node writes its log once a second.
         self.assertIn("damaged rows in the store", await site.stop("c"))
 
-
     async def test_expired_values_give_up_their_bytes(self):
         site = await self.cluster()
         await self.fill(site, 40, 500_000, b"PX", b"100")

@@ -13,6 +13,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/replication/basic_replica.hpp>
+#include <coterie/replication/replica.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
@@ -94,6 +95,19 @@ TEST_CASE("a replica reads each value once to fill a new disk", "[background_wor
     CHECK(s.keys("c").size() == 40);
     // The background scan of both peers may read a page meanwhile.
     CHECK(s.scanned_rows("a") + s.scanned_rows("b") - before <= 40 + 2 * 6);
+}
+
+TEST_CASE("a driver that knows only scans of a range still serves a fetch", "[background_work]") {
+    using copies = replica<std::string, text>;
+    copies a({.name = "a", .boot = 1}, ring_of({"a", "b"}, 2));
+    copies::output out;
+    const fetch_request both{{5, 6}};
+    (void)a.receive("b", {.request = copies::message::replica_request, .what = both}, {}, out);
+    const auto asked = std::get<operation>(out.events.at(0).event);
+    CHECK((asked.token == 5 && asked.last == 5 && asked.limit > 1));
+    operation::result found{.entries = {{.token = 5, .key = "k", .value = {}}}};
+    a.done(found, {}, out);
+    CHECK(std::get<fetch_answer<std::string, text>>(out.messages.at(0).message.what).done == 1);
 }
 
 TEST_CASE("a large hint for a dead node is retried with growing pauses", "[background_work]") {

@@ -67,7 +67,11 @@ TEST_CASE("a new disk gets a value above the message limit", "[large_values]") {
     SECTION("over a good network") {}
     SECTION("if each message comes twice") { s.repeat(2); }
     SECTION("if parts are lost") {
-        s.lose_if([&](const auto& l) { return is_part(l) && ++parts < 30 && parts % 7 == 0; });
+        s.lose_if([&](const auto& l) {
+            if (!is_part(l)) return false;
+            ++parts;
+            return parts < 30 && parts % 7 == 0;
+        });
     }
     s.wipe("c");
     s.start("c");
@@ -110,6 +114,7 @@ TEST_CASE("only a part is sent in version 2", "[large_values]") {
         writer w(bytes);
         encode_newest(w, m);
         std::vector<int> numbers;
+        numbers.reserve(bytes.size());
         for (const std::byte b : bytes) numbers.push_back(std::to_integer<int>(b));
         return numbers;
     };

@@ -783,7 +783,7 @@ std::vector<planted> all_mistakes() {
         in_number("a node that stands in counts as a primary", fallback_is_primary, 10),
         in_number("a strict quorum counts nodes that stand in", strict_counts_fallbacks, 23),
         in_number("PR and PW are not looked at", primaries_ignored, 10),
-        in_number("DW is not looked at", durable_ignored, 357),
+        in_number("DW is not looked at", durable_ignored, 51),
         in_number("EACH_QUORUM is a quorum of all", level_ignores_zones, 155),
         in_number("a refusal counts as an answer", refusal_counts, 1),
         in_number("an answer to an earlier request counts", late_answer_counts, 70),
@@ -805,7 +805,7 @@ std::vector<planted> all_mistakes() {
                   old_quorum_alone, 1410),
         in_number("while the ring changes, a quorum of the new replicas is enough",
                   new_quorum_alone, 23),
-        in_number("a new replica copies a range from one old replica", range_from_one, 51),
+        in_number("a new replica copies a range from one old replica", range_from_one, 1089),
     };
 }
 

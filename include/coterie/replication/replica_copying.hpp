@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 #include <utility>
@@ -389,8 +390,13 @@ void basic_replica<Key, Value, Mistakes>::on_fetch(const message& m, const fetch
                                                    const address& from, output& out) {
     if (f.tokens.empty() || f.tokens.size() > most_tokens || deliveries_ >= 64) return;
     ++deliveries_;
-    // What does not fit any more is asked for again.
-    ask({.action = store_action::scan, .max_bytes = options_.page_bytes, .tokens = f.tokens},
+    // What does not fit any more is asked for again. A driver that does not know `tokens` reads the first one.
+    ask({.action = store_action::scan,
+         .token = f.tokens.front(),
+         .last = f.tokens.front(),
+         .limit = std::numeric_limits<std::size_t>::max(),
+         .max_bytes = options_.page_bytes,
+         .tokens = f.tokens},
         {.what = purpose::fetch, .request = m.request, .from = from}, out);
 }
 
@@ -401,7 +407,7 @@ void basic_replica<Key, Value, Mistakes>::on_looked_up(const task& t,
     --deliveries_;
     if (found.bytes > detail::limits_in_parts(limits_).max_bytes)
         return refuse(t.from, t.request, refusal::not_possible, out);
-    fetch_answer<Key, Value> keys{.done = found.tokens_done};
+    fetch_answer<Key, Value> keys{.done = std::max<std::size_t>(found.tokens_done, 1)};
     for (auto& e : found.entries) keys.entries.emplace_back(std::move(e.key), std::move(e.value));
     answer(t.from, t.request, std::move(keys), out);
     if (!found.oversize.empty()) send_in_parts(now, out);

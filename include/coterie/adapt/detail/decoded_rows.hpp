@@ -10,6 +10,8 @@
 #include <span>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
+
 namespace coterie::inline v0::adapt::detail {
 
 /// A cache of decoded rows. It holds up to 8 rows, of 4 MiB together, and drops the oldest one first.
