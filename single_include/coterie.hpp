@@ -31932,6 +31932,158 @@ private:
     }
 };
 
+// <coterie/consensus/raft_options.hpp>
+namespace coterie::inline v0::consensus {
+
+struct raft_identity {
+    std::string name;
+
+    std::uint64_t cluster = 0;
+
+    std::uint64_t boot = 0;
+
+    std::vector<std::string> first_voters{};
+
+    std::string election_rule{};
+
+    std::string commit_rule{};
+
+};
+
+enum class lost_disk : std::uint8_t {
+    refused,
+    relearns,
+};
+
+struct raft_options {
+
+    std::chrono::nanoseconds election_timeout = std::chrono::seconds(1);
+
+    std::chrono::nanoseconds heartbeat_interval = std::chrono::milliseconds(100);
+
+    std::uint32_t max_drift_ppm = 10'000;
+
+    std::chrono::nanoseconds hibernate_after = std::chrono::nanoseconds(0);
+
+    bool pre_vote = true;
+    bool check_quorum = true;
+
+    bool leases = true;
+    bool steps_down_when_removed = true;
+
+    bool checks_changes = true;
+    lost_disk on_lost_disk = lost_disk::refused;
+
+    std::size_t max_command_bytes = std::size_t{8} << 20;
+
+    std::size_t max_message_bytes = std::size_t{64} << 10;
+
+    std::size_t max_in_flight = 256;
+
+    std::size_t max_in_flight_bytes = std::size_t{4} << 20;
+
+    std::size_t max_uncommitted_bytes = std::size_t{32} << 20;
+    std::size_t max_reads = 65'536;
+
+    std::size_t max_snapshot_bytes = std::size_t{1} << 30;
+
+    std::size_t snapshot_part_bytes = std::size_t{256} << 10;
+
+    std::uint64_t kept_entries = 4'096;
+
+    std::size_t max_catch_up_bytes = std::size_t{64} << 20;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (heartbeat_interval.count() <= 0) return "heartbeat_interval: expected more than 0";
+        if (election_timeout / 2 < heartbeat_interval || election_timeout > std::chrono::hours(24))
+            return "election_timeout: expected twice heartbeat_interval to a day";
+        if (max_drift_ppm >= 500'000) return "max_drift_ppm: expected less than 500000";
+        if (max_command_bytes == 0) return "max_command_bytes: expected more than 0";
+        if (max_message_bytes == 0) return "max_message_bytes: expected more than 0";
+        if (max_in_flight == 0) return "max_in_flight: expected more than 0";
+        if (max_in_flight_bytes == 0) return "max_in_flight_bytes: expected more than 0";
+        if (max_uncommitted_bytes == 0) return "max_uncommitted_bytes: expected more than 0";
+        if (max_snapshot_bytes == 0) return "max_snapshot_bytes: expected more than 0";
+        if (snapshot_part_bytes == 0) return "snapshot_part_bytes: expected more than 0";
+        return nullptr;
+    }
+};
+
+}
+
+// <coterie/consensus/detail/transfer_window.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+class transfer_window {
+public:
+
+    [[nodiscard]] std::uint64_t acknowledged() const noexcept { return acknowledged_; }
+
+    [[nodiscard]] std::uint64_t next() const noexcept { return next_; }
+
+    [[nodiscard]] bool has_room(const raft_options& options) const noexcept {
+        const std::uint64_t in_flight = next_ - acknowledged_;
+        return in_flight == 0 || (in_flight < std::max(last_period_, this_period_) &&
+                                  in_flight < options.max_in_flight_bytes &&
+                                  in_flight / options.snapshot_part_bytes < options.max_in_flight);
+    }
+    void sent(std::size_t bytes, steady_time now) noexcept {
+        next_ += bytes;
+        active_at_ = now;
+    }
+
+    bool begin_probe(steady_time now, const raft_options& options) noexcept {
+        if (next_ == 0 || now < saturating_add(active_at_, 2 * options.heartbeat_interval))
+            return false;
+        active_at_ = now;
+        return is_probing_ = true;
+    }
+
+    bool take_response(std::uint64_t offset, steady_time now,
+                       const raft_options& options) noexcept {
+        const bool goes_back = offset <= acknowledged_;
+        if (goes_back && !is_probing_) return false;
+        if (now >= period_ends_at_) {
+            last_period_ = std::exchange(this_period_, 0);
+            period_ends_at_ = saturating_add(now, options.election_timeout / 2);
+        }
+        if (!goes_back) this_period_ += std::min(offset, next_) - acknowledged_;
+        next_ = goes_back ? offset : std::max(next_, offset);
+        acknowledged_ = offset;
+        active_at_ = now;
+        is_probing_ = false;
+        return goes_back;
+    }
+
+private:
+    std::uint64_t acknowledged_ = 0;
+    std::uint64_t next_ = 0;
+    std::uint64_t this_period_ = 0;
+    std::uint64_t last_period_ = 0;
+    steady_time period_ends_at_ = steady_time::min();
+    steady_time active_at_;
+    bool is_probing_ = false;
+};
+
+class transfer_backoff {
+public:
+    [[nodiscard]] bool is_over(steady_time now) const noexcept { return now >= until_; }
+
+    bool fail(steady_time now, std::chrono::nanoseconds least,
+              const raft_options& options) noexcept {
+        const bool was_reported = wait_ >= options.election_timeout;
+        wait_ = std::min(std::max(2 * wait_, least), 64 * options.election_timeout);
+        until_ = saturating_add(now, wait_);
+        return !was_reported && wait_ >= options.election_timeout;
+    }
+
+private:
+    std::chrono::nanoseconds wait_{};
+    steady_time until_ = steady_time::min();
+};
+
+}
+
 // <coterie/consensus/peer_progress.hpp>
 namespace coterie::inline v0::consensus {
 
@@ -32020,6 +32172,10 @@ struct peer_progress {
     steady_time report_at = steady_time::min();
     bool reads_version_2 = false;
     steady_time stored_at = heard_at;
+
+    std::uint64_t catch_up_from = 0;
+    detail::transfer_window transfer{};
+    detail::transfer_backoff backoff{};
 
     void probe() noexcept { begin(progress_state::probe); }
 
@@ -32120,6 +32276,10 @@ enum class raft_errc : std::uint8_t {
     lost,
 
     no_leader,
+
+    state_too_large,
+
+    storage_failed,
 };
 
 [[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
@@ -32143,6 +32303,8 @@ enum class raft_errc : std::uint8_t {
         case raft_errc::unreadable: return "its codec does not decode it";
         case raft_errc::lost: return "the command may or may not have been applied";
         case raft_errc::no_leader: return "no leader has confirmed the read";
+        case raft_errc::state_too_large: return "the state in memory is above max_state_bytes";
+        case raft_errc::storage_failed: return "the store of the state has failed";
     }
     return "unknown raft error";
 }
@@ -32161,6 +32323,7 @@ struct raft_event {
         majority_forced,
         other_cluster,
         log_reverted,
+        snapshot_failed,
     };
     using enum kind;
 
@@ -32235,83 +32398,6 @@ struct raft_status {
 
 }
 
-// <coterie/consensus/raft_options.hpp>
-namespace coterie::inline v0::consensus {
-
-struct raft_identity {
-    std::string name;
-
-    std::uint64_t cluster = 0;
-
-    std::uint64_t boot = 0;
-
-    std::vector<std::string> first_voters{};
-
-    std::string election_rule{};
-
-    std::string commit_rule{};
-
-};
-
-enum class lost_disk : std::uint8_t {
-    refused,
-    relearns,
-};
-
-struct raft_options {
-
-    std::chrono::nanoseconds election_timeout = std::chrono::seconds(1);
-
-    std::chrono::nanoseconds heartbeat_interval = std::chrono::milliseconds(100);
-
-    std::uint32_t max_drift_ppm = 10'000;
-
-    std::chrono::nanoseconds hibernate_after = std::chrono::nanoseconds(0);
-
-    bool pre_vote = true;
-    bool check_quorum = true;
-
-    bool leases = true;
-    bool steps_down_when_removed = true;
-
-    bool checks_changes = true;
-    lost_disk on_lost_disk = lost_disk::refused;
-
-    std::size_t max_command_bytes = std::size_t{8} << 20;
-
-    std::size_t max_message_bytes = std::size_t{64} << 10;
-
-    std::size_t max_in_flight = 256;
-
-    std::size_t max_in_flight_bytes = std::size_t{4} << 20;
-
-    std::size_t max_uncommitted_bytes = std::size_t{32} << 20;
-    std::size_t max_reads = 65'536;
-
-    std::size_t max_snapshot_bytes = std::size_t{1} << 30;
-
-    std::size_t snapshot_part_bytes = std::size_t{256} << 10;
-
-    std::uint64_t kept_entries = 4'096;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (heartbeat_interval.count() <= 0) return "heartbeat_interval: expected more than 0";
-        if (election_timeout / 2 < heartbeat_interval || election_timeout > std::chrono::hours(24))
-            return "election_timeout: expected twice heartbeat_interval to a day";
-        if (max_drift_ppm >= 500'000) return "max_drift_ppm: expected less than 500000";
-        if (max_command_bytes == 0) return "max_command_bytes: expected more than 0";
-        if (max_message_bytes == 0) return "max_message_bytes: expected more than 0";
-        if (max_in_flight == 0) return "max_in_flight: expected more than 0";
-        if (max_in_flight_bytes == 0) return "max_in_flight_bytes: expected more than 0";
-        if (max_uncommitted_bytes == 0) return "max_uncommitted_bytes: expected more than 0";
-        if (max_snapshot_bytes == 0) return "max_snapshot_bytes: expected more than 0";
-        if (snapshot_part_bytes == 0) return "snapshot_part_bytes: expected more than 0";
-        return nullptr;
-    }
-};
-
-}
-
 #endif
 
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
@@ -32328,6 +32414,8 @@ struct host_traits {
     std::size_t max_record = ~std::size_t{0};
 
     decode_limits limits{};
+
+    std::uint64_t instance = 0;
 };
 
 namespace detail {
@@ -33194,6 +33282,10 @@ private:
 // <coterie/consensus/basic_raft.hpp>
 namespace coterie::inline v0::consensus {
 
+namespace detail {
+class disk_state;
+}
+
 template <class C>
 concept replicable = encodable<C> && std::copyable<C> && std::default_initializable<C>;
 
@@ -33285,6 +33377,10 @@ public:
 
     result<void> send_snapshot(std::span<const std::byte> state, steady_time now, output& out);
 
+    void decline_snapshot(steady_time now, output& out) {
+        decline_snapshot(options_.heartbeat_interval, now, out);
+    }
+
     [[nodiscard]] bool is_state_wanted() const noexcept { return is_state_wanted_; }
 
     [[nodiscard]] bool has_arrived_state() const noexcept { return arriving_.is_ready; }
@@ -33307,10 +33403,14 @@ public:
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
     void met(const std::string& peer, steady_time now, output& out) {
-        if (find(peer) != nobody) wake(now, out);
+        const std::size_t at = find(peer);
+        if (at == nobody) return;
+        peers_[at].backoff = {};
+        wake(now, out);
     }
 
 private:
+    friend detail::disk_state;
     using nanoseconds = std::chrono::nanoseconds;
 
     static constexpr std::size_t nobody = ~std::size_t{0};
@@ -33511,6 +33611,9 @@ private:
     bool try_commit(steady_time now, output& out);
     [[gnu::always_inline]] inline void set_commit(std::uint64_t index, output& out);
     [[gnu::always_inline]] inline void tell_commit(std::size_t peer, output& out);
+    template <class F>
+    [[gnu::always_inline]] inline void apply_before(std::uint64_t end, steady_time now, output& out,
+                                                    F& f);
     [[nodiscard]] bool has_committed_in_term() const noexcept { return commit_ >= first_of_term_; }
 
     void send_heartbeats(steady_time now, output& out);
@@ -33564,8 +33667,20 @@ private:
     void change_by_itself(steady_time now, output& out);
     [[gnu::noinline]] bool relearn(const peer_progress& p, steady_time now, output& out);
 
-    [[gnu::noinline]] void begin_snapshot(std::size_t peer, output& out);
-    void send_part(std::size_t peer, std::uint64_t at, output& out);
+    [[nodiscard]] raft_snapshot snapshot_of_applied(std::vector<std::byte> state) const;
+    void compact(raft_snapshot s, bool keeps_for_all, steady_time now, output& out);
+    [[nodiscard]] std::uint64_t first_kept(const raft_snapshot& s, bool keeps_for_all,
+                                           steady_time now) const;
+    [[nodiscard]] bool is_responding(const peer_progress& p, steady_time now) const noexcept {
+        return now < saturating_add(p.heard_at, 4 * options_.election_timeout);
+    }
+    [[gnu::noinline]] void begin_snapshot(std::size_t peer, steady_time now, output& out);
+    [[gnu::noinline]] void end_snapshot(std::size_t peer, steady_time now, output& out);
+    void continue_snapshot(std::size_t peer, steady_time now, output& out);
+    void fail_snapshot(std::size_t peer, nanoseconds least_wait, steady_time now, output& out);
+    void decline_snapshot(nanoseconds least_wait, steady_time now, output& out);
+    void send_parts(std::size_t peer, steady_time now, output& out);
+    std::size_t send_part(peer_progress& p, std::size_t most, output& out);
     [[nodiscard]] result<void> check_part(const message& m) const;
     result<void> take_snapshot(const std::string& from, const message& m, steady_time now,
                                output& out);
@@ -34152,13 +34267,28 @@ struct coterie::codec<coterie::consensus::session_table<Answer>> {
 // <coterie/consensus/basic_replicated.hpp>
 namespace coterie::inline v0::consensus {
 
+class state_store;
+
+namespace detail {
 template <class M>
-concept state_machine =
-    std::copyable<M> && encodable<M> && replicable<typename M::command> &&
-    encodable<typename M::answer> && std::copyable<typename M::answer> &&
-    std::default_initializable<typename M::answer> && requires(M& m, const typename M::command& c) {
+concept applies_commands =
+    replicable<typename M::command> && encodable<typename M::answer> &&
+    std::copyable<typename M::answer> && std::default_initializable<typename M::answer> &&
+    requires(M& m, const typename M::command& c) {
         { m.apply(c) } -> std::same_as<typename M::answer>;
     };
+}
+
+template <class M>
+concept state_machine = std::copyable<M> && encodable<M> && detail::applies_commands<M>;
+
+template <class M>
+concept stored_machine = std::movable<M> && detail::applies_commands<M> && requires(M& m) {
+    { m.store() } -> std::convertible_to<state_store*>;
+};
+
+template <class M>
+concept replicable_machine = state_machine<M> || stored_machine<M>;
 
 struct replicated_options {
     raft_options raft{};
@@ -34172,12 +34302,15 @@ struct replicated_options {
     std::size_t snapshot_after_bytes = std::size_t{16} << 20;
     bool tells_applied = false;
 
+    std::size_t max_state_bytes = std::size_t{256} << 20;
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (const char* const bad = raft.find_bad()) return bad;
         if (max_under_way == 0) return "max_under_way: expected more than 0";
         if (max_sessions == 0) return "max_sessions: expected more than 0";
         if (session_timeout < std::chrono::milliseconds(1))
             return "session_timeout: expected 1 ms or more";
+        if (max_state_bytes == 0) return "max_state_bytes: expected more than 0";
         return nullptr;
     }
 };
@@ -34194,6 +34327,9 @@ enum class replicated_event_kind : std::uint8_t {
     applied,
     other_cluster,
     log_reverted,
+    snapshot_failed,
+    state_too_large,
+    storage_failed,
 };
 
 template <class Answer>
@@ -34224,6 +34360,7 @@ private:
             case raft_event::kind::majority_forced: return kind::majority_forced;
             case raft_event::kind::other_cluster: return kind::other_cluster;
             case raft_event::kind::log_reverted: return kind::log_reverted;
+            case raft_event::kind::snapshot_failed: return kind::snapshot_failed;
             default: return kind::leader_changed;
         }
     }
@@ -34234,16 +34371,18 @@ struct replicated_status {
     std::size_t under_way = 0;
     std::size_t sessions = 0;
     std::uint64_t unreadable_snapshots = 0;
+    std::size_t state_bytes = 0;
 
     void append_to(std::string& out) const {
         raft.append_to(out);
         append_field(out, "under_way", under_way);
         append_field(out, "sessions", sessions);
         append_field(out, "unreadable_snapshots", unreadable_snapshots);
+        append_field(out, "state_bytes", state_bytes);
     }
 };
 
-template <state_machine Machine, class Mistakes = no_mistakes>
+template <replicable_machine Machine, class Mistakes = no_mistakes>
 class basic_replicated {
 public:
     using answer = typename Machine::answer;
@@ -34272,6 +34411,12 @@ public:
     [[nodiscard]] const raft_type& log() const noexcept { return raft_; }
     [[nodiscard]] replicated_status status() const;
 
+    [[nodiscard]] std::string storage_problem() {
+        if constexpr (is_stored)
+            if (is_on_disk()) return disk_.problem(*this);
+        return {};
+    }
+
     result<std::uint64_t> submit(const typename Machine::command& c, steady_time now, output& out) {
         return submit(std::span(&c, 1), now, out);
     }
@@ -34282,10 +34427,12 @@ public:
     result<std::uint64_t> read(steady_time now, output& out);
 
     [[nodiscard]] result<void> read_by_lease(steady_time now) const {
+        if (stopped_by_) return std::unexpected(*stopped_by_);
         return raft_.read_by_lease(now);
     }
 
     [[nodiscard]] result<void> read_stale(std::chrono::nanoseconds max_age, steady_time now) const {
+        if (stopped_by_) return std::unexpected(*stopped_by_);
         return raft_.read_stale(max_age, now);
     }
 
@@ -34315,9 +34462,14 @@ public:
     void replay(persist_token token, const record& r) { raft_.replay(token, r); }
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
-    void met(const std::string& peer, steady_time now, output& out) { raft_.met(peer, now, out); }
+    void met(const std::string& peer, steady_time now, output& out) {
+        if (!stopped_by_) raft_.met(peer, now, out);
+    }
 
 private:
+    friend detail::disk_state;
+    static constexpr bool is_stored = stored_machine<Machine>;
+    struct no_disk {};
     using entry = session_command<typename Machine::command>;
     using nanoseconds = std::chrono::nanoseconds;
 
@@ -34326,7 +34478,12 @@ private:
         bool is_done = false;
     };
 
+    [[nodiscard]] bool is_on_disk() {
+        if constexpr (is_stored) return machine_.store() != nullptr;
+        return false;
+    }
     void settle(steady_time now, output& out);
+    [[gnu::always_inline]] inline void settle_in_memory(steady_time now, output& out);
     void take(std::uint64_t index, const entry& e, output& out);
     void take_command(const entry& e, output& out);
 
@@ -34350,11 +34507,15 @@ private:
     std::optional<raft_errc> pass_on(std::span<const entry> entries, steady_time now, output& out);
 
     [[nodiscard]] std::vector<std::byte> encode_state() const;
-    [[nodiscard]] static std::expected<std::pair<session_table<answer>, Machine>, decode_error>
+    template <class State>
+    [[nodiscard]] static std::expected<std::pair<session_table<answer>, State>, decode_error>
     decode_state(std::span<const std::byte> state);
     [[nodiscard]] std::expected<void, decode_error> load_state(std::span<const std::byte> state);
     bool is_readable(std::span<const std::byte> own_state);
-    void save_if_long(steady_time now, output& out);
+    [[nodiscard]] bool is_snapshot_due() const noexcept;
+    void save_state(steady_time now, output& out);
+    [[gnu::noinline]] bool has_room_for(std::span<const typename Machine::command> commands,
+                                        steady_time now, output& out);
 
     void pass_time(steady_time now, output& out);
 
@@ -34366,13 +34527,15 @@ private:
     detail::command_check check_;
     Machine machine_;
     session_table<answer> sessions_;
+    std::conditional_t<is_stored, detail::disk_state, no_disk> disk_;
 
     std::size_t applied_bytes_ = 0;
     std::size_t snapshot_bytes_ = 0;
     bool has_used_options_ = false;
-    bool is_unreadable_ = false;
+    std::optional<raft_errc> stopped_by_;
     std::uint64_t unreadable_snapshots_ = 0;
-    std::uint64_t unreadable_at_ = 0;
+    steady_time measure_at_ =
+        steady_time::min();
 
     std::vector<request> requests_;
     std::size_t begin_ = 0;
@@ -34574,7 +34737,8 @@ basic_raft<C, E, M>::basic_raft(raft_identity identity, raft_options options)
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::run_on(const host_traits& host) {
     if (identity_.boot == 0) identity_.boot = host.boot;
-    random_ = rng(identity_.boot, "raft " + identity_.name);
+
+    random_ = rng(identity_.boot, "raft " + identity_.name, host.instance);
     check_.run_on(host, options_);
 }
 
@@ -35765,14 +35929,7 @@ void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message&
             proving_.promise = std::min(proving_.promise, m.promise);
         judge_round(now, out);
     }
-    if (p.state == progress_state::snapshot) {
-
-        if (leaving_.index == 0 || leaving_.index <= p.match)
-            begin_snapshot(peer, out);
-        else if (m.number > p.part_round + 1)
-            send_part(peer, p.part_at, out);
-        return;
-    }
+    if (p.state == progress_state::snapshot) return continue_snapshot(peer, now, out);
     take_agreement(peer, m, now, out);
     if (now < p.retry_at) return;
     p.is_paused = false;
@@ -36083,14 +36240,14 @@ bool basic_raft<C, E, M>::is_stalled(steady_time now) const {
 }
 
 template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, steady_time  ,
+bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, steady_time now,
                                       output& out) {
     peer_progress& p = peers_[peer];
     if (peer == self_ || p.is_paused || p.state == progress_state::snapshot) return false;
     COTERIE_ASSERT(is_mutant ||
                    (role_ == raft_role::leader && p.match < p.next && p.next <= log_.next()));
     if (p.next < log_.first()) {
-        begin_snapshot(peer, out);
+        begin_snapshot(peer, now, out);
         return false;
     }
     const bool is_probe = p.state == progress_state::probe;
@@ -36157,17 +36314,7 @@ auto basic_raft<C, E, M>::take_append_answer(std::size_t peer, const message& m,
     switch (p.state) {
         case progress_state::probe: p.replicate(); break;
         case progress_state::replicate: p.window.answered(m.index); break;
-        case progress_state::snapshot:
-            if (p.match + 1 < log_.first()) {
-                begin_snapshot(peer, out);
-                break;
-            }
-            p.replicate();
-            if (std::none_of(peers_.begin(), peers_.end(), [](const peer_progress& other) {
-                    return other.state == progress_state::snapshot;
-                }))
-                leaving_ = {};
-            break;
+        case progress_state::snapshot: end_snapshot(peer, now, out); break;
     }
 
     if (p.match > commit_ && try_commit(now, out))
@@ -36358,18 +36505,21 @@ template <replicable C, class E, class M>
 template <std::invocable<std::uint64_t, const C&> F>
 void basic_raft<C, E, M>::apply(steady_time now, output& out, F&& f) {
 
-    while (applied_ < commit_) {
-        const std::uint64_t end = commit_ + 1;
-        const auto& marks = log_.marks();
-        auto mark = detail::has_marks_from(log_, applied_ + 1)
-                        ? marks.begin() + static_cast<std::ptrdiff_t>(log_.marks_until(applied_))
-                        : marks.end();
-        for (std::uint64_t i = applied_ + 1; i < end; ++i) {
-            const bool is_marked = mark != marks.end() && mark->index == i;
-            if (!is_marked || (mark++)->kind == entry_kind::command) f(i, log_.command_at(i));
-        }
-        set_applied(end - 1, now, out);
+    while (applied_ < commit_) apply_before(commit_ + 1, now, out, f);
+}
+
+template <replicable C, class E, class M>
+template <class F>
+void basic_raft<C, E, M>::apply_before(std::uint64_t end, steady_time now, output& out, F& f) {
+    const auto& marks = log_.marks();
+    auto mark = detail::has_marks_from(log_, applied_ + 1)
+                    ? marks.begin() + static_cast<std::ptrdiff_t>(log_.marks_until(applied_))
+                    : marks.end();
+    for (std::uint64_t i = applied_ + 1; i < end; ++i) {
+        const bool is_marked = mark != marks.end() && mark->index == i;
+        if (!is_marked || (mark++)->kind == entry_kind::command) f(i, log_.command_at(i));
     }
+    set_applied(end - 1, now, out);
 }
 
 template <replicable C, class E, class M>
@@ -36403,54 +36553,138 @@ void basic_raft<C, E, M>::apply_members(std::uint64_t after, steady_time now, ou
 namespace coterie::inline v0::consensus {
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_time  ,
+void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_time now,
                                         output& out) {
-    const persist_token covers = positions_.cover(applied_);
+    compact(snapshot_of_applied(std::move(state)), false, now, out);
+}
+
+template <replicable C, class E, class M>
+raft_snapshot basic_raft<C, E, M>::snapshot_of_applied(std::vector<std::byte> state) const {
+    return {.disk = disk_,
+            .term = term_,
+            .vote = vote_,
+            .index = applied_,
+            .log_term = term_of(applied_),
+            .members = members_,
+            .state = std::move(state),
+            .cluster_id = cluster_id_,
+            .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_};
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::compact(raft_snapshot s, bool keeps_for_all, steady_time now,
+                                  output& out) {
+    const persist_token covers = positions_.cover(s.index);
     if (covers == 0) return;
-    out.snapshot = {.covers = covers,
-                    .snapshot = {.disk = disk_,
-                                 .term = term_,
-                                 .vote = vote_,
-                                 .index = applied_,
-                                 .log_term = term_of(applied_),
-                                 .members = members_,
-                                 .state = {},
-                                 .cluster_id = cluster_id_,
-                                 .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_}};
-    out.snapshot->snapshot.state = std::move(state);
-    if (M::has(raft_mistake::snapshot_without_members)) out.snapshot->snapshot.members = {};
-    const std::uint64_t kept = std::min(options_.kept_entries, applied_);
-    std::uint64_t first = std::max(applied_ - kept + 1, log_.first());
-    std::size_t bytes = detail::bytes_between(log_, first, applied_ + 1);
-    for (; bytes > options_.max_in_flight_bytes; ++first)
-        bytes -= detail::bytes_between(log_, first, first + 1);
+    const std::uint64_t first = first_kept(s, keeps_for_all, now);
+    out.snapshot = {.covers = covers, .snapshot = snapshot_of_applied(std::move(s.state))};
+    out.snapshot->snapshot.index = s.index;
+    out.snapshot->snapshot.log_term = s.log_term;
+    if (M::has(raft_mistake::snapshot_without_members)) s.members = {};
+    out.snapshot->snapshot.members = std::move(s.members);
     base_term_ = term_of(first - 1);
     log_.drop_before(first);
+    for (peer_progress& p : peers_) {
+        if (p.state == progress_state::snapshot || p.match + 1 < first) continue;
+
+        if (p.match >= s.index || p.match + 1 > first) {
+            p.catch_up_from = 0;
+            p.backoff = {};
+        }
+    }
 
     if (role_ != raft_role::leader && leaving_.index + 1 < first) leaving_ = {};
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::begin_snapshot(std::size_t peer, output& out) {
+std::uint64_t basic_raft<C, E, M>::first_kept(const raft_snapshot& s, bool keeps_for_all,
+                                              steady_time now) const {
+    const std::uint64_t kept = std::min(options_.kept_entries, s.index);
+    std::uint64_t first = std::max(s.index - kept + 1, log_.first());
+    std::size_t bytes = detail::bytes_between(log_, first, s.index + 1);
+    for (; bytes > options_.max_in_flight_bytes; ++first)
+        bytes -= detail::bytes_between(log_, first, first + 1);
+    if (role_ != raft_role::leader) return first;
+    const std::size_t most = std::max(options_.max_catch_up_bytes, s.state.size());
+    for (const peer_progress& p : peers_) {
+        if (!keeps_for_all && (p.catch_up_from == 0 || !is_responding(p, now))) continue;
+        const std::uint64_t needed = std::max(p.catch_up_from, p.match + 1);
+        if (log_.first() <= needed && needed < first &&
+            detail::bytes_between(log_, needed, s.index + 1) <= most)
+            first = needed;
+    }
+    return first;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::begin_snapshot(std::size_t peer, steady_time now, output& out) {
     peer_progress& p = peers_[peer];
     if (!p.was_heard) return;
+
+    if (p.state != progress_state::snapshot && p.catch_up_from != 0)
+        fail_snapshot(peer, options_.heartbeat_interval, now, out);
     p.state = progress_state::snapshot;
-    p.part_at = 0;
+    p.transfer = {};
     p.window.clear();
+    if (!p.backoff.is_over(now)) return;
     if (leaving_.index != 0 && leaving_.index + 1 >= log_.first()) {
-        send_part(peer, 0, out);
+        send_parts(peer, now, out);
     } else if (!std::exchange(is_state_wanted_, true)) {
         tell({.what = raft_event::kind::snapshot_wanted}, out);
     }
 }
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::send_snapshot(std::span<const std::byte> state, steady_time  ,
+void basic_raft<C, E, M>::continue_snapshot(std::size_t peer, steady_time now, output& out) {
+    peer_progress& p = peers_[peer];
+    if (p.transfer.next() == 0) return begin_snapshot(peer, now, out);
+    if (p.transfer.begin_probe(now, options_)) (void)send_part(p, 0, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::end_snapshot(std::size_t peer, steady_time now, output& out) {
+    peer_progress& p = peers_[peer];
+    if (p.match + 1 < log_.first()) {
+        if (p.catch_up_from != 0 && p.match + 1 >= p.catch_up_from)
+            fail_snapshot(peer, options_.heartbeat_interval, now, out);
+        return;
+    }
+    p.replicate();
+    if (std::none_of(peers_.begin(), peers_.end(), [](const peer_progress& other) {
+            return other.state == progress_state::snapshot;
+        }))
+        leaving_ = {};
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::fail_snapshot(std::size_t peer, nanoseconds least_wait, steady_time now,
+                                        output& out) {
+    peer_progress& p = peers_[peer];
+    p.transfer = {};
+    p.catch_up_from = 0;
+    if (p.backoff.fail(now, least_wait, options_))
+        tell({.what = raft_event::kind::snapshot_failed, .node = p.name}, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::decline_snapshot(nanoseconds least_wait, steady_time now, output& out) {
+    is_state_wanted_ = false;
+    if (role_ != raft_role::leader) return;
+    for (std::size_t i = 0; i < peers_.size(); ++i) {
+        const peer_progress& p = peers_[i];
+        if (p.state == progress_state::snapshot && p.transfer.next() == 0 && p.backoff.is_over(now))
+            fail_snapshot(i, least_wait, now, out);
+    }
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::send_snapshot(std::span<const std::byte> state, steady_time now,
                                         output& out) -> result<void> {
     is_state_wanted_ = false;
     if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
     if (state.size() > options_.max_snapshot_bytes) {
         ++too_large_snapshots_;
+        decline_snapshot(4 * options_.election_timeout, now, out);
         return std::unexpected(raft_errc::too_large);
     }
     leaving_ = {.index = applied_, .log_term = term_of(applied_), .bytes = {}};
@@ -36459,36 +36693,52 @@ auto basic_raft<C, E, M>::send_snapshot(std::span<const std::byte> state, steady
         w, M::has(raft_mistake::snapshot_without_members) ? configuration() : members_);
     w.raw(state);
     leaving_.sum = crc32c(leaving_.bytes);
-    for (std::size_t i = 0; i < peers_.size(); ++i)
-        if (peers_[i].state == progress_state::snapshot) send_part(i, 0, out);
+    for (std::size_t i = 0; i < peers_.size(); ++i) {
+        if (peers_[i].state != progress_state::snapshot) continue;
+        peers_[i].transfer = {};
+        if (peers_[i].backoff.is_over(now)) send_parts(i, now, out);
+    }
     return {};
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::send_part(std::size_t peer, std::uint64_t at, output& out) {
+void basic_raft<C, E, M>::send_parts(std::size_t peer, steady_time now, output& out) {
     peer_progress& p = peers_[peer];
-    p.part_at = at;
+    p.catch_up_from = leaving_.index + 1;
+    while (p.transfer.next() < leaving_.bytes.size() && p.transfer.has_room(options_))
+        p.transfer.sent(send_part(p, options_.snapshot_part_bytes, out), now);
+}
+
+template <replicable C, class E, class M>
+std::size_t basic_raft<C, E, M>::send_part(peer_progress& p, std::size_t most, output& out) {
+    p.part_at = p.transfer.next();
     p.part_round = round_;
     message& m = send(p.name, raft_kind::snapshot, out);
     m.index = leaving_.index;
     m.log_term = leaving_.log_term;
-    m.offset = at;
+    m.offset = p.part_at;
     m.size = leaving_.bytes.size();
     m.sum = leaving_.sum;
-    const auto rest = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(at));
-    const auto part = rest.first(std::min(rest.size(), options_.snapshot_part_bytes));
+    const auto rest = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(m.offset));
+    const auto part = rest.first(std::min(rest.size(), most));
     m.part.assign(part.begin(), part.end());
+    return part.size();
 }
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_snapshot_answer(std::size_t peer, const message& m, steady_time now,
                                                output& out) -> result<void> {
     peer_progress& p = peers_[peer];
-    const bool is_it = p.state == progress_state::snapshot && m.index == leaving_.index &&
-                       m.sum == leaving_.sum && m.offset < leaving_.bytes.size();
-    if (is_it && m.offset > p.part_at) p.moved_at = now;
+    if (p.state != progress_state::snapshot || p.transfer.next() == 0 ||
+        m.index != leaving_.index || m.sum != leaving_.sum || m.offset >= leaving_.bytes.size())
+        return {};
+    if (m.offset > p.transfer.acknowledged()) p.moved_at = now;
+    const bool has_sent_all = p.transfer.next() == leaving_.bytes.size();
 
-    if (is_it && m.offset != p.part_at) send_part(peer, m.offset, out);
+    if (p.transfer.take_response(m.offset, now, options_) && m.offset == 0 && has_sent_all)
+        fail_snapshot(peer, options_.heartbeat_interval, now, out);
+    else
+        send_parts(peer, now, out);
     return {};
 }
 
@@ -36577,19 +36827,9 @@ void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
     add_write();
     positions_.clear();
     ++snapshots_installed_;
-    std::vector<std::byte> state(a.bytes.begin() + static_cast<std::ptrdiff_t>(a.state_at),
-                                 a.bytes.end());
-    out.snapshot = {.covers = last_token_,
-                    .snapshot = {.disk = disk_,
-                                 .term = term_,
-                                 .vote = vote_,
-                                 .index = a.index,
-                                 .log_term = a.log_term,
-                                 .members = a.members,
-                                 .state = std::move(state),
-                                 .cluster_id = cluster_id_,
-                                 .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_}};
+    a.bytes.erase(a.bytes.begin(), a.bytes.begin() + static_cast<std::ptrdiff_t>(a.state_at));
     members_ = std::move(a.members);
+    out.snapshot = {.covers = last_token_, .snapshot = snapshot_of_applied(std::move(a.bytes))};
     use_members(now);
     tell({.what = raft_event::kind::members_changed, .index = a.index}, out);
     if (!leader_.empty() && leader_ != identity_.name) answer_append(leader_, a.index, out);
@@ -36609,7 +36849,7 @@ using raft = basic_raft<Command>;
 // <coterie/consensus/replicated_details.hpp>
 namespace coterie::inline v0::consensus {
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicated_options options,
                                          S machine)
     : options_(options),
@@ -36618,124 +36858,129 @@ basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicat
       boot_(identity.boot),
       machine_(std::move(machine)) {
     COTERIE_DETAIL_REQUIRE_VALID(options_);
+    COTERIE_ASSERT(encodable<S> || is_on_disk());
     patience_ = options_.raft.election_timeout;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 replicated_status basic_replicated<S, M>::status() const {
     const auto open = std::count_if(requests_.begin() + static_cast<std::ptrdiff_t>(begin_),
                                     requests_.end(), [](const request& r) { return !r.is_done; });
     return {.raft = raft_.status(),
             .under_way = static_cast<std::size_t>(open),
             .sessions = sessions_.size(),
-            .unreadable_snapshots = unreadable_snapshots_};
+            .unreadable_snapshots = unreadable_snapshots_,
+            .state_bytes = snapshot_bytes_};
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::run_on(const host_traits& host) {
     if (boot_ == 0) boot_ = host.boot;
     check_.run_on(host, options_.raft);
     raft_.run_on(host);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::start(steady_time now, output& out) {
-    if (is_unreadable_) return;
+    if (stopped_by_) return;
     random_ =
         rng(coterie::detail::start_number(name_, boot_, now), "replicated", raft_.log().next());
+    if constexpr (is_stored)
+        if (is_on_disk() && !disk_.open(*this, out)) return;
     raft_.start(now, out);
     raft_.install_snapshot(now, out);
+    if constexpr (is_stored)
+        if (is_on_disk()) disk_.start(*this, now, out);
     settle(now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::receive(const std::string& from, const message& m, steady_time now,
                                      output& out) -> result<void> {
-    if (is_unreadable_) return std::unexpected(raft_errc::unreadable);
+    if (stopped_by_) return std::unexpected(*stopped_by_);
+    if constexpr (is_stored)
+        if (disk_.must_refuse(m)) return std::unexpected(raft_errc::busy);
     const result<void> taken = raft_.receive(from, m, now, out);
+    if constexpr (is_stored)
+        if (taken.has_value() && is_on_disk()) disk_.receive(*this, from, m, now, out);
     settle(now, out);
     return taken;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::tick(steady_time now, output& out) {
-    if (is_unreadable_) return;
+    if (stopped_by_) return;
     if (now >= raft_.next_deadline().value_or(steady_time::max())) raft_.tick(now, out);
     if (now >= retry_at_) retry(now);
     if (now >= time_at_) pass_time(now, out);
+    if constexpr (is_stored) disk_.tick();
     settle(now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcept {
-    if (is_unreadable_) return std::nullopt;
-    const steady_time next =
+    if (stopped_by_) return std::nullopt;
+    steady_time next =
         std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_, time_at_});
+    if constexpr (is_stored) next = std::min(next, disk_.next_deadline());
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
     if (try_restore(token, s).has_value()) return;
-    is_unreadable_ = true;
+    stopped_by_ = raft_errc::unreadable;
     ++unreadable_snapshots_;
     raft_.restore(token, s);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
     -> std::expected<void, decode_error> {
-    if (const auto loaded = load_state(s.state); !loaded.has_value()) return loaded;
-    raft_.restore(token, s);
-    snapshot_bytes_ = s.state.size();
-    return {};
+    std::expected<void, decode_error> loaded;
+    if constexpr (is_stored)
+        if (is_on_disk()) loaded = disk_.restore(*this, s);
+    if constexpr (encodable<S>)
+        if (!is_on_disk()) loaded = load_state(s.state);
+    if (loaded.has_value()) raft_.restore(token, s);
+    return loaded;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::persisted(persist_token token, steady_time now, output& out) {
+    if (stopped_by_) return;
     raft_.persisted(token, now, out);
     settle(now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::stream_changed(const std::string& peer, stream_state state,
                                             steady_time now, output& out) {
+    if (stopped_by_) return;
     raft_.stream_changed(peer, state, now, out);
     settle(now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
-    if (is_unreadable_) return std::unexpected(raft_errc::unreadable);
+    if (stopped_by_) return std::unexpected(*stopped_by_);
     const result<std::uint64_t> number = raft_.read(now, out);
     settle(now, out);
     return number;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::settle(steady_time now, output& out) {
-    if (is_unreadable_) return;
+    if (stopped_by_) return;
     const std::uint64_t applied = raft_.applied();
-    if (raft_.has_arrived_state()) {
-        if (load_state(raft_.arrived_state()).has_value()) {
-            raft_.install_snapshot(now, out);
-            finish_known(out);
-        } else {
-            ++unreadable_snapshots_;
-            raft_.refuse_snapshot();
-        }
+    if constexpr (is_stored) {
+        if (is_on_disk()) disk_.settle(*this, now, out);
+        if (stopped_by_) return;
     }
-    if (raft_.applied() < raft_.committed()) {
-        raft_.apply(now, out, [&](std::uint64_t index, const entry& e) { take(index, e, out); });
-        save_if_long(now, out);
-    }
+    if constexpr (encodable<S>)
+        if (!is_on_disk()) settle_in_memory(now, out);
     if (options_.tells_applied && raft_.applied() != applied)
         out.events.push_back({event(event::applied, raft_.applied())});
-    if (raft_.is_state_wanted() && raft_.applied() != unreadable_at_) {
-
-        const std::vector<std::byte> state = encode_state();
-        if (is_readable(state)) (void)raft_.send_snapshot(state, now, out);
-    }
     if (raft_.leader() != leader_ || raft_.term() != term_) {
         leader_ = raft_.leader();
         term_ = raft_.term();
@@ -36748,7 +36993,30 @@ void basic_replicated<S, M>::settle(steady_time now, output& out) {
     if (must_send_ && begin_ < requests_.size()) send_requests(now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
+    if (raft_.has_arrived_state()) {
+        if (load_state(raft_.arrived_state()).has_value()) {
+            raft_.install_snapshot(now, out);
+            finish_known(out);
+        } else {
+            ++unreadable_snapshots_;
+            raft_.refuse_snapshot();
+        }
+    }
+    if (raft_.applied() < raft_.committed()) {
+        raft_.apply(now, out, [&](std::uint64_t index, const entry& e) { take(index, e, out); });
+        if (is_snapshot_due()) save_state(now, out);
+    }
+    if (!raft_.is_state_wanted()) return;
+    const std::vector<std::byte> state = encode_state();
+    if (is_readable(state))
+        (void)raft_.send_snapshot(state, now, out);
+    else
+        raft_.decline_snapshot(now, out);
+}
+
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& out) {
     applied_bytes_ += detail::command_bytes(e);
     if (e.client != 0) return take_command(e, out);
@@ -36774,7 +37042,7 @@ void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& o
     must_send_ = true;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::take_command(const entry& e, output& out) {
 
     const session_verdict verdict =
@@ -36801,7 +37069,7 @@ void basic_replicated<S, M>::take_command(const entry& e, output& out) {
     }
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
     std::vector<std::byte> bytes;
     bytes.reserve(snapshot_bytes_ + applied_bytes_);
@@ -36812,54 +37080,81 @@ std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
     return bytes;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
+template <class State>
 auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
-    -> std::expected<std::pair<session_table<answer>, S>, decode_error> {
+    -> std::expected<std::pair<session_table<answer>, State>, decode_error> {
     constexpr std::size_t any = ~std::size_t{0};
     reader r(state, {.max_bytes = any, .max_elements = any, .max_memory = any});
     auto sessions = r.read<session_table<answer>>();
-    auto machine = r.read<S>();
+    auto machine = r.read<State>();
     if (!r.finish() || !sessions.has_value() || !machine.has_value())
         return std::unexpected(r.error());
     return std::pair(*std::move(sessions), *std::move(machine));
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
     -> std::expected<void, decode_error> {
-    auto decoded = decode_state(state);
+    auto decoded = decode_state<S>(state);
     if (!decoded.has_value()) return std::unexpected(decoded.error());
     sessions_ = std::move(decoded->first);
     machine_ = std::move(decoded->second);
+    snapshot_bytes_ = state.size();
     is_loaded_ = true;
     return {};
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 bool basic_replicated<S, M>::is_readable(std::span<const std::byte> own_state) {
-    if (decode_state(own_state).has_value()) return true;
+    if (decode_state<S>(own_state).has_value()) return true;
     ++unreadable_snapshots_;
-    unreadable_at_ = raft_.applied();
     return false;
 }
 
-template <state_machine S, class M>
-void basic_replicated<S, M>::save_if_long(steady_time now, output& out) {
-    const bool is_long = applied_bytes_ >= std::max(options_.snapshot_after_bytes, snapshot_bytes_);
-    if (!std::exchange(has_used_options_, false) && !is_long) return;
+template <replicable_machine S, class M>
+bool basic_replicated<S, M>::is_snapshot_due() const noexcept {
+    const std::size_t most = options_.max_state_bytes;
+    return has_used_options_ ||
+           applied_bytes_ >= std::max(options_.snapshot_after_bytes, snapshot_bytes_) ||
+           (snapshot_bytes_ <= most && applied_bytes_ > std::max(most - snapshot_bytes_, most / 4));
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::save_state(steady_time now, output& out) {
     std::vector<std::byte> state = encode_state();
+    if (snapshot_bytes_ <= options_.max_state_bytes && state.size() > options_.max_state_bytes)
+        out.events.push_back({event(event::state_too_large, state.size())});
     snapshot_bytes_ = state.size();
     applied_bytes_ = 0;
+    has_used_options_ = false;
+    measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
 
     if (is_readable(state)) raft_.save_snapshot(std::move(state), now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
+bool basic_replicated<S, M>::has_room_for(std::span<const typename S::command> commands,
+                                          steady_time now, output& out) {
+    if constexpr (requires { std::as_const(machine_).may_grow(commands.front()); }) {
+        if (std::none_of(commands.begin(), commands.end(),
+                         [this](const auto& c) { return std::as_const(machine_).may_grow(c); }))
+            return true;
+    }
+
+    if constexpr (encodable<S>)
+        if (applied_bytes_ > 0 && now >= measure_at_ && !out.snapshot) save_state(now, out);
+    return snapshot_bytes_ <= options_.max_state_bytes;
+}
+
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
                                     output& out) -> result<std::uint64_t> {
-    if (is_unreadable_) return std::unexpected(raft_errc::unreadable);
+    if (stopped_by_) return std::unexpected(*stopped_by_);
     const std::size_t before = requests_.size();
     if (commands.size() > options_.max_under_way) return std::unexpected(raft_errc::too_large);
+    if (snapshot_bytes_ > options_.max_state_bytes && !has_room_for(commands, now, out))
+        return std::unexpected(raft_errc::state_too_large);
     std::size_t bytes = under_way_bytes_;
     for (const auto& c : commands) {
         const std::size_t size = bytes_of(c);
@@ -36892,7 +37187,7 @@ auto basic_replicated<S, M>::submit(std::span<const typename S::command> command
     return number;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::pass_on(std::span<const entry> entries, steady_time now, output& out)
     -> std::optional<raft_errc> {
     if (retry_at_ == steady_time::max()) wait_for_answers(now);
@@ -36904,7 +37199,7 @@ auto basic_replicated<S, M>::pass_on(std::span<const entry> entries, steady_time
     return done.has_value() ? std::nullopt : std::optional(done.error());
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::send_requests(steady_time now, output& out) {
     must_send_ = false;
     if (session_ == 0) return open_session(now, out);
@@ -36927,13 +37222,13 @@ void basic_replicated<S, M>::send_requests(steady_time now, output& out) {
     if (!sent_.empty()) pass_on(sent_, now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::wait_for_answers(steady_time now) noexcept {
     retry_at_ = saturating_add(now, patience_);
     waited_for_ = first_;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::retry(steady_time now) noexcept {
     if (begin_ == requests_.size()) {
         retry_at_ = steady_time::max();
@@ -36947,20 +37242,20 @@ void basic_replicated<S, M>::retry(steady_time now) noexcept {
     }
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::open_session(steady_time now, output& out) {
     if (asked_by_ == 0) asked_by_ = random_() | 1;
     const entry e{.sequence = asked_by_, .acknowledged = options_.max_sessions};
     pass_on(std::span(&e, 1), now, out);
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 auto basic_replicated<S, M>::find(std::uint64_t number) noexcept -> request* {
     const bool is_there = number >= first_ && number - first_ < requests_.size() - begin_;
     return is_there ? &requests_[begin_ + static_cast<std::size_t>(number - first_)] : nullptr;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::finish(std::uint64_t number, const answer* a, output& out) {
     request* const r = find(number);
     if (r == nullptr || r->is_done) return;
@@ -36981,7 +37276,7 @@ void basic_replicated<S, M>::finish(std::uint64_t number, const answer* a, outpu
     patience_ = options_.raft.election_timeout;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::finish_known(output& out) {
     if (session_ == 0) return;
     const bool is_open = sessions_.contains(session_);
@@ -36993,7 +37288,7 @@ void basic_replicated<S, M>::finish_known(output& out) {
     if (!is_open) session_ = 0;
 }
 
-template <state_machine S, class M>
+template <replicable_machine S, class M>
 void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
     time_at_ = saturating_add(now, options_.session_timeout / 8);
 
@@ -37013,8 +37308,842 @@ void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
 // <coterie/consensus/replicated.hpp>
 namespace coterie::inline v0::consensus {
 
-template <state_machine Machine>
+template <replicable_machine Machine>
 using replicated = basic_replicated<Machine>;
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS)
+
+// <coterie/consensus/state_store.hpp>
+namespace coterie::inline v0::consensus {
+
+namespace detail {
+class disk_state;
+}
+
+struct row_change {
+    std::string key;
+    std::optional<std::string> value;
+};
+
+struct store_progress {
+    std::uint64_t durable = 0;
+    bool is_busy = false;
+    bool is_writable = true;
+    bool copy_has_room = true;
+    bool is_replaced = false;
+};
+
+class state_store {
+public:
+
+    using visitor = callback<bool(std::string_view key, std::string_view value)>;
+
+    state_store(const state_store&) = delete;
+    state_store& operator=(const state_store&) = delete;
+    virtual ~state_store() = default;
+
+    [[nodiscard]] virtual std::optional<std::string> get(std::string_view key) const = 0;
+
+    virtual void scan(std::string_view from, visitor visit) const = 0;
+
+    void put(std::string_view key, std::string_view value) {
+        if (is_recording_) changes_.push_back({std::string(key), std::string(value)});
+        write(key, value);
+    }
+
+    void erase(std::string_view key) {
+        if (is_recording_) changes_.push_back({std::string(key), std::nullopt});
+        write(key, std::nullopt);
+    }
+
+    [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
+
+protected:
+    state_store() = default;
+    state_store(state_store&&) noexcept = default;
+    state_store& operator=(state_store&&) noexcept = default;
+
+    void fail(std::string why) const {
+        if (failure_.empty()) failure_ = std::move(why);
+    }
+
+private:
+    friend detail::disk_state;
+
+    virtual void write(std::string_view key, std::optional<std::string_view> value) = 0;
+
+    virtual void erase_all() = 0;
+
+    virtual void commit(std::uint64_t index, std::span<const std::byte> header) = 0;
+
+    [[nodiscard]] virtual std::vector<std::byte> header() const = 0;
+
+    virtual void begin_checkpoint() = 0;
+
+    virtual void add_to_copy(std::vector<row_change> changes) = 0;
+
+    virtual void finish_copy(std::uint64_t index, std::vector<std::byte> header) = 0;
+
+    virtual void drop_copy() = 0;
+
+    virtual store_progress poll() = 0;
+
+    mutable std::string failure_;
+    std::vector<row_change> changes_;
+    bool is_recording_ = false;
+};
+
+}
+
+// <coterie/consensus/detail/row_stream.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+enum class frame_kind : std::uint8_t {
+    rows = 1,
+    end = 2
+};
+inline constexpr std::size_t frame_head_bytes = 13;
+
+class row_sender {
+public:
+
+    [[nodiscard]] std::uint64_t end() const noexcept { return begin_ + bytes_.size(); }
+    [[nodiscard]] bool is_finished() const noexcept { return is_finished_; }
+
+    void add_changes(std::span<const row_change> changes) {
+        if (is_finished_) return;
+        for (const row_change& c : changes)
+            if (c.key < cursor_) add_row(c.key, c.value);
+        end_rows();
+    }
+
+    bool scan(const state_store& store, std::size_t bytes) {
+        bool has_more = false;
+        store.scan(std::string(cursor_), [&](std::string_view key, std::string_view value) {
+            has_more = body_.size() >= bytes;
+            if (has_more)
+                cursor_ = key;
+            else
+                add_row(key, value);
+            return !has_more;
+        });
+        end_rows();
+        return has_more;
+    }
+    void finish(std::span<const std::byte> header) {
+        add_frame(frame_kind::end, header);
+        is_finished_ = true;
+    }
+
+    [[nodiscard]] std::span<const std::byte> part(std::uint64_t offset, std::size_t most) const {
+        const auto rest = std::span(bytes_).subspan(static_cast<std::size_t>(offset - begin_));
+        return rest.first(std::min(rest.size(), most));
+    }
+
+    void release(std::uint64_t offset) {
+        if (2 * (offset - begin_) < bytes_.size()) return;
+        bytes_.erase(bytes_.begin(), bytes_.begin() + static_cast<std::ptrdiff_t>(offset - begin_));
+        begin_ = offset;
+    }
+
+private:
+    void add_row(std::string_view key, std::optional<std::string_view> value) {
+        writer w(body_);
+        w.string(key);
+        w.boolean(value.has_value());
+        if (value.has_value()) w.string(*value);
+    }
+    void end_rows() {
+        if (!body_.empty()) add_frame(frame_kind::rows, body_);
+        body_.clear();
+    }
+    void add_frame(frame_kind kind, std::span<const std::byte> body) {
+        writer w(bytes_);
+        w.fixed(static_cast<std::uint8_t>(kind));
+        w.fixed(std::uint64_t{body.size()});
+        w.fixed(crc32c(body));
+        w.raw(body);
+    }
+
+    std::vector<std::byte> bytes_;
+    std::vector<std::byte> body_;
+    std::uint64_t begin_ = 0;
+    std::string cursor_;
+    bool is_finished_ = false;
+};
+
+class row_receiver {
+public:
+    struct frame {
+        enum class kind : std::uint8_t {
+            incomplete,
+            rows,
+            end,
+            invalid
+        };
+        kind what = kind::incomplete;
+
+        std::vector<row_change> rows{};
+        std::vector<std::byte> header{};
+
+    };
+
+    [[nodiscard]] std::uint64_t end() const noexcept { return end_; }
+
+    [[nodiscard]] std::size_t waiting() const noexcept { return bytes_.size() - consumed_; }
+
+    void add(std::uint64_t offset, std::span<const std::byte> part) {
+        if (offset > end_ || end_ - offset >= part.size()) return;
+        part = part.subspan(static_cast<std::size_t>(end_ - offset));
+        bytes_.erase(bytes_.begin(),
+                     bytes_.begin() + static_cast<std::ptrdiff_t>(std::exchange(consumed_, 0)));
+        bytes_.insert(bytes_.end(), part.begin(), part.end());
+        end_ += part.size();
+    }
+
+    frame next(std::size_t most) {
+        constexpr auto invalid = frame::kind::invalid;
+        if (waiting() < frame_head_bytes) return {};
+        const auto rest = std::span<const std::byte>(bytes_).subspan(consumed_);
+        reader head(rest.first(frame_head_bytes));
+        const auto kind = static_cast<frame_kind>(head.fixed<std::uint8_t>());
+        const auto size = head.fixed<std::uint64_t>();
+        if (size > most || (kind != frame_kind::rows && kind != frame_kind::end)) return {invalid};
+        if (size > rest.size() - frame_head_bytes) return {};
+        const auto body = rest.subspan(frame_head_bytes, static_cast<std::size_t>(size));
+        if (crc32c(body) != head.fixed<std::uint32_t>()) return {invalid};
+        consumed_ += frame_head_bytes + body.size();
+        if (kind == frame_kind::end)
+            return {.what = frame::kind::end, .header = {body.begin(), body.end()}};
+        frame found{frame::kind::rows};
+        reader r(body, {.max_bytes = most, .max_elements = most});
+        while (r.ok() && r.offset() < body.size()) {
+            row_change& c = found.rows.emplace_back();
+            c.key = r.string();
+            if (r.boolean()) c.value = r.string();
+        }
+        if (!r.ok()) return {invalid};
+        return found;
+    }
+
+private:
+    std::vector<std::byte> bytes_;
+    std::size_t consumed_ = 0;
+    std::uint64_t end_ = 0;
+};
+
+}
+
+// <coterie/consensus/detail/disk_state.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+class disk_state {
+public:
+    template <class R>
+    std::expected<void, decode_error> restore(R& r, const raft_snapshot& s);
+
+    template <class R>
+    [[nodiscard]] std::string problem(R& r) const;
+
+    template <class R>
+    bool open(R& r, typename R::output& out);
+    template <class R>
+    void start(R& r, steady_time now, typename R::output& out);
+    template <class R>
+    void settle(R& r, steady_time now, typename R::output& out);
+
+    template <class R>
+    void receive(R& r, const std::string& from, const typename R::message& m, steady_time now,
+                 typename R::output& out);
+
+    template <class Message>
+    [[nodiscard]] bool must_refuse(const Message& m) const noexcept {
+        return is_overloaded_ && !m.entries.empty();
+    }
+
+    void tick() noexcept { may_scan_ = true; }
+    [[nodiscard]] steady_time next_deadline() const noexcept { return wake_at_; }
+
+private:
+
+    static constexpr std::array marker{std::byte{1}, std::byte{1}};
+    static constexpr std::uint8_t header_version = 1;
+
+    static constexpr std::size_t slice_bytes = std::size_t{32} << 10;
+    static constexpr std::size_t commit_bytes = std::size_t{256} << 10;
+    static constexpr std::chrono::milliseconds poll_interval{1};
+    static constexpr decode_limits no_limits{.max_bytes = ~std::size_t{0},
+                                             .max_elements = ~std::size_t{0},
+                                             .max_memory = ~std::size_t{0}};
+
+    struct outgoing {
+        std::string to;
+        std::uint64_t number = 0;
+        steady_time began;
+        row_sender rows;
+        transfer_window window;
+    };
+
+    struct incoming {
+        std::pair<std::uint64_t, std::uint64_t> term_and_number;
+        std::optional<row_receiver> rows;
+        bool owes_response = false;
+    };
+
+    template <class R>
+    [[nodiscard]] static state_store& store_of(R& r) {
+        return *r.machine_.store();
+    }
+    template <class R>
+    [[nodiscard]] static raft_snapshot header_of(R& r);
+    [[nodiscard]] static std::vector<std::byte> encode_header(const raft_snapshot& header);
+
+    template <class R>
+    [[nodiscard]] static std::optional<raft_snapshot> decode_header(
+        std::span<const std::byte> bytes);
+    template <class R>
+    static void load(R& r, const raft_snapshot& header);
+    template <class R>
+    static void offer(R& r, const raft_snapshot& header);
+    template <class R>
+    std::expected<void, decode_error> import_state(R& r, std::span<const std::byte> state);
+    template <class R>
+    void apply(R& r, steady_time now, typename R::output& out);
+    template <class R>
+    void commit(R& r);
+    template <class R>
+    void stop(R& r, typename R::output& out);
+
+    template <class R>
+    void send_rows(R& r, steady_time now, typename R::output& out);
+    template <class R>
+    bool send_rows(R& r, outgoing& o, steady_time now, typename R::output& out);
+    template <class R>
+    void take_response(R& r, const std::string& from, const typename R::message& m, steady_time now,
+                       typename R::output& out);
+    template <class R>
+    void take_rows(R& r, typename R::output& out);
+    template <class R>
+    void finish_copy(R& r, std::span<const std::byte> bytes);
+
+    std::size_t uncommitted_bytes_ = 0;
+    std::size_t header_bytes_ = 0;
+    bool is_dirty_ = false;
+    bool is_imported_ = false;
+    bool is_started_ = false;
+    std::optional<raft_snapshot> checkpoint_;
+    std::optional<raft_snapshot> installing_;
+    bool is_overloaded_ = false;
+    steady_time check_load_at_ = steady_time::min();
+    steady_time wake_at_ = steady_time::max();
+
+    std::vector<outgoing> outgoing_;
+    std::uint64_t last_stream_ = 0;
+    bool may_scan_ = false;
+    incoming incoming_;
+};
+
+template <class R>
+raft_snapshot disk_state::header_of(R& r) {
+    return r.raft_.snapshot_of_applied(encode(r.sessions_));
+}
+
+inline std::vector<std::byte> disk_state::encode_header(const raft_snapshot& header) {
+    std::vector<std::byte> bytes;
+    writer w(bytes);
+    w.version(header_version);
+    codec<raft_snapshot>::encode(w, header);
+    return bytes;
+}
+
+template <class R>
+std::optional<raft_snapshot> disk_state::decode_header(std::span<const std::byte> bytes) {
+    if (bytes.empty()) return raft_snapshot();
+    reader in(bytes, no_limits);
+    (void)in.version(header_version);
+    auto header = in.read<raft_snapshot>();
+    if (!header.has_value() || !in.finish() ||
+        !decode<decltype(R::sessions_)>(header->state, no_limits).has_value())
+        return std::nullopt;
+    return *std::move(header);
+}
+
+template <class R>
+void disk_state::load(R& r, const raft_snapshot& header) {
+    if (auto sessions = decode<decltype(R::sessions_)>(header.state, no_limits))
+        r.sessions_ = *std::move(sessions);
+    if constexpr (requires { r.machine_.reload(); }) r.machine_.reload();
+}
+
+template <class R>
+void disk_state::offer(R& r, const raft_snapshot& header) {
+    r.raft_.arriving_ = {.index = header.index,
+                         .log_term = header.log_term,
+                         .bytes = {marker.begin(), marker.end()},
+                         .members = header.members,
+                         .is_ready = true};
+}
+
+template <class R>
+std::expected<void, decode_error> disk_state::restore(R& r, const raft_snapshot& s) {
+    if (std::equal(s.state.begin(), s.state.end(), marker.begin(), marker.end())) return {};
+
+    const auto header = decode_header<R>(store_of(r).header());
+    if (!header || header->index >= s.index || (header->index > 0 && header->disk != s.disk))
+        return {};
+    const auto imported = import_state(r, s.state);
+    is_imported_ = imported.has_value();
+    return imported;
+}
+
+template <class R>
+std::expected<void, decode_error> disk_state::import_state(R& r, std::span<const std::byte> state) {
+    using machine = decltype(R::machine_);
+    if constexpr (requires { typename machine::in_memory; }) {
+        auto decoded = R::template decode_state<typename machine::in_memory>(state);
+        if (!decoded.has_value()) return std::unexpected(decoded.error());
+        store_of(r).erase_all();
+        r.sessions_ = std::move(decoded->first);
+        r.machine_.import_state(std::as_const(decoded->second));
+        if constexpr (requires { r.machine_.reload(); }) r.machine_.reload();
+        return {};
+    } else {
+        return reader(state).fail(decode_errc::unsupported_version);
+    }
+}
+
+template <class R>
+std::string disk_state::problem(R& r) const {
+    const state_store& store = store_of(r);
+    if (is_started_ || is_imported_) return store.failure();
+    const auto header = decode_header<R>(store.header());
+    if (!store.failure().empty()) return store.failure();
+    if (!header) return "a later program has written the state store; start that one";
+    if (header->index > 0 && header->disk != r.raft_.disk_)
+        return "the state store belongs to another Raft log, or its log is missing; restore or "
+               "delete both together";
+    if (header->index < r.raft_.applied())
+        return "the state store ends at entry " + std::to_string(header->index) +
+               ", and the Raft log begins after entry " + std::to_string(r.raft_.applied()) +
+               "; restore or delete both together";
+    return {};
+}
+
+template <class R>
+bool disk_state::open(R& r, typename R::output& out) {
+    if (std::string why = problem(r); !why.empty()) {
+        store_of(r).fail(std::move(why));
+        stop(r, out);
+    }
+    is_started_ = true;
+    return !r.stopped_by_;
+}
+
+template <class R>
+void disk_state::start(R& r, steady_time now, typename R::output& out) {
+    if (is_imported_) return commit(r);
+    const raft_snapshot header = decode_header<R>(store_of(r).header()).value_or(raft_snapshot());
+    load(r, header);
+    if (header.index <= r.raft_.applied()) return;
+
+    if (r.raft_.term() < header.log_term) r.raft_.follow(header.log_term, {}, now, out);
+
+    r.applied_bytes_ = bytes_between(r.raft_.log(), r.raft_.applied() + 1,
+                                     std::min(header.index + 1, r.raft_.log().next()));
+    is_dirty_ = true;
+    offer(r, header);
+    r.raft_.install_snapshot(now, out);
+}
+
+template <class R>
+void disk_state::settle(R& r, steady_time now, typename R::output& out) {
+    auto& raft = r.raft_;
+    state_store& store = store_of(r);
+    wake_at_ = steady_time::max();
+    if (!store.failure().empty()) return stop(r, out);
+
+    if (raft.identity_token_ > raft.durable_token_) return;
+    const store_progress progress = store.poll();
+    if (progress.is_replaced && installing_) {
+        load(r, *installing_);
+        installing_.reset();
+        checkpoint_.reset();
+        r.applied_bytes_ = 0;
+        raft.install_snapshot(now, out);
+        r.finish_known(out);
+    }
+    if (checkpoint_ && progress.durable >= checkpoint_->index && !out.snapshot) {
+        raft.compact(*std::move(checkpoint_), true, now, out);
+        checkpoint_.reset();
+    }
+    const bool may_write = progress.is_writable && !installing_;
+    if (may_write) apply(r, now, out);
+    const bool begins_checkpoint =
+        !checkpoint_ && may_write &&
+        (r.has_used_options_ ||
+         (r.applied_bytes_ > 0 && r.applied_bytes_ >= r.options_.snapshot_after_bytes));
+
+    const bool commits = is_dirty_ && (begins_checkpoint || !progress.is_writable ||
+                                       uncommitted_bytes_ >= std::max(commit_bytes, header_bytes_));
+    if (commits) commit(r);
+    if (begins_checkpoint) {
+        checkpoint_ = raft.snapshot_of_applied({marker.begin(), marker.end()});
+        r.applied_bytes_ = 0;
+        r.has_used_options_ = false;
+        store.begin_checkpoint();
+    }
+    if (incoming_.rows &&
+        (progress.copy_has_room || incoming_.term_and_number.first != raft.term()))
+        take_rows(r, out);
+    send_rows(r, now, out);
+    may_scan_ = false;
+    if (!store.failure().empty()) return stop(r, out);
+
+    const bool is_behind = raft.applied() < raft.committed();
+    if (!is_behind || now >= check_load_at_) {
+        is_overloaded_ =
+            is_behind && end_within(raft.log(), raft.applied() + 1,
+                                    raft.options_.max_uncommitted_bytes) < raft.committed();
+        if (is_behind) check_load_at_ = saturating_add(now, raft.options_.heartbeat_interval);
+    }
+    if (is_behind && may_write)
+        wake_at_ = now;
+    else if (progress.is_busy || commits || is_behind || checkpoint_ || installing_ ||
+             incoming_.owes_response)
+        wake_at_ = std::min(wake_at_, saturating_add(now, poll_interval));
+}
+
+template <class R>
+void disk_state::apply(R& r, steady_time now, typename R::output& out) {
+    auto& raft = r.raft_;
+    if (raft.has_arrived_state()) {
+        if (!import_state(r, raft.arrived_state()).has_value()) {
+            ++r.unreadable_snapshots_;
+            return raft.refuse_snapshot();
+        }
+        checkpoint_.reset();
+        raft.install_snapshot(now, out);
+        r.finish_known(out);
+        return commit(r);
+    }
+    if (raft.applied() == raft.committed()) return;
+    const std::uint64_t end =
+        std::min(end_within(raft.log(), raft.applied() + 1, slice_bytes), raft.committed() + 1);
+    const std::size_t before = r.applied_bytes_;
+    auto take = [&](std::uint64_t index, const auto& e) { r.take(index, e, out); };
+    state_store& store = store_of(r);
+    store.is_recording_ = !outgoing_.empty();
+    raft.apply_before(end, now, out, take);
+    store.is_recording_ = false;
+    for (outgoing& o : outgoing_) o.rows.add_changes(store.changes_);
+    store.changes_.clear();
+    uncommitted_bytes_ += r.applied_bytes_ - before;
+    is_dirty_ = true;
+}
+
+template <class R>
+void disk_state::commit(R& r) {
+    const std::vector<std::byte> header = encode_header(header_of(r));
+    store_of(r).commit(r.raft_.applied(), header);
+    header_bytes_ = header.size();
+    uncommitted_bytes_ = 0;
+    is_dirty_ = false;
+}
+
+template <class R>
+void disk_state::stop(R& r, typename R::output& out) {
+    using event = typename R::event;
+    r.stopped_by_ = raft_errc::storage_failed;
+    r.raft_.fail_reads(out);
+    for (auto& told : out.events) {
+        event& e = told.event;
+        if (e.what == event::answered) e = event(event::lost, e.number);
+        if (e.what == event::readable) e.what = event::read_failed;
+    }
+    while (r.begin_ < r.requests_.size()) r.finish(r.first_, nullptr, out);
+    out.events.push_back({event(event::storage_failed, r.raft_.applied())});
+}
+
+}
+
+// <coterie/consensus/detail/disk_transfer.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+template <class R>
+void disk_state::receive(R& r, const std::string& from, const typename R::message& m,
+                         steady_time now, typename R::output& out) {
+    if (m.index != 0 || m.term != r.raft_.term()) return;
+    if (m.kind == raft_kind::snapshot_answer) return take_response(r, from, m, now, out);
+    if (m.kind != raft_kind::snapshot || r.raft_.has_arrived_state()) return;
+    const std::pair stream(m.term, m.sum);
+    if (stream < incoming_.term_and_number) return;
+    if (stream > incoming_.term_and_number) {
+        store_of(r).drop_copy();
+        incoming_ = {.term_and_number = stream, .rows = row_receiver()};
+    }
+    if (!incoming_.rows) {
+
+        r.raft_.send(from, raft_kind::snapshot_answer, out, r.raft_.last_token_).sum = m.sum;
+        return;
+    }
+
+    if (incoming_.rows->waiting() <= r.raft_.options_.max_snapshot_bytes + frame_head_bytes)
+        incoming_.rows->add(m.offset, m.part);
+    incoming_.owes_response = true;
+}
+
+template <class R>
+void disk_state::send_rows(R& r, steady_time now, typename R::output& out) {
+    auto& raft = r.raft_;
+    if (raft.role() != raft_role::leader) return outgoing_.clear();
+    for (peer_progress& p : raft.peers_) {
+        if (p.state != progress_state::snapshot || !p.backoff.is_over(now) ||
+            !raft.is_responding(p, now) ||
+            std::any_of(outgoing_.begin(), outgoing_.end(),
+                        [&](const outgoing& o) { return o.to == p.name; }))
+            continue;
+        p.catch_up_from = 0;
+        outgoing_.push_back(
+            {.to = p.name, .number = ++last_stream_, .began = now, .rows = {}, .window = {}});
+    }
+    for (auto o = outgoing_.begin(); o != outgoing_.end();)
+        o = send_rows(r, *o, now, out) ? o + 1 : outgoing_.erase(o);
+}
+
+template <class R>
+bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::output& out) {
+    auto& raft = r.raft_;
+    const raft_options& options = raft.options_;
+    const std::size_t peer = raft.find(o.to);
+    if (peer == raft.nobody) return false;
+    peer_progress& p = raft.peers_[peer];
+    if (p.state != progress_state::snapshot || !p.backoff.is_over(now) ||
+        !raft.is_responding(p, now))
+        return false;
+
+    const bool is_ignored = o.window.acknowledged() == 0 &&
+                            now >= saturating_add(o.began, 16 * options.election_timeout);
+    const bool is_too_slow = o.rows.end() - o.window.next() >
+                             std::max(options.max_catch_up_bytes, options.max_uncommitted_bytes);
+    if (is_ignored || is_too_slow) {
+        raft.fail_snapshot(peer, options.election_timeout, now, out);
+        return false;
+    }
+    const auto send = [&](std::size_t most) {
+        const auto part = o.rows.part(o.window.next(), most);
+        auto& m = raft.send(o.to, raft_kind::snapshot, out);
+        m.sum = o.number;
+        m.offset = o.window.next();
+        m.part.assign(part.begin(), part.end());
+        return part.size();
+    };
+
+    const auto can_scan = [&] {
+        return !o.rows.is_finished() && o.window.next() == o.rows.end() &&
+               o.window.has_room(options);
+    };
+    if (may_scan_ && can_scan()) {
+        const bool has_more =
+            o.rows.scan(store_of(r), std::min(options.snapshot_part_bytes, slice_bytes));
+
+        if (!store_of(r).failure().empty()) return false;
+        if (!has_more) {
+            o.rows.finish(encode_header(header_of(r)));
+            p.catch_up_from = raft.applied() + 1;
+        }
+    }
+    while (o.window.next() < o.rows.end() && o.window.has_room(options))
+        o.window.sent(send(options.snapshot_part_bytes), now);
+    if (can_scan()) wake_at_ = now;
+    if (o.window.begin_probe(now, options)) (void)send(0);
+    return true;
+}
+
+template <class R>
+void disk_state::take_response(R& r, const std::string& from, const typename R::message& m,
+                               steady_time now, typename R::output& out) {
+    auto& raft = r.raft_;
+    const auto o = std::find_if(outgoing_.begin(), outgoing_.end(), [&](const outgoing& x) {
+        return x.to == from && x.number == m.sum && m.offset <= x.rows.end();
+    });
+    const std::size_t peer = raft.find(from);
+    if (o == outgoing_.end() || peer == raft.nobody || raft.role() != raft_role::leader) return;
+    const std::uint64_t before = o->window.acknowledged();
+    if (m.offset != 0 && m.offset < before) return;
+    if (m.offset > before) raft.peers_[peer].moved_at = now;
+
+    if (o->window.take_response(m.offset, now, raft.options_) && m.offset == 0) {
+        outgoing_.erase(o);
+        return raft.fail_snapshot(peer, raft.options_.heartbeat_interval, now, out);
+    }
+    o->rows.release(o->window.acknowledged());
+}
+
+template <class R>
+void disk_state::take_rows(R& r, typename R::output& out) {
+    using kind = row_receiver::frame::kind;
+    auto& raft = r.raft_;
+    if (!incoming_.rows) return;
+    row_receiver::frame next{kind::invalid};
+    if (incoming_.term_and_number.first == raft.term()) {
+        while ((next = incoming_.rows->next(raft.options_.max_snapshot_bytes)).what == kind::rows)
+            store_of(r).add_to_copy(std::move(next.rows));
+    }
+    if (std::exchange(incoming_.owes_response, false) && next.what != kind::invalid &&
+        !raft.leader().empty()) {
+        auto& response = raft.send(raft.leader(), raft_kind::snapshot_answer, out);
+        response.sum = incoming_.term_and_number.second;
+        response.offset = incoming_.rows->end();
+    }
+    if (next.what == kind::incomplete) return;
+    incoming_.rows.reset();
+    if (next.what == kind::end) finish_copy(r, next.header);
+    if (!installing_) store_of(r).drop_copy();
+}
+
+template <class R>
+void disk_state::finish_copy(R& r, std::span<const std::byte> bytes) {
+    auto& raft = r.raft_;
+    std::optional<raft_snapshot> header = decode_header<R>(bytes);
+    if (!header || header->index > max_index / 2 || header->log_term > raft.term()) {
+        ++r.unreadable_snapshots_;
+        return;
+    }
+
+    if (header->index <= raft.committed() || raft.has_arrived_state()) return;
+    if (is_dirty_) commit(r);
+    header->disk = raft.disk_;
+    store_of(r).finish_copy(header->index, encode_header(*header));
+    offer(r, *header);
+    installing_ = std::move(header);
+}
+
+}
+
+// <coterie/consensus/simulated_state.hpp>
+namespace coterie::inline v0::consensus {
+
+class simulated_state final : public state_store {
+public:
+
+    struct disk {
+        std::map<std::string, std::string, std::less<>> rows;
+        std::vector<std::byte> header;
+        std::uint64_t index = 0;
+        bool is_failing = false;
+    };
+
+    simulated_state(disk& on, std::uint64_t seed) : disk_(&on), current_(on), random_(seed) {}
+
+    [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
+        const auto found = current_.rows.find(key);
+        if (found == current_.rows.end() || !failure().empty()) return std::nullopt;
+        return found->second;
+    }
+    void scan(std::string_view from, visitor visit) const override {
+        auto at = current_.rows.lower_bound(from);
+        while (at != current_.rows.end() && failure().empty() && visit(at->first, at->second)) ++at;
+    }
+
+private:
+    struct transaction {
+        bool erases_all = false;
+        std::vector<row_change> changes;
+        std::vector<std::byte> header;
+        std::uint64_t index = 0;
+    };
+    enum class copy_step : std::uint8_t {
+        filling,
+        syncing,
+        durable
+    };
+
+    static void change(disk& d, const row_change& c) {
+        if (c.value.has_value())
+            d.rows.insert_or_assign(c.key, *c.value);
+        else
+            d.rows.erase(c.key);
+    }
+
+    void write(std::string_view key, std::optional<std::string_view> value) override {
+        COTERIE_ASSERT(step_ == copy_step::filling);
+        if (disk_->is_failing) return fail("the simulated disk has failed");
+        open_.changes.push_back({std::string(key), std::optional<std::string>(value)});
+        change(current_, open_.changes.back());
+    }
+    void erase_all() override {
+        current_.rows.clear();
+        open_ = {};
+        open_.erases_all = true;
+    }
+    void commit(std::uint64_t index, std::span<const std::byte> header) override {
+        if (!failure().empty()) return;
+        current_.header.assign(header.begin(), header.end());
+        open_.header = current_.header;
+        open_.index = index;
+        unsynced_.push_back(std::exchange(open_, {}));
+    }
+    [[nodiscard]] std::vector<std::byte> header() const override { return current_.header; }
+    void begin_checkpoint() override { is_checkpointing_ = true; }
+    void add_to_copy(std::vector<row_change> changes) override {
+        for (const row_change& c : changes) change(copy_, c);
+    }
+    void finish_copy(std::uint64_t index, std::vector<std::byte> header) override {
+        copy_.index = index;
+        copy_.header = std::move(header);
+        step_ = copy_step::syncing;
+    }
+    void drop_copy() override {
+        if (step_ == copy_step::filling) copy_ = {};
+    }
+
+    store_progress poll() override {
+        const bool is_replaced =
+            chance(is_checkpointing_ || step_ != copy_step::filling ? 3 : 50) && step();
+        return {.durable = disk_->index,
+                .is_busy = is_checkpointing_ || step_ != copy_step::filling,
+                .is_writable = !is_checkpointing_ || chance(2),
+                .copy_has_room = !chance(4),
+                .is_replaced = is_replaced};
+    }
+    bool chance(std::uint64_t one_in) { return uniform_below(random_, one_in) == 0; }
+
+    bool step() {
+        if (step_ == copy_step::durable) {
+            current_ = std::exchange(copy_, {});
+            step_ = copy_step::filling;
+            return true;
+        }
+        if (step_ == copy_step::syncing) {
+            *disk_ = copy_;
+            unsynced_.clear();
+            step_ = copy_step::durable;
+        } else if (unsynced_.empty()) {
+            is_checkpointing_ = false;
+        } else {
+            transaction& oldest = unsynced_.front();
+            if (oldest.erases_all) disk_->rows.clear();
+            for (const row_change& c : oldest.changes) change(*disk_, c);
+            disk_->header = std::move(oldest.header);
+            disk_->index = oldest.index;
+            unsynced_.erase(unsynced_.begin());
+        }
+        return false;
+    }
+
+    disk* disk_;
+    disk current_;
+    disk copy_;
+    transaction open_;
+    std::vector<transaction> unsynced_;
+    rng random_;
+    copy_step step_ = copy_step::filling;
+    bool is_checkpointing_ = false;
+};
 
 }
 
@@ -40181,6 +41310,11 @@ inline std::optional<steady_time> server::next_deadline() const {
 
 #endif
 
+#if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_SIM)
+#include <map>
+
+#endif
+
 #if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
 
 // <coterie/core/callback_slot.hpp>
@@ -41549,6 +42683,9 @@ private:
 
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
 
+    using turn = std::pair<steady_time, std::size_t>;
+
+    turn turn_;
     const type_tag* type_;
     std::optional<record_log_error> problem_;
 };
@@ -41768,6 +42905,7 @@ private:
     [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log) const;
     void store(detail::any_hosted& p);
     void finish_store(detail::any_hosted& p, const std::expected<void, record_log_error>& result);
+    void schedule(detail::any_hosted& p);
     void arm();
     [[nodiscard]] detail::any_hosted* find_any(std::string_view protocol_name) const noexcept;
 
@@ -41778,6 +42916,10 @@ private:
     rng random_;
     host_status status_;
     std::vector<detail::any_hosted*> protocols_;
+
+    std::map<std::string_view, detail::any_hosted*> names_;
+    std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
+    std::vector<detail::any_hosted*> due_;
     std::vector<timer> timers_;
     callback_slot<const std::string&> peer_handler_;
     std::optional<steady_time> alarm_;
@@ -41850,7 +42992,7 @@ template <hostable_protocol P>
 void hosted<P>::wake() {
     const steady_time now = host_->now();
     const std::optional<steady_time> due = next_deadline();
-    if (!due.has_value() || *due > now) return;
+    if (!due.has_value() || *due > now) return host_->schedule(*this);
     if (is_started_)
         protocol_.tick(now, out_);
     else
@@ -41892,6 +43034,10 @@ std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
     });
     if (bad.has_value()) return std::unexpected(*std::move(bad));
     if (!read.has_value()) return std::unexpected(storage_error(read.error()));
+    if constexpr (requires { protocol_.storage_problem(); }) {
+        if (std::string why = protocol_.storage_problem(); !why.empty())
+            return std::unexpected(host_error{host_errc::storage, std::move(why)});
+    }
 
     if (const auto repaired = log.repair(); !repaired.has_value())
         return std::unexpected(storage_error(repaired.error()));
@@ -41992,6 +43138,7 @@ void hosted<P>::met(const std::string& peer) {
 template <hostable_protocol P>
 void hosted<P>::carry_out() {
     persist();
+    host_->schedule(*this);
     if (is_carrying_out_) return;
     {
         const detail::flag_scope carrying(is_carrying_out_);
@@ -42112,7 +43259,11 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
         if (!opened.has_value()) return std::unexpected(opened.error());
         log = new group_commit(*opened);
     }
-    if constexpr (requires { p.run_on(host_traits()); }) p.run_on(traits_for(protocol_name, log));
+    if constexpr (requires { p.run_on(host_traits()); }) {
+        host_traits told = traits_for(protocol_name, log);
+        for (const auto* other : protocols_) told.instance += detail::is_tag_of<P>(*other->type_);
+        p.run_on(told);
+    }
     auto* const added = new hosted<P>(*this, std::string(protocol_name), std::move(p));
     added->log_ = log;
     if constexpr (persistent_protocol<P>) {
@@ -42121,7 +43272,10 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
             return std::unexpected(std::move(recovered.error()));
         }
     }
+    added->turn_ = {steady_time::min(), protocols_.size()};
     protocols_.push_back(added);
+    names_.emplace(added->name_, added);
+    deadlines_.emplace(added->turn_, added);
     arm();
     return added;
 }
@@ -42135,12 +43289,13 @@ hosted<P>* host::find(std::string_view protocol_name) const {
 }
 
 inline detail::any_hosted* host::find_any(std::string_view protocol_name) const noexcept {
-    for (detail::any_hosted* p : protocols_)
-        if (p->name_ == protocol_name) return p;
-    return nullptr;
+    const auto found = names_.find(protocol_name);
+    return found == names_.end() ? nullptr : found->second;
 }
 
 inline void host::end_protocols() noexcept {
+    names_.clear();
+    deadlines_.clear();
     for (detail::any_hosted* p : std::exchange(protocols_, {})) delete p;
     timers_.clear();
 }
@@ -42201,18 +43356,27 @@ inline void host::on_alarm() {
         timers_.pop_back();
         f();
     }
-    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->wake();
+    due_.clear();
+    for (auto at = deadlines_.begin(); at != deadlines_.end() && at->first.first <= time; ++at)
+        due_.push_back(at->second);
+    for (detail::any_hosted* p : due_) p->wake();
     if (has_log()) observer_->woke();
     arm();
+}
+
+inline void host::schedule(detail::any_hosted& p) {
+    const steady_time due = p.next_deadline().value_or(steady_time::max());
+    if (due == p.turn_.first || deadlines_.empty()) return;
+    auto entry = deadlines_.extract(p.turn_);
+    entry.key().first = p.turn_.first = due;
+    deadlines_.insert(std::move(entry));
 }
 
 inline void host::arm() {
     std::optional<steady_time> next;
     if (!timers_.empty()) next = timers_.back().when;
-    for (const detail::any_hosted* p : protocols_) {
-        const std::optional<steady_time> due = p->next_deadline();
-        if (due.has_value() && (!next.has_value() || *due < *next)) next = due;
-    }
+    if (!deadlines_.empty() && deadlines_.begin()->first.first < next.value_or(steady_time::max()))
+        next = deadlines_.begin()->first.first;
     if (next == alarm_) return;
     alarm_ = next;
     set_alarm(next);
@@ -47267,6 +48431,8 @@ private:
 using hybrid_clock = causality::hybrid_logical_clock<any_wall_clock>;
 
 }
+#include <variant>
+#include <initializer_list>
 
 // <coterie/replication/detail/payload.hpp>
 namespace coterie::inline v0::replication::detail {
@@ -47276,9 +48442,9 @@ inline constexpr decode_limits any_payload{.max_bytes = ~std::size_t{0},
                                            .max_depth = ~std::size_t{0},
                                            .max_memory = ~std::size_t{0}};
 
-[[nodiscard]] constexpr decode_limits payload_limits(const host_traits& host) noexcept {
+inline constexpr std::size_t other_fields = 320, other_levels = 2;
 
-    constexpr std::size_t other_fields = 320, other_levels = 2;
+[[nodiscard]] constexpr decode_limits payload_limits(const host_traits& host) noexcept {
     decode_limits limits = host.limits;
     if (host.max_message < limits.max_bytes) limits.max_bytes = host.max_message;
     if (limits.max_bytes > other_fields) limits.max_bytes -= other_fields;
@@ -47286,266 +48452,38 @@ inline constexpr decode_limits any_payload{.max_bytes = ~std::size_t{0},
     return limits;
 }
 
+[[nodiscard]] constexpr decode_limits limits_in_parts(decode_limits limits) noexcept {
+    constexpr std::size_t factor = 16, most = ~std::size_t{0};
+    for (std::size_t* const n : {&limits.max_bytes, &limits.max_elements, &limits.max_memory})
+        *n = *n > most / factor ? most : *n * factor;
+    return limits;
+}
+
 template <encodable Key, encodable T>
-[[nodiscard]] std::expected<void, decode_errc> read_back(const Key& key, const T& x,
-                                                         const decode_limits& limits,
-                                                         std::vector<std::byte>& scratch) {
+void encode_payload(const Key& key, const T& x, std::vector<std::byte>& scratch) {
     scratch.clear();
     writer w(scratch);
     encode_to(w, key);
     encode_to(w, x);
+}
+
+template <encodable Key, encodable T>
+[[nodiscard]] bool fits(const std::vector<std::byte>& payload, const decode_limits& limits) {
+
+    const std::size_t size = payload.size();
+    if (size > limits.max_bytes) return false;
+    if (size <= limits.max_memory / 128 && size <= limits.max_elements / 8) return true;
+    return decode<std::pair<Key, T>>(payload, limits).has_value();
+}
+
+template <encodable Key, encodable T>
+[[nodiscard]] std::expected<void, decode_errc> read_back(const Key& key, const T& x,
+                                                         const decode_limits& limits,
+                                                         std::vector<std::byte>& scratch) {
+    encode_payload(key, x, scratch);
     const auto decoded = decode<std::pair<Key, T>>(scratch, limits);
     if (!decoded.has_value()) return std::unexpected(decoded.error().code);
     return {};
-}
-
-}
-
-// <coterie/replication/latency_quantile.hpp>
-namespace coterie::inline v0::replication {
-
-class latency_quantile {
-public:
-
-    explicit constexpr latency_quantile(std::uint32_t thousandths, std::chrono::nanoseconds first)
-        : thousandths_(thousandths), estimate_(std::max<std::int64_t>(first.count(), least)) {
-        COTERIE_ASSERT(thousandths > 0 && thousandths < 1000);
-    }
-
-    constexpr void add(std::chrono::nanoseconds d) noexcept {
-
-        const std::int64_t step = estimate_ / 64 + 1;
-        if (d.count() > estimate_)
-            estimate_ += step;
-        else
-            estimate_ -= step * (1000 - thousandths_) / thousandths_;
-        estimate_ = std::clamp(estimate_, least, most);
-    }
-    [[nodiscard]] constexpr std::chrono::nanoseconds estimate() const noexcept {
-        return std::chrono::nanoseconds(estimate_);
-    }
-
-    friend constexpr bool operator==(const latency_quantile&, const latency_quantile&) = default;
-
-private:
-    static constexpr std::int64_t least = 10'000;
-    static constexpr std::int64_t most = 3'600'000'000'000;
-
-    std::int64_t thousandths_;
-    std::int64_t estimate_;
-};
-
-}
-
-// <coterie/replication/replication_mistake.hpp>
-namespace coterie::inline v0::replication {
-
-enum class replication_mistake : std::uint8_t {
-
-    answer_counts_twice,
-    fallback_is_primary,
-    strict_counts_fallbacks,
-    primaries_ignored,
-    durable_ignored,
-    level_ignores_zones,
-    refusal_counts,
-    late_answer_counts,
-    timeout_is_failure,
-
-    first_answer_wins,
-    no_write_back,
-    fingerprint_ignored,
-    session_ignored,
-    repair_overwrites,
-
-    durable_too_early,
-    update_not_durable,
-    lives_reused,
-
-    hint_dropped_unanswered,
-    hint_never_expires,
-
-    deletion_forgotten_early,
-    deletion_learnt_again,
-
-    pending_not_written,
-    old_quorum_alone,
-    new_quorum_alone,
-    old_ring_accepted,
-    range_from_one,
-
-    erased_item_kept,
-};
-
-struct no_mistakes {
-    [[nodiscard]] static constexpr bool has(replication_mistake  ) noexcept { return false; }
-};
-
-}
-
-// <coterie/replication/requirement.hpp>
-namespace coterie::inline v0::replication {
-
-class requirement {
-public:
-
-    static constexpr std::size_t max_parts = 20;
-
-    constexpr void add(quorum::node_set among, unsigned needed) {
-        if (needed == 0) return;
-        COTERIE_ASSERT(size_ < max_parts);
-        parts_[size_++] = {among, needed};
-    }
-
-    constexpr void clear() noexcept { size_ = 0; }
-
-    [[nodiscard]] constexpr bool is_quorum(quorum::node_set s) const noexcept {
-        for (std::size_t i = 0; i < size_; ++i)
-            if ((s & parts_[i].among).size() < parts_[i].needed) return false;
-        return true;
-    }
-
-    [[nodiscard]] constexpr bool is_wanted(quorum::node_set s, unsigned node) const noexcept {
-        for (std::size_t i = 0; i < size_; ++i)
-            if (parts_[i].among.contains(node) && (s & parts_[i].among).size() < parts_[i].needed)
-                return true;
-        return false;
-    }
-
-    [[nodiscard]] constexpr std::pair<unsigned, unsigned> missing(
-        quorum::node_set s) const noexcept {
-        std::pair<unsigned, unsigned> worst{0, 0};
-        for (std::size_t i = 0; i < size_; ++i) {
-            const std::pair now{parts_[i].needed, (s & parts_[i].among).size()};
-            const auto lack = [](const auto& p) {
-                return p.first > p.second ? p.first - p.second : 0;
-            };
-            if (i == 0 || lack(now) > lack(worst)) worst = now;
-        }
-        return worst;
-    }
-
-    [[nodiscard]] constexpr requirement meeting_all() const {
-        requirement dual;
-        for (std::size_t i = 0; i < size_; ++i)
-            dual.add(parts_[i].among, parts_[i].among.size() + 1 - parts_[i].needed);
-        return dual;
-    }
-
-    [[nodiscard]] constexpr requirement with_majorities() const {
-        requirement raised = *this;
-        for (std::size_t i = 0; i < size_; ++i)
-            if (const unsigned half = parts_[i].among.size() / 2; parts_[i].needed <= half)
-                raised.parts_[i].needed = half + 1;
-        return raised;
-    }
-    [[nodiscard]] constexpr bool empty() const noexcept { return size_ == 0; }
-
-    friend constexpr bool operator==(const requirement& a, const requirement& b) noexcept {
-        if (a.size_ != b.size_) return false;
-        for (std::size_t i = 0; i < a.size_; ++i)
-            if (!(a.parts_[i] == b.parts_[i])) return false;
-        return true;
-    }
-
-private:
-    struct part {
-        quorum::node_set among;
-        unsigned needed = 0;
-
-        friend constexpr bool operator==(const part&, const part&) noexcept = default;
-    };
-
-    std::array<part, max_parts> parts_{};
-    std::size_t size_ = 0;
-};
-
-}
-
-// <coterie/replication/ring_view.hpp>
-namespace coterie::inline v0::replication {
-
-class ring_view {
-public:
-
-    ring_view(placement::hash_ring ring,
-              std::uint64_t number = 1)
-        : now_(std::move(ring)), number_(number) {}
-
-    [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
-
-    [[nodiscard]] std::uint64_t settled() const noexcept {
-        return next_.has_value() ? number_ - 1 : number_;
-    }
-
-    [[nodiscard]] const placement::hash_ring& now() const noexcept { return now_; }
-
-    [[nodiscard]] const placement::hash_ring* next() const noexcept {
-        return next_.has_value() ? &*next_ : nullptr;
-    }
-
-    void begin_change(placement::hash_ring next) {
-        COTERIE_ASSERT(!next_.has_value());
-        next_ = std::move(next);
-        ++number_;
-    }
-
-    void end_change() {
-        COTERIE_ASSERT(next_.has_value());
-        now_ = *std::move(next_);
-        next_.reset();
-        ++number_;
-    }
-
-    friend bool operator==(const ring_view&, const ring_view&) = default;
-
-private:
-    placement::hash_ring now_;
-    std::optional<placement::hash_ring> next_;
-    std::uint64_t number_;
-};
-
-}
-#include <variant>
-
-// <coterie/replication/detail/key_hash.hpp>
-namespace coterie::inline v0::replication::detail {
-
-#if defined(__GLIBCXX__) && defined(__x86_64__) && defined(__LP64__)
-inline constexpr bool has_std_hash_of_releases = true;
-#else
-inline constexpr bool has_std_hash_of_releases = false;
-#endif
-
-template <class Key>
-COTERIE_DETAIL_DEPRECATED(
-    "This key is placed by std::hash, which differs between platforms. For a new cluster, give it "
-    "a member "
-    "hash(const hash_key&). That would move stored keys: see \"token_of\" in docs/upgrading.md")
-std::uint64_t token_by_std_hash(const Key& key) {
-    return hash_of(hash_key{}, key);
-}
-
-template <class Key>
-[[nodiscard]] std::uint64_t default_token(const Key& key) {
-    if constexpr (coterie::detail::has_portable_hash<Key>) {
-        return hash_of(hash_key{}, key);
-    } else {
-        static_assert(has_std_hash_of_releases && coterie::detail::has_keyed_hash<Key>(),
-                      "This key has no hash that is the same on all platforms. Give it a member "
-                      "std::uint64_t hash(const hash_key& k) const { return hash_of(k, its, "
-                      "fields); }, or set token_of.");
-        return token_by_std_hash(key);
-    }
-}
-
-template <class Key>
-[[nodiscard]] std::uint64_t hash_with_key(const hash_key& secret, const Key& key,
-                                          std::uint64_t fingerprint) {
-    if constexpr (!coterie::detail::has_portable_hash<Key> && encodable<Key>)
-        return hash_of(secret, encode(key), fingerprint);
-    else
-        return hash_of(secret, key, fingerprint);
 }
 
 }
@@ -47954,6 +48892,16 @@ struct refusal_answer {
     friend bool operator==(const refusal_answer&, const refusal_answer&) = default;
 };
 
+struct message_part {
+    std::uint64_t transfer = 0;
+    std::uint64_t size = 0;
+    std::uint64_t offset = 0;
+
+    std::vector<std::byte> bytes{};
+
+    friend bool operator==(const message_part&, const message_part&) = default;
+};
+
 template <class Key, replicated_value Value>
 struct store_message {
 
@@ -47962,18 +48910,21 @@ struct store_message {
     std::uint64_t ring = 0;
     std::variant<read_request<Key>, write_request<Key, Value>, update_request<Key, Value>,
                  fetch_request, range_comparison, state_answer<Value>, fingerprint_answer,
-                 write_answer, refusal_answer, fetch_answer<Key, Value>>
+                 write_answer, refusal_answer, fetch_answer<Key, Value>, message_part>
         what{};
 
     static constexpr std::uint64_t replica_request = std::uint64_t{1} << 63;
 
     [[nodiscard]] bool is_for_replica() const noexcept {
-        return (request & replica_request) != 0 || what.index() <= 4;
+        const auto* const part = std::get_if<message_part>(&what);
+        return (request & replica_request) != 0 || what.index() <= 4 ||
+               (part != nullptr && part->bytes.empty());
     }
 
     void append_to(std::string& out) const {
-        constexpr const char* names[] = {"read",  "write",       "update", "fetch",   "compare",
-                                         "state", "fingerprint", "done",   "refused", "fetched"};
+        constexpr const char* names[] = {"read",    "write",   "update",      "fetch",
+                                         "compare", "state",   "fingerprint", "done",
+                                         "refused", "fetched", "part"};
         out += names[what.index()];
     }
 
@@ -48023,6 +48974,11 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
             w.boolean(d->is_durable);
         } else if (const auto* no = std::get_if<refusal_answer>(&m.what)) {
             w.fixed(static_cast<std::uint8_t>(no->why));
+        } else if (const auto* p = std::get_if<message_part>(&m.what)) {
+            w.varint(p->transfer);
+            w.varint(p->size);
+            w.varint(p->offset);
+            w.bytes(p->bytes);
         }
     }
 
@@ -48070,11 +49026,391 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
                 fa.entries = r.value<std::vector<std::pair<Key, Value>>>();
                 break;
             }
+            case 10: {
+                auto& p = m.what.template emplace<message_part>();
+                p.transfer = r.varint();
+                p.size = r.varint();
+                p.offset = r.varint();
+                const auto bytes = r.bytes();
+                if (r.count_memory(bytes.size(), 1)) p.bytes.assign(bytes.begin(), bytes.end());
+                break;
+            }
             default: r.fail(decode_errc::invalid_value);
         }
         return r.result(std::move(m));
     }
 };
+
+template <coterie::encodable_with_default Key, coterie::replication::replicated_value Value>
+struct coterie::versioned_codec<coterie::replication::store_message<Key, Value>> {
+    using message = replication::store_message<Key, Value>;
+
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+
+    static std::uint8_t version_of(const message& m) noexcept {
+        return std::holds_alternative<replication::message_part>(m.what) ? newest : oldest;
+    }
+    static void encode(writer& w, const message& m, std::uint8_t  ) {
+        codec<message>::encode(w, m);
+    }
+    static std::expected<message, decode_error> decode(reader& r, std::uint8_t  ) {
+        return codec<message>::decode(r);
+    }
+};
+
+// <coterie/replication/detail/message_parts.hpp>
+namespace coterie::inline v0::replication::detail {
+
+class part_transfers {
+public:
+
+    void tick(steady_time now) {
+        std::erase_if(all_, [now](const transfer& t) { return t.until <= now; });
+    }
+
+    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
+        if (all_.empty()) return std::nullopt;
+        return std::ranges::min_element(all_, {}, &transfer::until)->until;
+    }
+
+protected:
+    static constexpr std::chrono::seconds patience{10};
+
+    struct transfer {
+        std::string peer;
+        std::uint64_t number = 0;
+        std::vector<std::byte> bytes;
+        steady_time until;
+    };
+
+    std::vector<transfer>::iterator find(const std::string& peer, std::uint64_t number) {
+        return std::ranges::find_if(
+            all_, [&](const transfer& t) { return t.number == number && t.peer == peer; });
+    }
+
+    std::vector<transfer> all_;
+};
+
+class part_sender : public part_transfers {
+public:
+
+    std::optional<message_part> offer(const std::string& to, std::uint64_t number,
+                                      std::vector<std::byte> bytes, const decode_limits& limits,
+                                      steady_time now) {
+        std::size_t held = 0;
+        for (const transfer& t : all_) held += t.bytes.size();
+        if (held / 4 >= limits.max_bytes) return std::nullopt;
+        all_.push_back({.peer = to, .number = number, .bytes = std::move(bytes), .until = now});
+        return next(to, {.transfer = number}, limits, now);
+    }
+
+    std::optional<message_part> next(const std::string& from, const message_part& request,
+                                     const decode_limits& limits, steady_time now) {
+        const auto t = find(from, request.transfer);
+        if (t == all_.end() || request.offset >= t->bytes.size()) return std::nullopt;
+
+        const std::size_t most = std::min(limits.max_bytes, limits.max_elements) / 4 + 1;
+        const auto left = static_cast<std::size_t>(t->bytes.size() - request.offset);
+        const auto first = t->bytes.begin() + static_cast<std::ptrdiff_t>(request.offset);
+        message_part part{
+            .transfer = t->number,
+            .size = t->bytes.size(),
+            .offset = request.offset,
+            .bytes = {first, first + static_cast<std::ptrdiff_t>(std::min(left, most))}};
+        t->until = saturating_add(now, patience);
+        if (left <= most) all_.erase(t);
+        return part;
+    }
+};
+
+class part_receiver : public part_transfers {
+public:
+
+    template <class Message>
+    std::optional<Message> take(const std::string& from, const Message& m,
+                                const decode_limits& limits, steady_time now) {
+        const auto& part = std::get<message_part>(m.what);
+        decode_limits whole = limits_in_parts(limits);
+
+        whole.max_bytes = std::max(whole.max_bytes, whole.max_bytes + other_fields);
+        whole.max_depth = std::max(whole.max_depth, whole.max_depth + other_levels);
+        if (part.size > whole.max_bytes) return std::nullopt;
+        auto t = find(from, part.transfer);
+        if (t == all_.end()) {
+            if (part.offset != 0 || all_.size() >= most_transfers) return std::nullopt;
+            t = all_.insert(t, {.peer = from,
+                                .number = part.transfer,
+                                .bytes = {},
+                                .until = saturating_add(now, patience)});
+        }
+        if (part.offset != t->bytes.size()) return std::nullopt;
+        t->bytes.insert(t->bytes.end(), part.bytes.begin(), part.bytes.end());
+        t->until = saturating_add(now, patience);
+        if (t->bytes.size() < part.size)
+            return Message{
+                .request = m.request,
+                .what = message_part{.transfer = part.transfer, .offset = t->bytes.size()}};
+        auto joined = decode<Message>(t->bytes, whole);
+        all_.erase(t);
+        if (!joined.has_value() || std::holds_alternative<message_part>(joined->what))
+            return std::nullopt;
+        return *std::move(joined);
+    }
+
+private:
+    static constexpr std::size_t most_transfers = 16;
+};
+
+}
+
+// <coterie/replication/latency_quantile.hpp>
+namespace coterie::inline v0::replication {
+
+class latency_quantile {
+public:
+
+    explicit constexpr latency_quantile(std::uint32_t thousandths, std::chrono::nanoseconds first)
+        : thousandths_(thousandths), estimate_(std::max<std::int64_t>(first.count(), least)) {
+        COTERIE_ASSERT(thousandths > 0 && thousandths < 1000);
+    }
+
+    constexpr void add(std::chrono::nanoseconds d) noexcept {
+
+        const std::int64_t step = estimate_ / 64 + 1;
+        if (d.count() > estimate_)
+            estimate_ += step;
+        else
+            estimate_ -= step * (1000 - thousandths_) / thousandths_;
+        estimate_ = std::clamp(estimate_, least, most);
+    }
+    [[nodiscard]] constexpr std::chrono::nanoseconds estimate() const noexcept {
+        return std::chrono::nanoseconds(estimate_);
+    }
+
+    friend constexpr bool operator==(const latency_quantile&, const latency_quantile&) = default;
+
+private:
+    static constexpr std::int64_t least = 10'000;
+    static constexpr std::int64_t most = 3'600'000'000'000;
+
+    std::int64_t thousandths_;
+    std::int64_t estimate_;
+};
+
+}
+
+// <coterie/replication/replication_mistake.hpp>
+namespace coterie::inline v0::replication {
+
+enum class replication_mistake : std::uint8_t {
+
+    answer_counts_twice,
+    fallback_is_primary,
+    strict_counts_fallbacks,
+    primaries_ignored,
+    durable_ignored,
+    level_ignores_zones,
+    refusal_counts,
+    late_answer_counts,
+    timeout_is_failure,
+
+    first_answer_wins,
+    no_write_back,
+    fingerprint_ignored,
+    session_ignored,
+    repair_overwrites,
+
+    durable_too_early,
+    update_not_durable,
+    lives_reused,
+
+    hint_dropped_unanswered,
+    hint_never_expires,
+
+    deletion_forgotten_early,
+    deletion_learnt_again,
+
+    pending_not_written,
+    old_quorum_alone,
+    new_quorum_alone,
+    old_ring_accepted,
+    range_from_one,
+
+    erased_item_kept,
+};
+
+struct no_mistakes {
+    [[nodiscard]] static constexpr bool has(replication_mistake  ) noexcept { return false; }
+};
+
+}
+
+// <coterie/replication/requirement.hpp>
+namespace coterie::inline v0::replication {
+
+class requirement {
+public:
+
+    static constexpr std::size_t max_parts = 20;
+
+    constexpr void add(quorum::node_set among, unsigned needed) {
+        if (needed == 0) return;
+        COTERIE_ASSERT(size_ < max_parts);
+        parts_[size_++] = {among, needed};
+    }
+
+    constexpr void clear() noexcept { size_ = 0; }
+
+    [[nodiscard]] constexpr bool is_quorum(quorum::node_set s) const noexcept {
+        for (std::size_t i = 0; i < size_; ++i)
+            if ((s & parts_[i].among).size() < parts_[i].needed) return false;
+        return true;
+    }
+
+    [[nodiscard]] constexpr bool is_wanted(quorum::node_set s, unsigned node) const noexcept {
+        for (std::size_t i = 0; i < size_; ++i)
+            if (parts_[i].among.contains(node) && (s & parts_[i].among).size() < parts_[i].needed)
+                return true;
+        return false;
+    }
+
+    [[nodiscard]] constexpr std::pair<unsigned, unsigned> missing(
+        quorum::node_set s) const noexcept {
+        std::pair<unsigned, unsigned> worst{0, 0};
+        for (std::size_t i = 0; i < size_; ++i) {
+            const std::pair now{parts_[i].needed, (s & parts_[i].among).size()};
+            const auto lack = [](const auto& p) {
+                return p.first > p.second ? p.first - p.second : 0;
+            };
+            if (i == 0 || lack(now) > lack(worst)) worst = now;
+        }
+        return worst;
+    }
+
+    [[nodiscard]] constexpr requirement meeting_all() const {
+        requirement dual;
+        for (std::size_t i = 0; i < size_; ++i)
+            dual.add(parts_[i].among, parts_[i].among.size() + 1 - parts_[i].needed);
+        return dual;
+    }
+
+    [[nodiscard]] constexpr requirement with_majorities() const {
+        requirement raised = *this;
+        for (std::size_t i = 0; i < size_; ++i)
+            if (const unsigned half = parts_[i].among.size() / 2; parts_[i].needed <= half)
+                raised.parts_[i].needed = half + 1;
+        return raised;
+    }
+    [[nodiscard]] constexpr bool empty() const noexcept { return size_ == 0; }
+
+    friend constexpr bool operator==(const requirement& a, const requirement& b) noexcept {
+        if (a.size_ != b.size_) return false;
+        for (std::size_t i = 0; i < a.size_; ++i)
+            if (!(a.parts_[i] == b.parts_[i])) return false;
+        return true;
+    }
+
+private:
+    struct part {
+        quorum::node_set among;
+        unsigned needed = 0;
+
+        friend constexpr bool operator==(const part&, const part&) noexcept = default;
+    };
+
+    std::array<part, max_parts> parts_{};
+    std::size_t size_ = 0;
+};
+
+}
+
+// <coterie/replication/ring_view.hpp>
+namespace coterie::inline v0::replication {
+
+class ring_view {
+public:
+
+    ring_view(placement::hash_ring ring,
+              std::uint64_t number = 1)
+        : now_(std::move(ring)), number_(number) {}
+
+    [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
+
+    [[nodiscard]] std::uint64_t settled() const noexcept {
+        return next_.has_value() ? number_ - 1 : number_;
+    }
+
+    [[nodiscard]] const placement::hash_ring& now() const noexcept { return now_; }
+
+    [[nodiscard]] const placement::hash_ring* next() const noexcept {
+        return next_.has_value() ? &*next_ : nullptr;
+    }
+
+    void begin_change(placement::hash_ring next) {
+        COTERIE_ASSERT(!next_.has_value());
+        next_ = std::move(next);
+        ++number_;
+    }
+
+    void end_change() {
+        COTERIE_ASSERT(next_.has_value());
+        now_ = *std::move(next_);
+        next_.reset();
+        ++number_;
+    }
+
+    friend bool operator==(const ring_view&, const ring_view&) = default;
+
+private:
+    placement::hash_ring now_;
+    std::optional<placement::hash_ring> next_;
+    std::uint64_t number_;
+};
+
+}
+
+// <coterie/replication/detail/key_hash.hpp>
+namespace coterie::inline v0::replication::detail {
+
+#if defined(__GLIBCXX__) && defined(__x86_64__) && defined(__LP64__)
+inline constexpr bool has_std_hash_of_releases = true;
+#else
+inline constexpr bool has_std_hash_of_releases = false;
+#endif
+
+template <class Key>
+COTERIE_DETAIL_DEPRECATED(
+    "This key is placed by std::hash, which differs between platforms. For a new cluster, give it "
+    "a member "
+    "hash(const hash_key&). That would move stored keys: see \"token_of\" in docs/upgrading.md")
+std::uint64_t token_by_std_hash(const Key& key) {
+    return hash_of(hash_key{}, key);
+}
+
+template <class Key>
+[[nodiscard]] std::uint64_t default_token(const Key& key) {
+    if constexpr (coterie::detail::has_portable_hash<Key>) {
+        return hash_of(hash_key{}, key);
+    } else {
+        static_assert(has_std_hash_of_releases && coterie::detail::has_keyed_hash<Key>(),
+                      "This key has no hash that is the same on all platforms. Give it a member "
+                      "std::uint64_t hash(const hash_key& k) const { return hash_of(k, its, "
+                      "fields); }, or set token_of.");
+        return token_by_std_hash(key);
+    }
+}
+
+template <class Key>
+[[nodiscard]] std::uint64_t hash_with_key(const hash_key& secret, const Key& key,
+                                          std::uint64_t fingerprint) {
+    if constexpr (!coterie::detail::has_portable_hash<Key> && encodable<Key>)
+        return hash_of(secret, encode(key), fingerprint);
+    else
+        return hash_of(secret, key, fingerprint);
+}
+
+}
 
 // <coterie/replication/store_operation.hpp>
 namespace coterie::inline v0::replication {
@@ -48161,6 +49497,15 @@ struct store_operation {
     std::size_t limit = 0;
 
     decode_limits limits = detail::any_payload;
+
+    bool may_outgrow = false;
+
+    std::size_t max_bytes = ~std::size_t{0};
+    bool keeps_tokens_whole = false;
+
+    std::vector<std::uint64_t> tokens{};
+    bool drops_damaged =
+        false;
 };
 
 template <class Key, replicated_value Value>
@@ -48176,6 +49521,13 @@ struct store_result {
     bool is_refused = false;
     std::vector<stored_entry<Key, Value>> entries{};
     std::uint64_t mark = 0;
+    std::size_t bytes = 0;
+    bool has_more = false;
+    std::size_t tokens_done = 0;
+
+    std::vector<std::uint64_t> oversize{};
+    std::vector<std::uint64_t> damaged{};
+
 };
 
 template <class Key, replicated_value Value>
@@ -48190,6 +49542,25 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
                store_result<Key, Value>& result);
 
 namespace detail {
+
+inline constexpr std::uint64_t incomplete_mark = std::uint64_t{1} << 62;
+
+template <class Key, replicated_value Value>
+bool can_travel(const Value& value, const store_operation<Key, Value>& o,
+                store_result<Key, Value>& result) {
+    std::vector<std::byte> payload;
+    encode_payload(o.key, value, payload);
+
+    constexpr std::size_t large = std::size_t{16} << 10;
+    if (payload.size() < large ? decode<std::pair<Key, Value>>(payload, o.limits).has_value()
+                               : fits<Key, Value>(payload, o.limits))
+        return payload.size() < large || o.action != store_action::update ||
+               read_back(o.key, result.value, o.limits, payload).has_value();
+    if (!o.may_outgrow || !decode<std::pair<Key, Value>>(payload, limits_in_parts(o.limits)))
+        return false;
+    result.oversize.push_back(o.token);
+    return true;
+}
 
 template <class Key, replicated_value Value, class Store>
 std::expected<void, store_errc> change(Store& store, const store_operation<Key, Value>& o,
@@ -48225,8 +49596,8 @@ std::expected<void, store_errc> change(Store& store, const store_operation<Key, 
     result.after = fingerprint_of(secret, o.key, now.value);
     if (result.after == result.before && now.is_held == was_held) return {};
 
-    if (std::vector<std::byte> scratch;
-        (is_update || !(now.value <= o.value)) && !read_back(o.key, now.value, o.limits, scratch))
+    if ((is_update || o.may_outgrow || !(now.value <= o.value)) &&
+        !can_travel(now.value, o, result))
         return std::unexpected(store_errc::too_large);
     if (const auto done = store.put(o.token, o.key, now); !done.has_value()) return done;
     return store.commit();
@@ -48246,6 +49617,72 @@ std::expected<void, store_errc> forget(Store& store, const store_operation<Key, 
     return store.commit();
 }
 
+template <class Key, replicated_value Value>
+void collect(stored_entry<Key, Value> e, const decode_limits& limits,
+             std::vector<std::byte>& payload, store_result<Key, Value>& result) {
+    encode_payload(e.key, e.value, payload);
+    result.bytes += payload.size();
+    if (!fits<Key, Value>(payload, limits)) result.oversize.push_back(e.token);
+    result.entries.push_back(std::move(e));
+}
+
+template <class Key, replicated_value Value, class Store>
+std::expected<void, store_errc> scan_range(Store& store, const store_operation<Key, Value>& o,
+                                           store_result<Key, Value>& result) {
+    std::vector<std::byte> payload;
+    bool is_full = false;
+    return store.scan(o.token, o.last, o.is_after_key ? &o.key : nullptr,
+                      [&](std::uint64_t token, const Key& key, const Value& value) {
+                          result.has_more = is_full && token != result.entries.back().token;
+                          if (result.has_more) {
+                              encode_payload(key, value, payload);
+                              result.bytes += payload.size();
+                              return false;
+                          }
+                          collect<Key, Value>({token, key, value}, o.limits, payload, result);
+                          is_full = result.entries.size() >= o.limit || result.bytes >= o.max_bytes;
+                          return !is_full || o.keeps_tokens_whole;
+                      });
+}
+
+template <class Key, replicated_value Value, class Store>
+std::expected<void, store_errc> scan_tokens(Store& store, const store_operation<Key, Value>& o,
+                                            store_result<Key, Value>& result) {
+    std::vector<std::byte> payload;
+    for (const std::uint64_t wanted : o.tokens) {
+        const std::size_t entries = result.entries.size(), bytes = result.bytes;
+        const auto read =
+            store.scan(wanted, wanted, static_cast<const Key*>(nullptr),
+                       [&](std::uint64_t token, const Key& key, const Value& value) {
+                           collect<Key, Value>({token, key, value}, o.limits, payload, result);
+                           return true;
+                       });
+        const bool is_oversize = !result.oversize.empty() || result.bytes > o.limits.max_bytes;
+        if (result.tokens_done > 0 && (!read.has_value() || is_oversize)) {
+            while (result.entries.size() > entries) result.entries.pop_back();
+            result.bytes = bytes;
+            result.oversize.clear();
+            break;
+        }
+        if (!read.has_value()) return read;
+        ++result.tokens_done;
+        if (is_oversize) result.oversize.push_back(wanted);
+        if (is_oversize || result.bytes >= o.max_bytes) break;
+    }
+    return {};
+}
+
+template <class Store>
+std::vector<std::uint64_t> drop_damaged([[maybe_unused]] Store& store) {
+    if constexpr (requires { store.drop_damaged(); }) {
+        std::vector<std::uint64_t> tokens = store.drop_damaged();
+        if (!tokens.empty() && store.set_mark(incomplete_mark).has_value() &&
+            store.commit().has_value())
+            return tokens;
+    }
+    return {};
+}
+
 }
 
 template <class Key, replicated_value Value, key_value_store<Key, Value> Store>
@@ -48254,6 +49691,10 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
     result.before = result.after = 0;
     result.is_refused = false;
     result.entries.clear();
+    result.bytes = result.tokens_done = 0;
+    result.has_more = false;
+    result.oversize.clear();
+    result.damaged.clear();
     switch (o.action) {
         case store_action::read: {
             stored<Value> now;
@@ -48263,32 +49704,25 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
             result.is_held = now.is_held;
             result.outcome = found.has_value() ? std::expected<void, store_errc>()
                                                : std::unexpected(found.error());
-            return;
+            break;
         }
         case store_action::merge:
-        case store_action::update:
-            result.outcome = detail::change(store, o, secret, result);
-            return;
-        case store_action::forget:
-            result.outcome = detail::forget(store, o, secret, result);
-            return;
+        case store_action::update: result.outcome = detail::change(store, o, secret, result); break;
+        case store_action::forget: result.outcome = detail::forget(store, o, secret, result); break;
         case store_action::scan:
-            result.outcome =
-                store.scan(o.token, o.last, o.is_after_key ? &o.key : nullptr,
-                           [&](std::uint64_t token, const Key& key, const Value& value) {
-                               result.entries.push_back({token, key, value});
-                               return result.entries.size() < o.limit;
-                           });
-            return;
+            result.outcome = o.tokens.empty() ? detail::scan_range(store, o, result)
+                                              : detail::scan_tokens(store, o, result);
+            break;
         case store_action::read_mark:
             result.outcome = {};
             result.mark = store.mark();
-            return;
+            break;
         case store_action::set_mark:
             result.outcome = store.set_mark(o.token);
             if (result.outcome.has_value()) result.outcome = store.commit();
-            return;
+            break;
     }
+    if (o.drops_damaged) result.damaged = detail::drop_damaged(store);
 }
 
 }
@@ -48708,6 +50142,7 @@ private:
     hybrid_clock clock_;
     decode_limits limits_ = detail::any_payload;
     std::vector<std::byte> scratch_;
+    detail::part_receiver parts_;
     causality::replica_id writer_;
     ring_view view_;
     std::vector<peer> peers_;
@@ -49709,6 +51144,106 @@ private:
 }
 #include <set>
 
+// <coterie/replication/detail/blocked_tokens.hpp>
+namespace coterie::inline v0::replication::detail {
+
+[[nodiscard]] constexpr std::chrono::nanoseconds doubled(std::chrono::nanoseconds pause,
+                                                         unsigned failures,
+                                                         unsigned most) noexcept {
+    const std::int64_t factor = std::int64_t{1} << std::min(failures, most);
+    return std::min(pause, std::chrono::nanoseconds::max() / factor) * factor;
+}
+
+class blocked_tokens {
+public:
+
+    bool block(std::uint64_t token, bool is_missing, std::chrono::nanoseconds first_pause,
+               steady_time now) {
+        if (all_.size() >= capacity && !all_.contains(token)) return false;
+        state& s = all_[token];
+        s.since = now;
+
+        if (s.retry <= now) s.retry = saturating_add(now, doubled(first_pause, s.failures++, 10));
+        if (is_missing || s.is_missing) want(s);
+        return true;
+    }
+
+    bool skip(std::uint64_t token, bool is_missing, steady_time now) {
+        const auto at = all_.find(token);
+        if (at == all_.end() || at->second.retry <= now) return false;
+        at->second.since = now;
+        if (is_missing) want(at->second);
+        return true;
+    }
+
+    void retry_all() {
+        for (auto& [token, s] : all_) {
+            s.retry = steady_time::min();
+            if (s.is_missing) want(s);
+        }
+    }
+
+    template <class F>
+    void tick(steady_time now, F compare) {
+        if (!due_.has_value() || now < *due_) return;
+        due_.reset();
+        for (auto& [token, s] : all_) {
+            if (!s.is_scheduled) continue;
+            s.is_scheduled = false;
+            if (s.retry <= now)
+                compare(token);
+            else
+                want(s);
+        }
+    }
+
+    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept { return due_; }
+
+    template <class Quorum, class All>
+    void release(Quorum has_quorum, All has_all) {
+        for (auto at = all_.begin(); at != all_.end();) {
+            state& s = at->second;
+            s.is_missing = s.is_missing && !has_quorum(at->first, s.since);
+            at = has_all(at->first, s.since) ? all_.erase(at) : std::next(at);
+        }
+    }
+
+    [[nodiscard]] bool contains(std::uint64_t token) const { return all_.contains(token); }
+
+    [[nodiscard]] bool is_missing(std::uint64_t first, std::uint64_t last) const noexcept {
+        for (auto at = all_.lower_bound(first); at != all_.end() && at->first <= last; ++at)
+            if (at->second.is_missing) return true;
+        return false;
+    }
+
+    [[nodiscard]] bool has_missing() const noexcept {
+        return is_missing(0, std::numeric_limits<std::uint64_t>::max());
+    }
+
+    [[nodiscard]] std::size_t size() const noexcept { return all_.size(); }
+
+private:
+    static constexpr std::size_t capacity = 4096;
+
+    struct state {
+        steady_time since;
+        steady_time retry = steady_time::min();
+        unsigned failures = 0;
+        bool is_missing = false;
+        bool is_scheduled = false;
+    };
+
+    void want(state& s) noexcept {
+        s.is_missing = s.is_scheduled = true;
+        due_ = std::min(due_.value_or(s.retry), s.retry);
+    }
+
+    std::map<std::uint64_t, state> all_;
+    std::optional<steady_time> due_;
+};
+
+}
+
 // <coterie/replication/fifo.hpp>
 namespace coterie::inline v0::replication::detail {
 
@@ -49790,6 +51325,16 @@ public:
         for (held_range& r : ranges_) r.is_complete = r.is_complete || !r.is_new;
     }
 
+    void distrust(std::uint64_t token) {
+        auto* const r = const_cast<held_range*>(at(token));
+        if (r == nullptr || r->peers.empty()) return;
+        r->is_complete = false;
+        r->asked_all.reset();
+        for (range_peer& p : r->peers) p.compared.reset();
+    }
+
+    void accept_loss(const std::string& node);
+
     struct comparison {
         std::uint64_t first = 0;
         std::uint64_t last = 0;
@@ -49810,6 +51355,11 @@ public:
                 if (p.name == node) p.again = std::max(p.again, until);
     }
 
+    void request_range(std::uint64_t token) {
+        if (auto* const r = const_cast<held_range*>(at(token)))
+            for (range_peer& p : r->peers) p.request = request::waiting;
+    }
+
     void request_all() {
         for (held_range& r : ranges_)
             for (range_peer& p : r.peers) p.request = request::waiting;
@@ -49824,6 +51374,8 @@ public:
     [[nodiscard]] bool has_requests() const noexcept { return count_of(request::none) < pairs(); }
 
     [[nodiscard]] std::size_t waiting() const noexcept { return count_of(request::waiting); }
+
+    [[nodiscard]] std::vector<std::string> awaited() const;
 
     [[nodiscard]] std::size_t pairs() const noexcept {
         std::size_t sum = 0;
@@ -49840,6 +51392,27 @@ public:
     [[nodiscard]] bool is_new(std::uint64_t token) const noexcept {
         const held_range* const r = at(token);
         return r != nullptr && r->is_new;
+    }
+
+    [[nodiscard]] bool has_peers(std::uint64_t token) const noexcept {
+        const held_range* const r = at(token);
+        return r != nullptr && !r->peers.empty();
+    }
+
+    [[nodiscard]] bool has_compared_all(std::uint64_t token, steady_time after) const noexcept {
+        const held_range* const r = at(token);
+        return r == nullptr || std::ranges::all_of(r->peers, [&](const range_peer& p) {
+                   return p.compared > after || is_lost(p);
+               });
+    }
+
+    [[nodiscard]] bool has_compared_enough(std::uint64_t token, steady_time after) const noexcept {
+        const held_range* const r = at(token);
+        const auto counts = [&](const range_peer& p) {
+            return p.compared > after && p.was_complete;
+        };
+        return r == nullptr ||
+               static_cast<std::size_t>(std::ranges::count_if(r->peers, counts)) >= needed(*r);
     }
 
     [[nodiscard]] std::optional<steady_time> current_as_of(std::uint64_t token,
@@ -49891,6 +51464,9 @@ private:
         return !r.is_complete || (r.is_shrinking && static_cast<std::size_t>(std::ranges::count_if(
                                                         r.peers, is_done)) < without_write(r));
     }
+    [[nodiscard]] bool is_lost(const range_peer& p) const noexcept {
+        return std::ranges::find(lost_, p.name) != lost_.end();
+    }
     [[nodiscard]] bool will_lack_writes(const ring_view& view, std::uint64_t token) const;
     range_peer* find(const comparison& c) noexcept;
     void add(held_range r);
@@ -49900,6 +51476,7 @@ private:
     std::vector<held_range> ranges_;
     std::size_t next_ = 0;
     std::size_t next_peer_ = 0;
+    std::vector<std::string> lost_;
 };
 
 inline void held_ranges::add(held_range r) {
@@ -49938,6 +51515,7 @@ inline void held_ranges::set_view(const ring_view& view) {
     const held_ranges old(std::move(*this));
     self_ = old.self_;
     least_w_ = old.least_w_;
+    lost_ = old.lost_;
     ranges_.clear();
     next_ = next_peer_ = 0;
     constexpr std::uint64_t end = std::numeric_limits<std::uint64_t>::max();
@@ -49958,7 +51536,9 @@ inline void held_ranges::set_view(const ring_view& view) {
         }
         std::ranges::sort(r.peers, {}, &range_peer::name);
 
-        r.is_complete = r.peers.empty() || (!r.is_new && old.is_complete(r.first, r.last));
+        r.is_complete =
+            std::ranges::all_of(r.peers, [this](const auto& p) { return is_lost(p); }) ||
+            (!r.is_new && old.is_complete(r.first, r.last));
         r.is_shrinking = is_ours && will_lack_writes(view, first);
         const std::uint64_t last = r.last;
         if (is_ours || r.is_new) add(std::move(r));
@@ -49966,6 +51546,25 @@ inline void held_ranges::set_view(const ring_view& view) {
         first = last + 1;
     }
     if (old.has_requests()) request_all();
+}
+
+inline void held_ranges::accept_loss(const std::string& node) {
+    if (std::ranges::find(lost_, node) == lost_.end()) lost_.push_back(node);
+    for (held_range& r : ranges_)
+        if (std::ranges::all_of(r.peers, [this](const range_peer& p) { return is_lost(p); }))
+            r.is_complete = true;
+
+    request_all();
+}
+
+inline std::vector<std::string> held_ranges::awaited() const {
+    std::vector<std::string> names;
+    for (const held_range& r : ranges_)
+        for (const range_peer& p : r.peers)
+            if (p.request != request::none && std::ranges::find(names, p.name) == names.end())
+                names.push_back(p.name);
+    std::ranges::sort(names);
+    return names;
 }
 
 inline bool held_ranges::is_complete(std::uint64_t first, std::uint64_t last) const noexcept {
@@ -50020,7 +51619,7 @@ inline void held_ranges::failed(const comparison& c, steady_time again) {
     range_peer* const p = find(c);
     if (p == nullptr) return;
     p->is_busy = false;
-    if (p->request == request::in_flight) p->request = request::none;
+    if (p->request == request::in_flight) p->request = request::overdue;
     p->again = again;
 }
 
@@ -50030,6 +51629,7 @@ inline void held_ranges::succeeded(const comparison& c, steady_time began, bool 
     if (p == nullptr) return;
     p->is_busy = false;
     if (p->request == request::in_flight) p->request = request::none;
+    std::erase(lost_, c.peer);
     p->compared = began;
     p->was_complete = was_complete;
     p->again = again;
@@ -50039,11 +51639,14 @@ inline void held_ranges::succeeded(const comparison& c, steady_time began, bool 
         return static_cast<std::size_t>(std::ranges::count_if(r.peers, f));
     };
     const auto is_last = [&](const range_peer& x) {
-        return x.compared.has_value() && (x.was_complete || x.compared >= r.asked_all);
+        return is_lost(x) ||
+               (x.compared.has_value() &&
+                (x.was_complete || (r.asked_all.has_value() && x.compared >= r.asked_all)));
     };
-    if (r.asked_all.has_value())
-        r.is_complete = count(is_last) == r.peers.size();
-    else if (count([](const range_peer& x) { return x.compared.has_value(); }) == r.peers.size())
+    r.is_complete = count(is_last) == r.peers.size();
+    if (!r.asked_all.has_value() && count([&](const range_peer& x) {
+                                        return x.compared.has_value() || is_lost(x);
+                                    }) == r.peers.size())
         r.asked_all = began;
     r.is_complete = r.is_complete || count([](const range_peer& x) {
                                          return x.compared.has_value() && x.was_complete;
@@ -51562,6 +53165,10 @@ struct replica_options {
 
     std::chrono::nanoseconds rejoin_delay = std::chrono::seconds(1);
 
+    std::size_t page_bytes = std::size_t{1} << 20;
+
+    std::size_t scan_rate = std::size_t{1} << 20;
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (grace.count() < 0) return "grace: expected 0 or more";
         if (max_waiting == 0) return "max_waiting: expected more than 0";
@@ -51571,6 +53178,8 @@ struct replica_options {
         if (compare_retry.count() <= 0) return "compare_retry: expected more than 0";
         if (page == 0) return "page: expected more than 0";
         if (rejoin_delay.count() < 0) return "rejoin_delay: expected 0 or more";
+        if (page_bytes == 0) return "page_bytes: expected more than 0";
+        if (scan_rate == 0) return "scan_rate: expected more than 0";
         return nullptr;
     }
 };
@@ -51600,6 +53209,11 @@ struct replica_status {
     std::uint64_t too_large = 0;
     std::uint64_t store_failures = 0;
     std::uint64_t other_cluster = 0;
+    std::uint64_t damaged = 0;
+
+    std::uint64_t blocked = 0;
+
+    std::uint64_t to_verify = 0;
 
     void append_to(std::string& out) const {
         append_field(out, "ring", ring);
@@ -51624,7 +53238,17 @@ struct replica_status {
         append_field(out, "too_large", too_large);
         append_field(out, "store_failures", store_failures);
         append_field(out, "other_cluster", other_cluster);
+        append_field(out, "damaged", damaged);
+        append_field(out, "blocked", blocked);
+        append_field(out, "to_verify", to_verify);
     }
+};
+
+template <class Key, class Value>
+struct scanned_page {
+    std::vector<stored_entry<Key, Value>> entries{};
+    std::uint64_t last = 0;
+    std::size_t bytes = 0;
 };
 
 template <class Key, replicated_value Value, class Mistakes = no_mistakes>
@@ -51649,6 +53273,16 @@ public:
     void set_ring(const ring_view& view);
 
     void compare_now(steady_time now);
+
+    void verify_now(steady_time now) noexcept;
+
+    [[nodiscard]] std::vector<std::string> awaited_peers() const { return ranges_.awaited(); }
+
+    void accept_loss(const std::string& node, steady_time now);
+
+    std::optional<std::uint64_t> scan(std::uint64_t first, std::size_t max_keys, output& out);
+
+    scanned_page<Key, Value> take_page(std::uint64_t request);
 
     void pause_copying(bool is_paused) noexcept { is_copying_paused_ = is_paused; }
 
@@ -51679,6 +53313,8 @@ private:
         copy,
         fetch,
         question,
+        reindex,
+        scan,
         other
     };
 
@@ -51708,6 +53344,7 @@ private:
         std::string to;
         std::pair<std::uint64_t, Key> key;
         Value value;
+        unsigned failures = 0;
     };
 
     struct comparison {
@@ -51725,14 +53362,7 @@ private:
 
         steady_time due{};
         unsigned attempts = 0;
-    };
-
-    struct delivery {
-        std::string to;
-        std::uint64_t request;
-        std::size_t left;
-        std::size_t bytes = 0;
-        fetch_answer<Key, Value> keys{};
+        bool needs_pause = false;
     };
 
     struct question {
@@ -51741,11 +53371,23 @@ private:
         reconcile_message part;
     };
     using item_set = range_reconciler<8>;
+    using scan_slot = std::pair<std::uint64_t, scanned_page<Key, Value>>;
+
+    static constexpr std::uint64_t last_token = ~std::uint64_t{0};
+
+    static std::chrono::nanoseconds time_for(std::uint64_t bytes, std::uint64_t rate) noexcept {
+        return std::chrono::nanoseconds(static_cast<std::int64_t>(
+            1'000'000'000 * std::min(bytes, std::uint64_t{1} << 32) / rate));
+    }
 
     void begin_life(steady_time now);
     void count(store_errc failure) noexcept;
     template <class What>
     void answer(const std::string& to, std::uint64_t request, What&& what, output& out);
+    void send_in_parts(steady_time now, output& out);
+    void on_part(const message& m, const message_part& part, const address& from, steady_time now,
+                 output& out);
+    void on_failure(const task& t, store_result<Key, Value>& result, steady_time now, output& out);
     void refuse(const std::string& to, std::uint64_t request, refusal why, output& out);
     [[nodiscard]] std::optional<refusal> objection(const message& m) const;
     void ask(operation o, task t, output& out);
@@ -51759,9 +53401,15 @@ private:
 
     void on_hint_value(const task& t, const Value& value, bool is_held, steady_time now,
                        output& out);
-    void send_or_compare(const handover& h, bool is_likely_there, output& out);
+    void send_or_compare(const handover& h, bool is_likely_there, steady_time now, output& out);
     void on_handed_over(const message& m, const address& from, steady_time now, output& out);
-    void on_page(std::vector<stored_entry<Key, Value>>& entries, steady_time now, output& out);
+    void on_page(store_result<Key, Value>& page, steady_time now, output& out);
+    void on_page_failed(const store_result<Key, Value>& page, steady_time now);
+    void find_vanished(const std::vector<stored_entry<Key, Value>>& page, bool is_last,
+                       steady_time now, output& out);
+    void on_damaged(std::uint64_t token, steady_time now, output& out);
+    void reindex(std::uint64_t token, const std::vector<stored_entry<Key, Value>>& entries);
+    void on_scanned(const task& t, store_result<Key, Value>& page, output& out);
     void hand_over(const stored_entry<Key, Value>& e, steady_time now);
     void forget(std::uint64_t token, const Key& key, const Value& value, output& out);
 
@@ -51779,7 +53427,14 @@ private:
                     steady_time now, output& out);
     void on_copied(const task& t, std::optional<store_errc> failure, steady_time now, output& out);
     void on_fetch(const message& m, const fetch_request& f, const address& from, output& out);
-    void on_looked_up(const task& t, std::vector<stored_entry<Key, Value>>& entries, output& out);
+    void on_looked_up(const task& t, store_result<Key, Value>& found, steady_time now, output& out);
+    void on_fetch_refused(comparison& c, refusal why, steady_time now, output& out);
+    void block(comparison& c, std::uint64_t token, steady_time now);
+
+    [[nodiscard]] bool may_lack_writes(std::uint64_t token) const noexcept {
+        return !ranges_.is_complete(token) || view_.next() != nullptr;
+    }
+    void release_tokens();
     void end(comparison& c, bool is_good, steady_time now, output& out);
     void drop_ended() {
         std::erase_if(comparisons_, [](const comparison& c) { return c.search == 0; });
@@ -51821,14 +53476,17 @@ private:
     typename item_set::output found_;
     static constexpr std::size_t most_tokens = 128;
     std::vector<comparison> comparisons_;
-    std::vector<delivery> deliveries_;
+    std::size_t deliveries_ = 0;
+    detail::blocked_tokens blocked_;
+    unsigned copy_failures_ = 0;
+    steady_time copy_pause_end_ = steady_time::min();
     std::vector<question> questions_;
     std::optional<steady_time> next_comparison_;
     steady_time next_turn_ = steady_time::min();
     bool is_indexed_ = false;
     bool is_copying_paused_ = false;
 
-    static constexpr std::uint64_t hashed_mark = std::uint64_t{1} << 62;
+    static constexpr std::uint64_t hashed_mark = detail::incomplete_mark;
     std::uint64_t marked_ = 0;
     std::uint64_t full_mark_ = 0;
     steady_time rejoin_at_;
@@ -51836,6 +53494,16 @@ private:
 
     std::optional<steady_time> next_page_;
     std::optional<std::pair<std::uint64_t, Key>> page_end_;
+    unsigned page_failures_ = 0;
+    bool is_page_asked_ = false;
+    bool is_verify_wanted_ = false;
+    bool is_verifying_ = false;
+    static constexpr std::size_t most_scans = 64;
+    std::vector<scan_slot> scans_;
+
+    std::set<std::uint64_t> oversize_;
+    detail::part_sender sent_parts_;
+    detail::part_receiver received_parts_;
     replica_status counts_;
 };
 
@@ -52383,6 +54051,15 @@ std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>:
         }
         return {};
     }
+    if (std::holds_alternative<message_part>(m.what)) {
+        auto next = parts_.take(from, m, limits_, now);
+        if (const auto due = parts_.next_deadline()) wake(*due);
+        if (!next.has_value()) return {};
+        if (!std::holds_alternative<message_part>(next->what))
+            return receive(from, *next, now, out);
+        send(*q, *slot, std::move(next->what), out);
+        return {};
+    }
     if (const auto* state = std::get_if<state_answer<Value>>(&m.what)) {
         if (q->at == phase::reading) slow_.add(now - q->began);
         on_state(*q, *slot, *state, now, out);
@@ -52645,7 +54322,8 @@ void basic_coordinator<Key, Value, Mistakes>::on_due(request& q, steady_time now
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::tick(steady_time now, output& out) {
     if (!due_.has_value() || now < *due_) return;
-    due_.reset();
+    parts_.tick(now);
+    due_ = parts_.next_deadline();
     for (request& q : requests_) {
         if (q.id != 0 && q.due <= now) on_due(q, now, out);
         if (q.id != 0) wake(q.due);
@@ -54044,6 +55722,175 @@ private:
 
 }
 
+// <coterie/replication/detail/replica_scanning.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::verify_now(steady_time now) noexcept {
+
+    (compares() && !is_indexed_ ? is_verifying_ : is_verify_wanted_) = true;
+    if (!is_page_asked_) next_page_ = now;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::ask_for_page(output& out) {
+    next_page_.reset();
+    is_page_asked_ = true;
+    if (std::exchange(is_verify_wanted_, false)) {
+        is_verifying_ = true;
+        page_end_.reset();
+    }
+    operation o{.action = store_action::scan,
+                .last = last_token,
+                .limit = options_.page,
+                .max_bytes = options_.page_bytes};
+    if (page_end_.has_value()) {
+        std::tie(o.token, o.key) = *page_end_;
+        o.is_after_key = true;
+    }
+    ask(std::move(o), {.what = purpose::page}, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page, steady_time now,
+                                                  output& out) {
+    page_failures_ = 0;
+    is_page_asked_ = false;
+    auto& entries = page.entries;
+    const bool is_last = entries.size() < options_.page && page.bytes < options_.page_bytes;
+    if (is_indexed_) find_vanished(entries, is_last, now, out);
+    const causality::hybrid_timestamp limit = surely_forgotten_before(now);
+    for (const stored_entry<Key, Value>& e : entries) {
+        if (!is_indexed_) note_change(e.token, 0, fingerprint_of(identity_.secret, e.key, e.value));
+        if (detail::is_deleted_before(e.value, limit)) {
+            ++counts_.forgotten;
+            forget(e.token, e.key, e.value, out);
+        } else if (!is_ours(e.token)) {
+            hand_over(e, now);
+        }
+    }
+    counts_.passes += is_last ? 1 : 0;
+    page_end_.reset();
+    if (!is_last) page_end_.emplace(entries.back().token, std::move(entries.back().key));
+    is_verifying_ = is_verifying_ && !is_last;
+    if (is_verify_wanted_ || is_verifying_ || (!is_indexed_ && !is_last)) return ask_for_page(out);
+    if (!std::exchange(is_indexed_, true) && compares())
+        ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
+    if (options_.page_interval.count() > 0)
+        next_page_ = saturating_add(
+            now, std::max(options_.page_interval, time_for(page.bytes, options_.scan_rate)));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_page_failed(const store_result<Key, Value>& page,
+                                                         steady_time now) {
+    is_page_asked_ = false;
+    const auto pause = std::max(options_.page_interval, options_.compare_retry);
+    next_page_ = saturating_add(
+        now, page.damaged.empty() ? detail::doubled(pause, page_failures_++, 6) : pause / 16);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::find_vanished(
+    const std::vector<stored_entry<Key, Value>>& page, bool is_last, steady_time now, output& out) {
+    std::vector<std::uint64_t> vanished;
+    auto entry = page.begin();
+    items_.items().for_each({.token = page_end_.has_value() ? page_end_->first : 0, .hash = 0},
+                            {.token = is_last ? last_token : page.back().token, .hash = last_token},
+                            [&](const item_position& at, const auto&  ) {
+                                while (entry != page.end() && entry->token < at.token) ++entry;
+                                const bool is_there =
+                                    (entry != page.end() && entry->token == at.token) ||
+                                    (page_end_.has_value() && page_end_->first == at.token);
+                                if (!is_there && (vanished.empty() || vanished.back() != at.token))
+                                    vanished.push_back(at.token);
+                                return true;
+                            });
+    for (const std::uint64_t token : vanished) on_damaged(token, now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_damaged(std::uint64_t token, steady_time now,
+                                                     output& out) {
+    ++counts_.damaged;
+    reindex(token, {});
+
+    ask({.action = store_action::scan,
+         .token = token,
+         .last = token,
+         .limit = std::numeric_limits<std::size_t>::max()},
+        {.what = purpose::reindex, .key = {token, Key()}}, out);
+    if (!ranges_.has_peers(token)) return;
+    if (!blocked_.block(token, true, options_.compare_retry, now)) {
+        ranges_.distrust(token);
+        if (is_indexed_) next_comparison_ = now;
+    }
+
+    if (marked_ != hashed_mark) write_mark(hashed_mark, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::reindex(
+    std::uint64_t token, const std::vector<stored_entry<Key, Value>>& entries) {
+    std::vector<item_set::item> old;
+    items_.items().for_each({.token = token, .hash = 0}, {.token = token, .hash = last_token},
+                            [&](const item_position&  , const item_set::item& x) {
+                                old.push_back(x);
+                                return true;
+                            });
+    for (const item_set::item& x : old) (void)items_.erase(x);
+    for (const auto& e : entries)
+        note_change(token, 0, fingerprint_of(identity_.secret, e.key, e.value));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::scan(std::uint64_t first,
+                                                                       std::size_t max_keys,
+                                                                       output& out) {
+    if (scans_.size() >= most_scans || waiting_.size() >= options_.max_waiting) return std::nullopt;
+    const std::uint64_t request = message::replica_request | ++last_request_;
+    scans_.push_back({request, {}});
+    ask({.action = store_action::scan,
+         .token = first,
+         .last = last_token,
+         .limit = max_keys,
+         .max_bytes = options_.page_bytes,
+         .keeps_tokens_whole = true},
+        {.what = purpose::scan, .request = request, .key = {first, Key()}}, out);
+    return request;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result<Key, Value>& page,
+                                                     output& out) {
+    const auto at = std::ranges::find(scans_, t.request, &scan_slot::first);
+    if (at == scans_.end()) return;
+    const std::uint64_t last = page.has_more ? page.entries.back().token : last_token;
+    const bool is_whole = page.outcome.has_value() && ranges_.complete() == ranges_.size() &&
+                          !blocked_.is_missing(t.key.first, last);
+    if (is_whole) {
+        std::erase_if(page.entries,
+                      [this](const auto& e) { return !is_replica(identity_.name, e.token); });
+        at->second = {.entries = std::move(page.entries), .last = last, .bytes = page.bytes};
+    } else {
+        scans_.erase(at);
+    }
+    out.events.push_back(
+        {.event = answered<Value>{.request = t.request,
+                                  .result = is_whole ? outcome::ok : outcome::partial}});
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+scanned_page<Key, Value> basic_replica<Key, Value, Mistakes>::take_page(std::uint64_t request) {
+    const auto at = std::ranges::find(scans_, request, &scan_slot::first);
+    if (at == scans_.end()) return {};
+    scanned_page<Key, Value> page = std::move(at->second);
+    scans_.erase(at);
+    return page;
+}
+
+}
+
 // <coterie/replication/replica_copying.hpp>
 namespace coterie::inline v0::replication {
 
@@ -54067,6 +55914,8 @@ void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     for (const comparison& c : comparisons_) items_.cancel(c.search);
     comparisons_.clear();
     adopt_view();
+    release_tokens();
+    blocked_.retry_all();
     if (is_indexed_ && compares()) next_comparison_ = steady_time::min();
 
     hints_.remove_if(
@@ -54177,9 +56026,18 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::compare_now(steady_time now) {
-    if (!compares() || !is_indexed_) return;
+    if (!compares()) return;
     ranges_.request_all();
-    next_comparison_ = now;
+    blocked_.retry_all();
+    if (is_indexed_) next_comparison_ = now;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::accept_loss(const std::string& node, steady_time now) {
+    if (!compares()) return;
+    ranges_.accept_loss(node);
+    release_tokens();
+    compare_now(now);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -54201,7 +56059,8 @@ void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, 
         switch (e.what) {
             case reconcile_news::missing_here:
                 for (const auto& x : e.items)
-                    if (c->tokens.empty() || c->tokens.back() != x.token)
+                    if ((c->tokens.empty() || c->tokens.back() != x.token) &&
+                        !blocked_.skip(x.token, may_lack_writes(x.token), now))
                         c->tokens.push_back(x.token);
                 break;
             case reconcile_news::missing_there: break;
@@ -54254,16 +56113,16 @@ void basic_replica<Key, Value, Mistakes>::on_question(steady_time now, output& o
     questions_.erase(questions_.begin());
     if (q.ring != view_.number()) return;
     [[maybe_unused]] const auto taken = items_.receive(q.from, q.part, now, found_);
-    pass_on(now, out, ranges_.is_complete(q.part.first, q.part.last));
+    pass_on(now, out,
+            ranges_.is_complete(q.part.first, q.part.last) &&
+                !blocked_.is_missing(q.part.first, q.part.last));
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::go_on(comparison& c, steady_time now, output& out) {
-    if (c.search == 0 || !c.is_found || c.request != 0) return;
-    if (c.tokens.empty()) {
-        if (c.in_store == 0) end(c, !c.is_void, now, out);
-        return;
-    }
+
+    if (c.search == 0 || !c.is_found || c.request != 0 || c.in_store > 0) return;
+    if (c.tokens.empty()) return end(c, !c.is_void, now, out);
     if (is_copying_paused_) return;
     c.request = message::replica_request | ++last_request_;
     c.due = saturating_add(now, options_.compare_retry * (1 << c.attempts++));
@@ -54299,19 +56158,19 @@ void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
     }
     c->tokens.erase(begin, end_of_done);
     for (const auto& [key, value] : f.entries) {
+        const std::uint64_t token = identity_.token_of(key);
 
         if (!clock_.receive(value.changed()).has_value()) {
-            c->is_void = true;
+            block(*c, token, now);
             continue;
         }
         ++c->in_store;
-        ++counts_.copied;
-        const std::uint64_t token = identity_.token_of(key);
         ask({.action = store_action::merge,
              .token = token,
              .key = key,
              .value = value,
-             .forgotten = forgotten_before(now)},
+             .forgotten = forgotten_before(now),
+             .may_outgrow = true},
             {.what = purpose::copy, .request = c->search, .key = {token, key}}, out);
     }
     go_on(*c, now, out);
@@ -54319,51 +56178,82 @@ void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
 }
 
 template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_fetch_refused(comparison& c, refusal why,
+                                                           steady_time now, output& out) {
+    if (c.request == 0 || why == refusal::overloaded)
+        return;
+    c.request = 0;
+    c.attempts = 0;
+    const auto first =
+        c.tokens.end() - static_cast<std::ptrdiff_t>(std::min(c.tokens.size(), most_tokens));
+    block(c, *first, now);
+    c.tokens.erase(first);
+    go_on(c, now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::block(comparison& c, std::uint64_t token,
+                                                steady_time now) {
+    if (!blocked_.block(token, may_lack_writes(token), options_.compare_retry, now))
+        c.is_void = c.needs_pause = true;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::release_tokens() {
+    blocked_.release(
+        [this](std::uint64_t token, steady_time t) {
+            return ranges_.has_compared_enough(token, t);
+        },
+        [this](std::uint64_t token, steady_time t) { return ranges_.has_compared_all(token, t); });
+}
+
+template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_copied(const task& t,
                                                     std::optional<store_errc> failure,
                                                     steady_time now, output& out) {
+    if (!failure.has_value()) {
+        ++counts_.copied;
+        copy_failures_ = 0;
+    }
     const auto c = std::ranges::find(comparisons_, t.request, &comparison::search);
     if (c == comparisons_.end()) return;
     --c->in_store;
-    c->is_void = c->is_void || failure.has_value();
-    if (failure.value_or(store_errc::too_large) == store_errc::too_large)
+    if (failure == store_errc::too_large) block(*c, t.key.first, now);
+    if (failure.value_or(store_errc::too_large) == store_errc::too_large) {
         go_on(*c, now, out);
-    else
+    } else {
+        c->needs_pause = true;
         end(*c, false, now, out);
+    }
     drop_ended();
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_fetch(const message& m, const fetch_request& f,
                                                    const address& from, output& out) {
-    if (f.tokens.empty() || f.tokens.size() > most_tokens || deliveries_.size() >= 64) return;
-    deliveries_.push_back({.to = from, .request = m.request, .left = f.tokens.size()});
-    for (const std::uint64_t token : f.tokens)
-        ask({.action = store_action::scan,
-             .token = token,
-             .last = token,
-             .limit = std::numeric_limits<std::size_t>::max()},
-            {.what = purpose::fetch, .request = m.request, .from = from}, out);
+    if (f.tokens.empty() || f.tokens.size() > most_tokens || deliveries_ >= 64) return;
+    ++deliveries_;
+
+    ask({.action = store_action::scan,
+         .token = f.tokens.front(),
+         .last = f.tokens.front(),
+         .limit = std::numeric_limits<std::size_t>::max(),
+         .max_bytes = options_.page_bytes,
+         .tokens = f.tokens},
+        {.what = purpose::fetch, .request = m.request, .from = from}, out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_looked_up(
-    const task& t, std::vector<stored_entry<Key, Value>>& entries, output& out) {
-    const std::size_t enough = std::min(std::size_t{1} << 20, limits_.max_bytes);
-    const auto d = std::ranges::find_if(
-        deliveries_, [&](const delivery& x) { return x.request == t.request && x.to == t.from; });
-    if (d == deliveries_.end()) return;
-    --d->left;
-
-    if (d->bytes <= enough)
-        for (const auto& e : entries) d->bytes += encode(e.key).size() + encode(e.value).size();
-    if (d->bytes <= enough || d->keys.done == 0) {
-        ++d->keys.done;
-        for (auto& e : entries) d->keys.entries.emplace_back(std::move(e.key), std::move(e.value));
-    }
-    if (d->left > 0) return;
-    answer(d->to, d->request, std::move(d->keys), out);
-    deliveries_.erase(d);
+void basic_replica<Key, Value, Mistakes>::on_looked_up(const task& t,
+                                                       store_result<Key, Value>& found,
+                                                       steady_time now, output& out) {
+    --deliveries_;
+    if (found.bytes > detail::limits_in_parts(limits_).max_bytes)
+        return refuse(t.from, t.request, refusal::not_possible, out);
+    fetch_answer<Key, Value> keys{.done = std::max<std::size_t>(found.tokens_done, 1)};
+    for (auto& e : found.entries) keys.entries.emplace_back(std::move(e.key), std::move(e.value));
+    answer(t.from, t.request, std::move(keys), out);
+    if (!found.oversize.empty()) send_in_parts(now, out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -54372,9 +56262,17 @@ void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, stead
     items_.cancel(c.search);
     c.search = 0;
     c.request = 0;
-    if (!is_good) return ranges_.failed(c.what, saturating_add(now, options_.compare_retry));
+    if (!is_good) {
+        ranges_.failed(c.what, saturating_add(now, options_.compare_retry));
+        if (!c.needs_pause) return;
+        if (copy_pause_end_ <= now)
+            copy_pause_end_ =
+                saturating_add(now, detail::doubled(options_.compare_retry, copy_failures_++, 6));
+        return ranges_.avoid(c.what.peer, copy_pause_end_);
+    }
     ++counts_.compared;
     ranges_.succeeded(c.what, c.began, c.was_complete, saturating_add(now, options_.compare_retry));
+    release_tokens();
     if (ranges_.complete() < ranges_.size() || ranges_.has_requests())
         next_comparison_ = now;
     tell_ready(out);
@@ -54382,7 +56280,7 @@ void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, stead
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
-    if (!ranges_.is_ready()) return;
+    if (!ranges_.is_ready() || blocked_.has_missing()) return;
     if (view_.next() == nullptr) {
         if (marked_ != full_mark_) write_mark(full_mark_, out);
     } else if (std::exchange(told_ready_, view_.number()) != view_.number()) {
@@ -54444,6 +56342,10 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
     s.keys = items_.status().items;
     s.to_compare = ranges_.waiting();
     s.other_cluster = items_.status().refused_other_cluster;
+    s.blocked = blocked_.size();
+    const std::uint64_t passed = page_end_.has_value() && !is_verify_wanted_ ? page_end_->first : 0;
+    if (is_verify_wanted_ || is_verifying_)
+        s.to_verify = 1'000'000 - passed / (last_token / 1'000'000 + 1);
     return s;
 }
 
@@ -54457,6 +56359,38 @@ void basic_replica<Key, Value, Mistakes>::answer(const std::string& to, std::uin
     sent.message.request = request;
     sent.message.ring = view_.number();
     sent.message.what = std::forward<What>(what);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::send_in_parts(steady_time now, output& out) {
+    auto& last = out.messages.back();
+    auto part = sent_parts_.offer(last.to, ++last_request_, encode(last.message), limits_, now);
+    if (part.has_value())
+        last.message.what = *std::move(part);
+    else if (std::holds_alternative<write_request<Key, Value>>(last.message.what))
+        out.messages.pop_back();
+    else
+        last.message.what = refusal_answer{refusal::overloaded};
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_part(const message& m, const message_part& part,
+                                                  const address& from, steady_time now,
+                                                  output& out) {
+    if (part.bytes.empty()) {
+        if (auto next = sent_parts_.next(from, part, limits_, now))
+            answer(from, m.request, *std::move(next), out);
+        return;
+    }
+    auto next = received_parts_.take(from, m, limits_, now);
+    if (!next.has_value()) return;
+    if (!std::holds_alternative<message_part>(next->what))
+        return (void)receive(from, *next, now, out);
+    answer(from, m.request, std::move(next->what), out);
+
+    for (comparison& c : comparisons_)
+        if (c.request == m.request)
+            c.due = saturating_add(now, detail::doubled(options_.compare_retry, c.attempts, 5));
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -54487,7 +56421,8 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
     if ((!is_read && update == nullptr) || !compares()) return std::nullopt;
     const std::uint64_t token =
         identity_.token_of(is_read ? std::get<read_request<Key>>(m.what).key : update->key);
-    if (ranges_.is_complete(token) || !is_ours(token)) return std::nullopt;
+    if ((ranges_.is_complete(token) && !blocked_.is_missing(token, token)) || !is_ours(token))
+        return std::nullopt;
 
     const bool is_half_of_it = is_read && ranges_.is_new(token) && m.ring <= own;
     return is_half_of_it ? std::nullopt : std::optional(refusal::incomplete);
@@ -54497,6 +56432,8 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) {
     waiting_.push(std::move(t));
     o.limits = limits_;
+
+    o.drops_damaged = compares() && ranges_.size() > 0 && !ranges_.all().front().peers.empty();
     out.events.emplace_back().event = std::move(o);
 }
 
@@ -54510,6 +56447,16 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
     if (const auto* f = std::get_if<fetch_answer<Key, Value>>(&m.what)) {
         on_fetched(m, *f, from, now, out);
         return {};
+    }
+    if (const auto* part = std::get_if<message_part>(&m.what)) {
+        on_part(m, *part, from, now, out);
+        return {};
+    }
+    if (const auto* no = std::get_if<refusal_answer>(&m.what)) {
+        for (comparison& c : comparisons_)
+            if (c.request == m.request && c.what.peer == from)
+                on_fetch_refused(c, no->why, now, out);
+        drop_ended();
     }
     if (m.what.index() > 4) {
         on_handed_over(m, from, now, out);
@@ -54551,7 +56498,8 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
              .key = write->key,
              .value = write->value,
              .forgotten = forgotten_before(now),
-             .is_held = !write->hinted_for.empty() && !is_ours(token)},
+             .is_held = !write->hinted_for.empty() && !is_ours(token),
+             .may_outgrow = (m.request & message::replica_request) != 0},
             {.what = purpose::write,
              .request = m.request,
              .from = from,
@@ -54604,8 +56552,9 @@ std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::age_of(const K
                                                                          steady_time now) const {
 
     if (!compares() || view_.next() != nullptr) return std::nullopt;
-    const auto time = ranges_.current_as_of(identity_.token_of(key), now);
-    if (!time.has_value()) return std::nullopt;
+    const std::uint64_t token = identity_.token_of(key);
+    const auto time = ranges_.current_as_of(token, now);
+    if (!time.has_value() || blocked_.contains(token)) return std::nullopt;
     return static_cast<std::uint64_t>((now - *time).count());
 }
 
@@ -54644,28 +56593,13 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
     COTERIE_ASSERT(!waiting_.empty());
     const task t = waiting_.pop();
     if (t.what == purpose::question) return on_question(now, out);
-    const bool is_request = t.what <= purpose::update;
-    if (!result.outcome.has_value()) {
-        if (t.what == purpose::page)
-            next_page_ =
-                saturating_add(now, std::max(options_.page_interval, options_.compare_retry));
-        const store_errc failure = result.outcome.error();
-        count(failure);
-        if (is_request)
-            refuse(t.from, t.request,
-                   failure == store_errc::failed      ? refusal::store_failed
-                   : failure == store_errc::too_large ? refusal::not_possible
-                                                      : refusal::overloaded,
-                   out);
-        if (t.what == purpose::other) marked_ = 0;
-        if (t.what == purpose::mark) next_comparison_ = now;
-        if (t.what == purpose::fetch)
-            std::erase_if(deliveries_, [&](const delivery& d) {
-                return d.request == t.request && d.to == t.from;
-            });
-        if (t.what == purpose::copy) on_copied(t, failure, now, out);
-        return;
-    }
+    for (const std::uint64_t token : result.damaged) on_damaged(token, now, out);
+    if (!result.outcome.has_value()) return on_failure(t, result, now, out);
+    oversize_.insert(result.oversize.begin(), result.oversize.end());
+
+    if (t.what <= purpose::fingerprint && (t.request & message::replica_request) == 0 &&
+        blocked_.is_missing(t.key.first, t.key.first) && !ranges_.is_new(t.key.first))
+        return refuse(t.from, t.request, refusal::incomplete, out);
     note_change(t.key.first, result.before, result.after);
     if (result.before != result.after) {
         unsynced_keys_.insert(t.key.first);
@@ -54675,10 +56609,16 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
     const bool is_durable =
         !unsynced_keys_.contains(t.key.first) && !syncing_keys_.contains(t.key.first);
     switch (t.what) {
-        case purpose::value:
+        case purpose::value: {
+            std::vector<std::byte> scratch;
+            const bool is_oversize =
+                oversize_.contains(t.key.first) &&
+                !detail::read_back(t.key.second, result.value, limits_, scratch);
             answer(t.from, t.request,
                    state_answer<Value>{std::move(result.value), t.age, is_durable}, out);
+            if (is_oversize) send_in_parts(now, out);
             break;
+        }
         case purpose::fingerprint:
 
             if ((t.request & message::replica_request) != 0)
@@ -54710,14 +56650,34 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
                 hold(t, {.what = state_answer<Value>{std::move(result.value)}}, out);
             break;
         case purpose::hint: on_hint_value(t, result.value, result.is_held, now, out); break;
-        case purpose::page: on_page(result.entries, now, out); break;
+        case purpose::page: on_page(result, now, out); break;
         case purpose::forget: break;
         case purpose::mark: on_mark(result.mark, now, out); break;
         case purpose::copy: on_copied(t, std::nullopt, now, out); break;
-        case purpose::fetch: on_looked_up(t, result.entries, out); break;
+        case purpose::fetch: on_looked_up(t, result, now, out); break;
+        case purpose::reindex: reindex(t.key.first, result.entries); break;
+        case purpose::scan: on_scanned(t, result, out); break;
         case purpose::question:
         case purpose::other: break;
     }
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
+                                                     store_result<Key, Value>& result,
+                                                     steady_time now, output& out) {
+    const store_errc failure = result.outcome.error();
+    if (result.damaged.empty()) count(failure);
+    const refusal why = failure == store_errc::failed      ? refusal::store_failed
+                        : failure == store_errc::too_large ? refusal::not_possible
+                                                           : refusal::overloaded;
+    if (t.what <= purpose::update || t.what == purpose::fetch) refuse(t.from, t.request, why, out);
+    if (t.what == purpose::fetch) --deliveries_;
+    if (t.what == purpose::page) on_page_failed(result, now);
+    if (t.what == purpose::other) marked_ = 0;
+    if (t.what == purpose::mark) next_comparison_ = now;
+    if (t.what == purpose::copy) on_copied(t, failure, now, out);
+    if (t.what == purpose::scan) on_scanned(t, result, out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -54805,12 +56765,22 @@ void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Val
             forget(t.key.first, t.key.second, value, out);
         return;
     }
-    std::erase_if(handovers_, [&](const handover& h) { return h.to == t.from; });
+    unsigned failures = 0;
+    if (const auto last = std::ranges::find(handovers_, t.from, &handover::to);
+        last != handovers_.end()) {
+        failures = last->failures + 1;
+        handovers_.erase(last);
+    }
+
+    const auto pause =
+        detail::doubled(time_for(encode(value).size(), options_.hint_rate), failures, 8);
+    hints_.call_again(t.from, saturating_add(now, std::max(options_.hint_retry, pause)));
     handovers_.push_back({.request = message::replica_request | ++last_request_,
                           .to = t.from,
                           .key = t.key,
-                          .value = value});
-    send_or_compare(handovers_.back(), t.is_likely_there, out);
+                          .value = value,
+                          .failures = failures});
+    send_or_compare(handovers_.back(), t.is_likely_there, now, out);
     if (Mistakes::has(replication_mistake::hint_dropped_unanswered) &&
         hints_.remove(t.from, t.key) && !is_ours(t.key.first))
         forget(t.key.first, t.key.second, value, out);
@@ -54818,13 +56788,15 @@ void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Val
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::send_or_compare(const handover& h, bool is_likely_there,
-                                                          output& out) {
+                                                          steady_time now, output& out) {
     if (is_likely_there)
-        answer(h.to, h.request, read_request<Key>{.key = h.key.second, .only_fingerprint = true},
-               out);
-    else
-        answer(h.to, h.request,
-               write_request<Key, Value>{h.key.second, h.value, {.durable = true}, {}}, out);
+        return answer(h.to, h.request,
+                      read_request<Key>{.key = h.key.second, .only_fingerprint = true}, out);
+    answer(h.to, h.request, write_request<Key, Value>{h.key.second, h.value, {.durable = true}, {}},
+           out);
+    if (std::vector<std::byte> scratch; oversize_.contains(h.key.first) &&
+                                        !detail::read_back(h.key.second, h.value, limits_, scratch))
+        send_in_parts(now, out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -54837,15 +56809,19 @@ void basic_replica<Key, Value, Mistakes>::on_handed_over(const message& m, const
         theirs != nullptr && theirs->fingerprint == at->value.fingerprint(identity_.secret);
     if (theirs != nullptr && !is_there) {
         at->request = message::replica_request | ++last_request_;
-        return send_or_compare(*at, false, out);
+        return send_or_compare(*at, false, now, out);
+    }
+    if (!is_there && !std::holds_alternative<write_answer>(m.what)) {
+
+        at->request = 0;
+        at->value = Value();
+        return;
     }
     const handover h = std::move(*at);
     handovers_.erase(at);
-    if (!is_there && !std::holds_alternative<write_answer>(m.what)) return;
     ++counts_.handed_over;
     const std::uint64_t bytes = is_there ? 0 : encode(h.value).size();
-    hints_.call_again(from, saturating_add(now, std::chrono::nanoseconds(static_cast<std::int64_t>(
-                                                    1'000'000'000 * bytes / options_.hint_rate))));
+    hints_.call_again(from, saturating_add(now, time_for(bytes, options_.hint_rate)));
     if (hints_.remove(from, h.key) && !is_ours(h.key.first))
         forget(h.key.first, h.key.second, h.value, out);
 }
@@ -54862,46 +56838,15 @@ void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
              .is_likely_there = next->is_likely_there},
             out);
     }
+    sent_parts_.tick(now);
+    received_parts_.tick(now);
+    blocked_.tick(now, [&](std::uint64_t token) {
+        ranges_.request_range(token);
+        if (is_indexed_) next_comparison_ = now;
+    });
     compare_next(now, out);
     if (next_page_.has_value() && now >= *next_page_) ask_for_page(out);
     if (next_sync_.has_value() && now >= *next_sync_) begin_sync(out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::ask_for_page(output& out) {
-    next_page_.reset();
-    operation o{.action = store_action::scan,
-                .last = std::numeric_limits<std::uint64_t>::max(),
-                .limit = options_.page};
-    if (page_end_.has_value()) {
-        std::tie(o.token, o.key) = *page_end_;
-        o.is_after_key = true;
-    }
-    ask(std::move(o), {.what = purpose::page}, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_page(std::vector<stored_entry<Key, Value>>& entries,
-                                                  steady_time now, output& out) {
-    const causality::hybrid_timestamp limit = surely_forgotten_before(now);
-    for (const stored_entry<Key, Value>& e : entries) {
-        if (!is_indexed_) note_change(e.token, 0, fingerprint_of(identity_.secret, e.key, e.value));
-        if (detail::is_deleted_before(e.value, limit)) {
-            ++counts_.forgotten;
-            forget(e.token, e.key, e.value, out);
-        } else if (!is_ours(e.token)) {
-            hand_over(e, now);
-        }
-    }
-    const bool is_last = entries.size() < options_.page;
-    counts_.passes += is_last ? 1 : 0;
-    page_end_.reset();
-    if (!is_last) page_end_.emplace(entries.back().token, std::move(entries.back().key));
-    if (!is_indexed_ && !is_last) return ask_for_page(out);
-    if (!std::exchange(is_indexed_, true) && compares())
-        ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
-    if (options_.page_interval.count() > 0)
-        next_page_ = saturating_add(now, options_.page_interval);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -54931,6 +56876,9 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
         if (t.has_value() && (!first.has_value() || *t < *first)) first = t;
     };
     add(next_page_);
+    add(blocked_.next_deadline());
+    add(sent_parts_.next_deadline());
+    add(received_parts_.next_deadline());
     if (!is_syncing_) add(next_sync_);
     if (!is_copying_paused_) add(next_comparison_);
     add(items_.next_deadline());
@@ -55121,6 +57069,18 @@ public:
     void compare_now(steady_time now) { copies_.compare_now(now); }
 
     void pause_copying(bool is_paused) noexcept { copies_.pause_copying(is_paused); }
+
+    void verify_now(steady_time now) noexcept { copies_.verify_now(now); }
+
+    [[nodiscard]] std::vector<std::string> awaited_peers() const { return copies_.awaited_peers(); }
+
+    void accept_loss(const std::string& node, steady_time now) { copies_.accept_loss(node, now); }
+
+    std::optional<std::uint64_t> scan(std::uint64_t first, std::size_t max_keys, output& out) {
+        return copies_.scan(first, max_keys, out);
+    }
+
+    scanned_page<Key, Value> take_page(std::uint64_t request) { return copies_.take_page(request); }
 
     void set_ring(const ring_view& view) {
         requests_.set_ring(view);

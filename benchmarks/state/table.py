@@ -4,17 +4,18 @@
 
     table.py build/examples [--megabytes 200 2000] [--folder /some/disk]
 
-Three processes of kv with --state-on-disk get each size of state. Then, under steady writes to random keys, a follower is
-killed and restarted, and afterwards replaced by an empty node. A node answers PING on its protocol thread, so the longest
-PING bounds the longest pause of that thread from above. Memory is the peak resident set, without the kernel's page cache.
-The default sizes need about 10 GB of disk. All processes listen on loopback, and have ended when this program ends.
+Three processes of kv with --state-on-disk get each size of state. Then, under steady writes to random keys, a
+follower is killed and restarted, and afterwards replaced by an empty node. A node answers PING on its protocol thread,
+so the longest PING bounds the longest pause of that thread from above. Memory is the peak resident set, without the
+kernel's page cache. The default sizes need about 20 GB of disk. All processes listen on loopback, and have ended when
+this program ends.
 """
 
 import argparse
 import contextlib
+import ctypes
 import dataclasses
 import multiprocessing
-import multiprocessing.sharedctypes
 import os
 import pathlib
 import random
@@ -40,7 +41,8 @@ SO_TIMESTAMP = 29  # That of Linux; Python has no name for it.
 
 def free_ports(count: int) -> list[int]:
     with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+        ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+    return ports
 
 
 def wait_until(condition: Callable[[], object], what: str, seconds: float = 900) -> None:
@@ -78,7 +80,7 @@ class Client:
                 sys.exit(f"a write has failed: {reply!r}")
 
 
-def write_steadily(port: int, keys: int, value: bytes, written: "multiprocessing.sharedctypes.Synchronized[int]") -> None:
+def write_steadily(port: int, keys: int, value: bytes, written: ctypes.c_int64) -> None:
     client, batch, start = Client(port), max(1, WRITE_RATE // 25 // len(value)), time.monotonic()
     while True:
         client.set_all([random.randrange(keys) for _ in range(batch)], value)
@@ -86,7 +88,7 @@ def write_steadily(port: int, keys: int, value: bytes, written: "multiprocessing
         time.sleep(max(0.0, start + written.value / WRITE_RATE - time.monotonic()))
 
 
-def time_pings(port: int, longest: "multiprocessing.sharedctypes.Synchronized[float]") -> None:
+def time_pings(port: int, longest: ctypes.c_double) -> None:
     """Connects again after a restart, whose time does not count as a pause."""
     while True:
         with contextlib.suppress(OSError):
@@ -117,8 +119,8 @@ class Cluster:
     def start(self, name: str) -> None:
         nodes = ",".join(f"{other}=127.0.0.1:{port}" for other, port in self.peers.items())
         self.processes[name] = subprocess.Popen(
-            [self.kv, "--name", name, "--engine", "raft", "--state-on-disk", "--nodes", nodes, "--store", self.folder / name,
-             "--clients", f"127.0.0.1:{self.clients[name]}"], stdout=subprocess.DEVNULL)
+            [self.kv, "--name", name, "--engine", "raft", "--state-on-disk", "--nodes", nodes,
+             "--store", self.folder / name, "--clients", f"127.0.0.1:{self.clients[name]}"], stdout=subprocess.DEVNULL)
 
     def kill(self, name: str) -> None:
         process = self.processes.pop(name)
@@ -126,6 +128,10 @@ class Cluster:
             self.peak_memory = max(self.peak_memory, int(found[1]) * 1024)
         process.kill()
         process.wait()
+
+    def kill_all(self) -> None:
+        for name in list(self.processes):
+            self.kill(name)
 
     def status(self, name: str) -> dict[str, str]:
         return Client(self.clients[name]).status()
@@ -165,10 +171,10 @@ def running(target: Callable[..., None], *arguments: object) -> Iterator[None]:
 def measure_state(kv: pathlib.Path, folder: pathlib.Path, size: int, value: bytes) -> Result:
     cluster, keys = Cluster(kv, folder), size // len(value)
     with contextlib.ExitStack() as stack:
-        stack.callback(lambda: [cluster.kill(name) for name in list(cluster.processes)])
+        stack.callback(cluster.kill_all)
         for name in NAMES:
             cluster.start(name)
-        wait_until(lambda: Client(cluster.clients["a"]).ask("SET 000000000000 x") == b"+OK\r\n", "there was a leader", 60)
+        cluster.order("a", "SET 000000000000 x")
         leader = cluster.status("a")["leader"]
         follower = next(name for name in NAMES if name != leader)
         client, batch = Client(cluster.clients[leader]), max(1, 500_000 // len(value))
@@ -178,7 +184,8 @@ def measure_state(kv: pathlib.Path, folder: pathlib.Path, size: int, value: byte
         for name in NAMES:
             cluster.wait_for_read(name)
 
-        written, pause, began = multiprocessing.Value("q", 0), multiprocessing.Value("d", 0.0), time.monotonic()
+        written, pause = multiprocessing.RawValue(ctypes.c_int64), multiprocessing.RawValue(ctypes.c_double)
+        began = time.monotonic()
         stack.enter_context(running(write_steadily, cluster.clients[leader], keys, value, written))
         for port in cluster.clients.values():
             stack.enter_context(running(time_pings, port, pause))
@@ -219,14 +226,15 @@ def measure_groups(program: pathlib.Path, folder: pathlib.Path, groups: int) -> 
     with contextlib.ExitStack() as stack:
         hosts = []
         for name in NAMES:
-            hosts.append(stack.enter_context(
-                subprocess.Popen([str(program), name, str(groups), str(folder / name), *ports], stdout=subprocess.PIPE)))
+            command = [str(program), name, str(groups), str(folder / name), *ports]
+            hosts.append(stack.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE)))
             stack.callback(hosts[-1].kill)
         leaders = [int(host.stdout.readline()) for host in hosts if host.stdout]
         time.sleep(3)
         start, before = time.monotonic(), processor_seconds()
         time.sleep(10)
-        return (processor_seconds() - before) / (time.monotonic() - start) / len(hosts), leaders
+        share = (processor_seconds() - before) / (time.monotonic() - start) / len(hosts)
+    return share, leaders
 
 
 def main() -> None:
@@ -237,8 +245,8 @@ def main() -> None:
     parser.add_argument("--folder", type=pathlib.Path, help="where the nodes keep their data; default the build folder")
     arguments = parser.parse_args()
     parent = arguments.folder or arguments.build
-    if shutil.disk_usage(parent).free < 5_000_000 * max(arguments.megabytes):
-        sys.exit(f"{parent}: expected {5 * max(arguments.megabytes)} MB of free space")
+    if shutil.disk_usage(parent).free < 10_000_000 * max(arguments.megabytes):
+        sys.exit(f"{parent}: expected {10 * max(arguments.megabytes)} MB of free space")
     # Each group keeps a few files open.
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
 
@@ -260,7 +268,7 @@ def main() -> None:
         ("time to fill it", lambda r: f"{r.fill_seconds:.1f} s", ""),
         ("restart after kill -9, until a read", lambda r: f"{r.restart:.2f} s", f"{large.restart / small.restart:.2f}"),
         ("writes meanwhile", lambda r: f"{r.write_rate / 1e6:.1f} MB/s", "")]
-    print(f"| state on disk | {arguments.megabytes[0]:,} MB | {arguments.megabytes[1]:,} MB | ratio |\n|---|---|---|---|")
+    print("| state on disk | {:,} MB | {:,} MB | ratio |\n|---|---|---|---|".format(*arguments.megabytes))
     for name, text, ratio in rows:
         print(f"| {name} | {text(small)} | {text(large)} | {ratio} |")
     (few, few_led), (many, many_led) = hosts

@@ -55,9 +55,7 @@ public:
 
     /// Lists about `count` keys of the whole cluster, from `cursor` on. A scan begins at 0, and may continue at any node. It
     /// returns every key that exists from its first step to its last. Calls `done` once, now or later.
-    virtual void scan(std::uint64_t /*cursor*/, std::size_t /*count*/, page_handler done) {
-        done(std::unexpected<std::string>("ERR this engine cannot list its keys"));
-    }
+    virtual void scan(std::uint64_t cursor, std::size_t count, page_handler done) = 0;
 
     /// Carries out what an operator asks for: the words of a command KV, as KV REMOVE d. Each engine says which ones it knows.
     virtual void administer(const words& command, reply_handler done) = 0;

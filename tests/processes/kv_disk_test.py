@@ -36,8 +36,9 @@ class DiskTest(unittest.TestCase):
     def start(self, name, *flags, **options):
         members = ",".join(f"{other}=127.0.0.1:{port}" for other, port in self.peers.items())
         self.running[name] = subprocess.Popen(
-            [PROGRAM, "--name", name, "--engine", "raft", "--nodes", members, "--clients", f"127.0.0.1:{self.clients[name]}",
-             *flags], cwd=self.folder, env=nodes.ENVIRONMENT, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
+            [PROGRAM, "--name", name, "--engine", "raft", "--nodes", members,
+             "--clients", f"127.0.0.1:{self.clients[name]}", *flags],
+            cwd=self.folder, env=nodes.ENVIRONMENT, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
             **options)
 
     def kill(self, name):

@@ -56,12 +56,12 @@ public:
     /// The functions of `state_store`.
     [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
         std::optional<std::string> value = parts_->writer->get(key);
-        check();
+        adopt_error();
         return value;
     }
     void scan(std::string_view from, visitor visit) const override {
         parts_->writer->scan(from, visit);
-        check();
+        adopt_error();
     }
 
 private:
@@ -81,17 +81,17 @@ private:
     static std::string text_of(std::span<const std::byte> bytes) {
         return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
     }
-    void check() const {
+    void adopt_error() const {
         if (const auto& error = parts_->writer->error()) fail(to_string(*error));
     }
 
     void write(std::string_view key, std::optional<std::string_view> value) override {
         parts_->writer->write(key, value);
-        check();
+        adopt_error();
     }
     void erase_all() override {
         parts_->writer->erase_all();
-        check();
+        adopt_error();
     }
     void commit(std::uint64_t index, std::span<const std::byte> header) override;
     [[nodiscard]] std::vector<std::byte> header() const override;
@@ -124,7 +124,7 @@ inline std::expected<sqlite_state, sqlite_error> sqlite_state::open(
 inline void sqlite_state::commit(std::uint64_t index, std::span<const std::byte> header) {
     parts_->writer->set_header(text_of(header));
     parts_->writer->commit();
-    check();
+    adopt_error();
     if (!failure().empty()) return;
     parts_->committed = index;
     if (parts_->writer->log_bytes() >= parts_->log_bytes) begin_checkpoint();
@@ -132,7 +132,7 @@ inline void sqlite_state::commit(std::uint64_t index, std::span<const std::byte>
 
 inline std::vector<std::byte> sqlite_state::header() const {
     const std::string found = parts_->writer->header().value_or("");
-    check();
+    adopt_error();
     const auto bytes = std::as_bytes(std::span(found));
     return {bytes.begin(), bytes.end()};
 }

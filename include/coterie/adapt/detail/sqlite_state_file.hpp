@@ -88,7 +88,7 @@ private:
     }
     // An empty view may have no address, and that would bind NULL.
     bool bind(sqlite3_stmt* s, int at, std::string_view bytes) {
-        return check(::sqlite3_bind_blob64(s, at, bytes.empty() ? "" : bytes.data(), bytes.size(),
+        return is_ok(::sqlite3_bind_blob64(s, at, bytes.empty() ? "" : bytes.data(), bytes.size(),
                                            SQLITE_STATIC));
     }
     static std::string_view column(sqlite3_stmt* s, int at) noexcept {
@@ -97,12 +97,12 @@ private:
                 data == nullptr ? 0 : static_cast<std::size_t>(::sqlite3_column_bytes(s, at))};
     }
 
-    bool check(int result);
+    bool is_ok(int result);
     void fail(sqlite_errc code, std::string detail) {
         if (!error_) error_ = {code, path_, std::move(detail)};
     }
     bool run(const std::string& sql) {
-        return !error_ && check(::sqlite3_exec(db_, sql.c_str(), nullptr, nullptr, nullptr));
+        return !error_ && is_ok(::sqlite3_exec(db_, sql.c_str(), nullptr, nullptr, nullptr));
     }
     sqlite3_stmt* prepare(const char* sql);
     int ask(const char* sql);
@@ -128,7 +128,7 @@ private:
 
 inline sqlite_state_file::sqlite_state_file(std::string path, journal mode, std::size_t cache_bytes)
     : path_(std::move(path)) {
-    if (!check(::sqlite3_open_v2(path_.c_str(), &db_,
+    if (!is_ok(::sqlite3_open_v2(path_.c_str(), &db_,
                                  SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX,
                                  "unix-excl")))
         return;
@@ -169,7 +169,7 @@ inline sqlite_state_file::sqlite_state_file(std::string path, journal mode, std:
     put_header_ = prepare("REPLACE INTO header VALUES (?1, ?2)");
 }
 
-inline bool sqlite_state_file::check(int result) {
+inline bool sqlite_state_file::is_ok(int result) {
     sqlite_errc code = sqlite_errc::failed;
     switch (result & 0xFF) {
         case SQLITE_OK:
@@ -190,14 +190,14 @@ inline bool sqlite_state_file::check(int result) {
 inline sqlite3_stmt* sqlite_state_file::prepare(const char* sql) {
     sqlite3_stmt* made = nullptr;
     if (!error_)
-        check(::sqlite3_prepare_v3(db_, sql, -1, SQLITE_PREPARE_PERSISTENT, &made, nullptr));
+        is_ok(::sqlite3_prepare_v3(db_, sql, -1, SQLITE_PREPARE_PERSISTENT, &made, nullptr));
     return made;
 }
 
 // Returns -1 after an error.
 inline int sqlite_state_file::ask(const char* sql) {
     sqlite3_stmt* const s = prepare(sql);
-    const int found = s != nullptr && check(::sqlite3_step(s)) ? ::sqlite3_column_int(s, 0) : -1;
+    const int found = s != nullptr && is_ok(::sqlite3_step(s)) ? ::sqlite3_column_int(s, 0) : -1;
     ::sqlite3_finalize(s);
     return found;
 }
@@ -205,7 +205,7 @@ inline int sqlite_state_file::ask(const char* sql) {
 // Without the checksum a flipped bit would change the results of one node, and a transfer would spread it.
 inline std::optional<std::string_view> sqlite_state_file::next_value(sqlite3_stmt* s) {
     const int result = ::sqlite3_step(s);
-    if (!check(result) || result != SQLITE_ROW) return std::nullopt;
+    if (!is_ok(result) || result != SQLITE_ROW) return std::nullopt;
     const std::string_view row = column(s, 1);
     if (row.size() >= sum_bytes &&
         coterie::detail::load<std::uint32_t, std::endian::little>(
@@ -239,13 +239,13 @@ inline void sqlite_state_file::change(sqlite3_stmt* s, std::string_view key,
         if (!bind(s, 2, row_)) return;
     }
     const running statement(s);
-    check(::sqlite3_step(s));
+    is_ok(::sqlite3_step(s));
 }
 
 inline std::size_t sqlite_state_file::copy_log() {
     int pages = 0;
     if (!error_)
-        check(
+        is_ok(
             ::sqlite3_wal_checkpoint_v2(db_, nullptr, SQLITE_CHECKPOINT_PASSIVE, &pages, nullptr));
     // SQLite syncs the file only when the whole log is copied, and the writer would wait for that.
     sync();
@@ -255,7 +255,7 @@ inline std::size_t sqlite_state_file::copy_log() {
 // Frames are not aligned to pages, so overwriting an old log would make the writer wait for reads.
 inline void sqlite_state_file::restart_log() {
     if (!error_)
-        check(::sqlite3_wal_checkpoint_v2(db_, nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr,
+        is_ok(::sqlite3_wal_checkpoint_v2(db_, nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr,
                                           nullptr));
     // The first commit to a restarted log syncs its header. This one does that in place of the writer.
     run("PRAGMA user_version = " + std::to_string(version));
@@ -263,9 +263,9 @@ inline void sqlite_state_file::restart_log() {
 
 inline void sqlite_state_file::sync() {
     sqlite3_file* file = nullptr;
-    if (!error_ && check(::sqlite3_file_control(db_, "main", SQLITE_FCNTL_FILE_POINTER,
+    if (!error_ && is_ok(::sqlite3_file_control(db_, "main", SQLITE_FCNTL_FILE_POINTER,
                                                 static_cast<void*>(&file))))
-        check(file->pMethods->xSync(file, SQLITE_SYNC_FULL));
+        is_ok(file->pMethods->xSync(file, SQLITE_SYNC_FULL));
 }
 
 }  // namespace coterie::inline v0::adapt::detail

@@ -92,8 +92,8 @@ private:
     void post(callback<void()> job) {
         change([&] { jobs_.push_back(std::move(job)); });
     }
-    bool check(const std::optional<sqlite_error>& error);
-    bool check(const std::expected<void, file_errc>& done, const std::string& path);
+    bool is_ok(const std::optional<sqlite_error>& error);
+    bool is_ok(const std::expected<void, file_errc>& done, const std::string& path);
 
     void run();
     file open_state();
@@ -137,28 +137,28 @@ inline std::uint64_t sqlite_state_worker::generation_of(std::string_view name) n
     return rest == ".sqlite" || rest == ".sqlite-wal" ? generation : 0;
 }
 
-inline bool sqlite_state_worker::check(const std::optional<sqlite_error>& error) {
+inline bool sqlite_state_worker::is_ok(const std::optional<sqlite_error>& error) {
     const std::lock_guard lock(mutex_);
     if (!error_) error_ = error;
     return !error_;
 }
 
-inline bool sqlite_state_worker::check(const std::expected<void, file_errc>& done,
+inline bool sqlite_state_worker::is_ok(const std::expected<void, file_errc>& done,
                                        const std::string& path) {
-    if (done.has_value()) return check(std::nullopt);
+    if (done.has_value()) return is_ok(std::nullopt);
     const sqlite_errc code = done.error() == file_errc::in_use     ? sqlite_errc::in_use
                              : done.error() == file_errc::no_space ? sqlite_errc::no_space
                                                                    : sqlite_errc::cannot_open;
-    return check(
+    return is_ok(
         sqlite_error{code, path, code == sqlite_errc::cannot_open ? describe(done.error()) : ""});
 }
 
 inline auto sqlite_state_worker::open() -> std::expected<file, sqlite_error> {
     const auto failed = [this] { return std::unexpected(error_.value_or(sqlite_error())); };
-    if (!check(files_.take_directory(directory_), directory_)) return failed();
+    if (!is_ok(files_.take_directory(directory_), directory_)) return failed();
     const auto found = files_.list(directory_);
     if (!found.has_value()) {
-        check(std::unexpected(found.error()), directory_);
+        is_ok(std::unexpected(found.error()), directory_);
         return failed();
     }
     for (const file_entry& f : *found)
@@ -166,7 +166,7 @@ inline auto sqlite_state_worker::open() -> std::expected<file, sqlite_error> {
     file writer = open_state();
     // A process that was killed may have left commits and names that only the kernel has.
     own_->restart_log();
-    if (!check(own_->error()) || !check(files_.sync_directory(directory_), directory_))
+    if (!is_ok(own_->error()) || !is_ok(files_.sync_directory(directory_), directory_))
         return failed();
     for (const file_entry& f : *found)
         if (const std::uint64_t n = generation_of(f.name); n != 0 && n != generation_)
@@ -179,9 +179,9 @@ inline auto sqlite_state_worker::open() -> std::expected<file, sqlite_error> {
 inline auto sqlite_state_worker::open_state() -> file {
     constexpr auto journal = sqlite_state_file::journal::write_ahead;
     own_ = std::make_unique<sqlite_state_file>(path_of(generation_), journal, own_cache_bytes);
-    if (!check(own_->error())) return nullptr;
+    if (!is_ok(own_->error())) return nullptr;
     auto writer = std::make_unique<sqlite_state_file>(path_of(generation_), journal, cache_bytes_);
-    check(writer->error());
+    is_ok(writer->error());
     return writer;
 }
 
@@ -252,7 +252,7 @@ inline void sqlite_state_worker::run_checkpoint() {
         if (is_stopping_) return;
     }
     own_->restart_log();
-    if (!check(own_->error())) return;
+    if (!is_ok(own_->error())) return;
     change([this] {
         durable_ = paused_at_;
         pause_ = pause::none;
@@ -287,7 +287,7 @@ inline void sqlite_state_worker::add_to_copy(std::vector<consensus::row_change> 
             copy().commit();
             copy().sync();
         }
-        check(copy().error());
+        is_ok(copy().error());
         change([&] { waiting_bytes_ -= bytes; });
     });
 }
@@ -301,16 +301,16 @@ inline void sqlite_state_worker::install_copy(std::uint64_t index, std::string_v
     copy().commit();
     copy().use_log();
     copy().sync();
-    if (!check(copy().error())) return;
+    if (!is_ok(copy().error())) return;
     copy_.reset();
     ++generation_;
-    if (!check(files_.rename(copy_path(), path_of(generation_)), copy_path()) ||
-        !check(files_.sync_directory(directory_), directory_))
+    if (!is_ok(files_.rename(copy_path(), path_of(generation_)), copy_path()) ||
+        !is_ok(files_.sync_directory(directory_), directory_))
         return;
     delete_copy();
     file writer = open_state();
     own_->restart_log();
-    if (!check(own_->error())) return;
+    if (!is_ok(own_->error())) return;
     change([&] {
         next_writer_ = std::move(writer);
         durable_ = index;
