@@ -36913,7 +36913,6 @@ void basic_replicated<S, M>::tick(steady_time now, output& out) {
     if (now >= raft_.next_deadline().value_or(steady_time::max())) raft_.tick(now, out);
     if (now >= retry_at_) retry(now);
     if (now >= time_at_) pass_time(now, out);
-    if constexpr (is_stored) disk_.tick();
     settle(now, out);
 }
 
@@ -37335,6 +37334,8 @@ struct store_progress {
     bool is_writable = true;
     bool copy_has_room = true;
     bool is_replaced = false;
+
+    std::uint64_t prefetched = ~std::uint64_t{0};
 };
 
 class state_store {
@@ -37360,6 +37361,11 @@ public:
         write(key, std::nullopt);
     }
 
+    void prefetch(std::string_view key, std::size_t bytes = 0) {
+        ++prefetches_;
+        read_ahead(key, bytes);
+    }
+
     [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
 
 protected:
@@ -37375,6 +37381,8 @@ private:
     friend detail::disk_state;
 
     virtual void write(std::string_view key, std::optional<std::string_view> value) = 0;
+
+    virtual void read_ahead(std::string_view  , std::size_t  ) {}
 
     virtual void erase_all() = 0;
 
@@ -37394,6 +37402,7 @@ private:
 
     mutable std::string failure_;
     std::vector<row_change> changes_;
+    std::uint64_t prefetches_ = 0;
     bool is_recording_ = false;
 };
 
@@ -37413,6 +37422,8 @@ public:
 
     [[nodiscard]] std::uint64_t end() const noexcept { return begin_ + bytes_.size(); }
     [[nodiscard]] bool is_finished() const noexcept { return is_finished_; }
+
+    [[nodiscard]] const std::string& cursor() const noexcept { return cursor_; }
 
     void add_changes(std::span<const row_change> changes) {
         if (is_finished_) return;
@@ -37564,8 +37575,6 @@ public:
     [[nodiscard]] bool must_refuse(const Message& m) const noexcept {
         return is_overloaded_ && !m.entries.empty();
     }
-
-    void tick() noexcept { may_scan_ = true; }
     [[nodiscard]] steady_time next_deadline() const noexcept { return wake_at_; }
 
 private:
@@ -37573,7 +37582,7 @@ private:
     static constexpr std::array marker{std::byte{1}, std::byte{1}};
     static constexpr std::uint8_t header_version = 1;
 
-    static constexpr std::size_t slice_bytes = std::size_t{32} << 10;
+    static constexpr std::size_t slice_bytes = std::size_t{64} << 10;
     static constexpr std::size_t commit_bytes = std::size_t{256} << 10;
     static constexpr std::chrono::milliseconds poll_interval{1};
     static constexpr decode_limits no_limits{.max_bytes = ~std::size_t{0},
@@ -37586,6 +37595,8 @@ private:
         steady_time began;
         row_sender rows;
         transfer_window window;
+        std::uint64_t prefetch =
+            0;
     };
 
     struct incoming {
@@ -37612,6 +37623,8 @@ private:
     template <class R>
     std::expected<void, decode_error> import_state(R& r, std::span<const std::byte> state);
     template <class R>
+    void prefetch(R& r);
+    template <class R>
     void apply(R& r, steady_time now, typename R::output& out);
     template <class R>
     void commit(R& r);
@@ -37630,6 +37643,10 @@ private:
     template <class R>
     void finish_copy(R& r, std::span<const std::byte> bytes);
 
+    std::uint64_t prefetched_ = 0;
+    std::uint64_t cached_until_ = 0;
+    std::uint64_t caching_until_ = 0;
+    std::uint64_t caching_by_ = 0;
     std::size_t uncommitted_bytes_ = 0;
     std::size_t header_bytes_ = 0;
     bool is_dirty_ = false;
@@ -37643,7 +37660,6 @@ private:
 
     std::vector<outgoing> outgoing_;
     std::uint64_t last_stream_ = 0;
-    bool may_scan_ = false;
     incoming incoming_;
 };
 
@@ -37780,6 +37796,8 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
         raft.compact(*std::move(checkpoint_), true, now, out);
         checkpoint_.reset();
     }
+    prefetched_ = progress.prefetched;
+    prefetch(r);
     const bool may_write = progress.is_writable && !installing_;
     if (may_write) apply(r, now, out);
     const bool begins_checkpoint =
@@ -37800,7 +37818,6 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
         (progress.copy_has_room || incoming_.term_and_number.first != raft.term()))
         take_rows(r, out);
     send_rows(r, now, out);
-    may_scan_ = false;
     if (!store.failure().empty()) return stop(r, out);
 
     const bool is_behind = raft.applied() < raft.committed();
@@ -37810,11 +37827,31 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
                                     raft.options_.max_uncommitted_bytes) < raft.committed();
         if (is_behind) check_load_at_ = saturating_add(now, raft.options_.heartbeat_interval);
     }
-    if (is_behind && may_write)
+    if (is_behind && may_write && raft.applied() < cached_until_)
         wake_at_ = now;
     else if (progress.is_busy || commits || is_behind || checkpoint_ || installing_ ||
              incoming_.owes_response)
         wake_at_ = std::min(wake_at_, saturating_add(now, poll_interval));
+}
+
+template <class R>
+void disk_state::prefetch(R& r) {
+    const auto& log = r.raft_.log();
+    if constexpr (requires { r.machine_.prefetch(log.command_at(0).command); }) {
+        if (prefetched_ < caching_by_) return;
+        cached_until_ = std::clamp(caching_until_, r.raft_.applied(), log.next() - 1);
+
+        if (cached_until_ + 1 == log.next() ||
+            end_within(log, r.raft_.applied() + 1, commit_bytes) <= cached_until_)
+            return;
+        caching_until_ = end_within(log, cached_until_ + 1, commit_bytes) - 1;
+        for (std::uint64_t i = cached_until_ + 1; i <= caching_until_; ++i)
+            if (const auto& e = log.command_at(i); e.client != 0) r.machine_.prefetch(e.command);
+        caching_by_ = store_of(r).prefetches_;
+        if (prefetched_ >= caching_by_) cached_until_ = caching_until_;
+    } else {
+        cached_until_ = log.next() - 1;
+    }
 }
 
 template <class R>
@@ -37830,9 +37867,10 @@ void disk_state::apply(R& r, steady_time now, typename R::output& out) {
         r.finish_known(out);
         return commit(r);
     }
-    if (raft.applied() == raft.committed()) return;
+    const std::uint64_t last = std::min(raft.committed(), cached_until_);
+    if (raft.applied() >= last) return;
     const std::uint64_t end =
-        std::min(end_within(raft.log(), raft.applied() + 1, slice_bytes), raft.committed() + 1);
+        std::min(end_within(raft.log(), raft.applied() + 1, slice_bytes), last + 1);
     const std::size_t before = r.applied_bytes_;
     auto take = [&](std::uint64_t index, const auto& e) { r.take(index, e, out); };
     state_store& store = store_of(r);
@@ -37941,24 +37979,28 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
         m.part.assign(part.begin(), part.end());
         return part.size();
     };
+    const bool wants_rows =
+        !o.rows.is_finished() && o.window.next() == o.rows.end() && o.window.has_room(options);
+    const std::size_t bytes = std::min(options.snapshot_part_bytes, slice_bytes);
+    state_store& store = store_of(r);
+    if (wants_rows && o.prefetch != 0 && prefetched_ >= o.prefetch) {
+        o.prefetch = 0;
+        const bool has_more = o.rows.scan(store, bytes);
 
-    const auto can_scan = [&] {
-        return !o.rows.is_finished() && o.window.next() == o.rows.end() &&
-               o.window.has_room(options);
-    };
-    if (may_scan_ && can_scan()) {
-        const bool has_more =
-            o.rows.scan(store_of(r), std::min(options.snapshot_part_bytes, slice_bytes));
-
-        if (!store_of(r).failure().empty()) return false;
+        if (!store.failure().empty()) return false;
         if (!has_more) {
             o.rows.finish(encode_header(header_of(r)));
             p.catch_up_from = raft.applied() + 1;
         }
     }
+    if (o.prefetch == 0 && !o.rows.is_finished()) {
+        store.prefetch(o.rows.cursor(), bytes);
+        o.prefetch = store.prefetches_;
+    }
     while (o.window.next() < o.rows.end() && o.window.has_room(options))
         o.window.sent(send(options.snapshot_part_bytes), now);
-    if (can_scan()) wake_at_ = now;
+    if (!o.rows.is_finished() && o.window.has_room(options))
+        wake_at_ = saturating_add(now, poll_interval);
     if (o.window.begin_probe(now, options)) (void)send(0);
     return true;
 }
@@ -38075,6 +38117,7 @@ private:
         open_.changes.push_back({std::string(key), std::optional<std::string>(value)});
         change(current_, open_.changes.back());
     }
+    void read_ahead(std::string_view  , std::size_t  ) override { ++requested_; }
     void erase_all() override {
         current_.rows.clear();
         open_ = {};
@@ -38104,11 +38147,13 @@ private:
     store_progress poll() override {
         const bool is_replaced =
             chance(is_checkpointing_ || step_ != copy_step::filling ? 3 : 50) && step();
+        if (chance(2)) prefetched_ = requested_;
         return {.durable = disk_->index,
                 .is_busy = is_checkpointing_ || step_ != copy_step::filling,
                 .is_writable = !is_checkpointing_ || chance(2),
                 .copy_has_room = !chance(4),
-                .is_replaced = is_replaced};
+                .is_replaced = is_replaced,
+                .prefetched = prefetched_};
     }
     bool chance(std::uint64_t one_in) { return uniform_below(random_, one_in) == 0; }
 
@@ -38141,6 +38186,8 @@ private:
     transaction open_;
     std::vector<transaction> unsynced_;
     rng random_;
+    std::uint64_t requested_ = 0;
+    std::uint64_t prefetched_ = 0;
     copy_step step_ = copy_step::filling;
     bool is_checkpointing_ = false;
 };

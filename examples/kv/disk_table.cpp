@@ -16,6 +16,7 @@
 
 #include "kv/engine.hpp"
 #include "kv/key_table.hpp"
+#include "kv/operation.hpp"
 #include "kv/scan_order.hpp"
 
 namespace kv {
@@ -56,6 +57,12 @@ std::uint64_t number_of_row(std::string_view name) { return number_at(name.subst
 
 bool disk_table::is_newer() const {
     return number_at(rows_->get(totals_row).value_or(""), 0) > table_version;
+}
+
+// The rows of members are not known before the row of their set is read.
+void disk_table::prefetch(const operation& o) const {
+    for (const std::string& key : o.keys)
+        rows_->prefetch(row_name(key_row, scan_position(key), key));
 }
 
 void disk_table::reload() {

@@ -20,6 +20,7 @@
 
 #include "kv/engine.hpp"
 #include "kv/key_table.hpp"
+#include "kv/operation.hpp"
 
 namespace kv {
 
@@ -31,6 +32,8 @@ public:
     [[nodiscard]] coterie::consensus::state_store& rows() const { return *rows_; }
     /// Reads the totals, at the start and after the rows were replaced.
     void reload();
+    /// Begins to read the rows that a command will need.
+    void prefetch(const operation& o) const;
     /// Returns whether the rows are of a later format. Then the table must not be used.
     [[nodiscard]] bool is_newer() const;
 

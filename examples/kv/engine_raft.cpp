@@ -43,7 +43,7 @@ using event_kind = coterie::consensus::replicated_event_kind;
 
 // Bytes of the commands that go together. A node applies them in one step, which takes longer on disk.
 constexpr std::size_t batch_in_memory = std::size_t{1} << 20;
-constexpr std::size_t batch_on_disk = std::size_t{64} << 10;
+constexpr std::size_t batch_on_disk = std::size_t{128} << 10;
 constexpr std::size_t most_waiting = std::size_t{64} << 20;  // bytes of commands without a leader
 // Every node keeps the replies to an entry of the log for a while.
 constexpr std::size_t most_logged_replies = std::size_t{16} << 20;

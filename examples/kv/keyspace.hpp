@@ -96,6 +96,10 @@ public:
     [[nodiscard]] coterie::consensus::state_store* store() const {
         return disk_.has_value() ? &disk_->rows() : nullptr;
     }
+    void prefetch(const command& batch) const {
+        if (!disk_.has_value()) return;
+        for (const operation& o : batch.operations()) disk_->prefetch(o);
+    }
     void reload() {
         if (disk_.has_value()) disk_->reload();
     }

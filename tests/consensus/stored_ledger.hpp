@@ -59,6 +59,7 @@ struct stored_ledger {
         rows.put("count", std::to_string(count));
         return count;
     }
+    void prefetch(const command& c) { rows.prefetch(c.first); }
     consensus::state_store* store() { return &rows; }
     void reload() { count = std::stoull(rows.get("count").value_or("0")); }
     void import_state(const in_memory& old) {

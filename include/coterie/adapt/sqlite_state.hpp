@@ -8,8 +8,8 @@
 //   if (!rows.has_value()) return fail(to_string(rows.error()));
 //   node.add("names", consensus::replicated<names>(identity, {}, names{*std::move(rows)}));
 //
-// Reads and writes run on the caller's thread, through a cache. A thread of the store does all syncs, and writes the rows
-// that arrive from a leader. Link with SQLite (coterie::sqlite).
+// Reads and writes run on the caller's thread, through a cache. One thread of the store does all syncs, and writes the
+// rows that arrive from a leader. Another one reads ahead. Link with SQLite (coterie::sqlite).
 
 #include <cstddef>
 #include <cstdint>
@@ -88,6 +88,9 @@ private:
     void write(std::string_view key, std::optional<std::string_view> value) override {
         parts_->writer->write(key, value);
         adopt_error();
+    }
+    void read_ahead(std::string_view key, std::size_t bytes) override {
+        parts_->worker.reader().read(key, bytes);
     }
     void erase_all() override {
         parts_->writer->erase_all();

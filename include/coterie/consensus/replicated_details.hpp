@@ -98,7 +98,6 @@ void basic_replicated<S, M>::tick(steady_time now, output& out) {
     if (now >= raft_.next_deadline().value_or(steady_time::max())) raft_.tick(now, out);
     if (now >= retry_at_) retry(now);
     if (now >= time_at_) pass_time(now, out);
-    if constexpr (is_stored) disk_.tick();
     settle(now, out);
 }
 

@@ -80,6 +80,7 @@ private:
         open_.changes.push_back({std::string(key), std::optional<std::string>(value)});
         change(current_, open_.changes.back());
     }
+    void read_ahead(std::string_view /*key*/, std::size_t /*bytes*/) override { ++requested_; }
     void erase_all() override {
         current_.rows.clear();
         open_ = {};
@@ -109,11 +110,13 @@ private:
     store_progress poll() override {
         const bool is_replaced =
             chance(is_checkpointing_ || step_ != copy_step::filling ? 3 : 50) && step();
+        if (chance(2)) prefetched_ = requested_;
         return {.durable = disk_->index,
                 .is_busy = is_checkpointing_ || step_ != copy_step::filling,
                 .is_writable = !is_checkpointing_ || chance(2),
                 .copy_has_room = !chance(4),
-                .is_replaced = is_replaced};
+                .is_replaced = is_replaced,
+                .prefetched = prefetched_};
     }
     bool chance(std::uint64_t one_in) { return uniform_below(random_, one_in) == 0; }
 
@@ -147,6 +150,8 @@ private:
     transaction open_;
     std::vector<transaction> unsynced_;
     rng random_;
+    std::uint64_t requested_ = 0;
+    std::uint64_t prefetched_ = 0;
     copy_step step_ = copy_step::filling;
     bool is_checkpointing_ = false;
 };

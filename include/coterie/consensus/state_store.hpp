@@ -37,6 +37,8 @@ struct store_progress {
     bool is_writable = true;    ///< with false the open transaction is committed, and writes wait
     bool copy_has_room = true;  ///< whether the copy takes more rows
     bool is_replaced = false;   ///< true once, when a finished copy has become the state
+    /// How many calls of `read_ahead` are done, in their order. The default suits a store that does not read ahead.
+    std::uint64_t prefetched = ~std::uint64_t{0};
 };
 
 /// An ordered map of byte strings that `replicated` checkpoints, and sends to followers.
@@ -66,6 +68,12 @@ public:
         if (is_recording_) changes_.push_back({std::string(key), std::nullopt});
         write(key, std::nullopt);
     }
+    /// Reads the row of a key into the cache, in the background. With `bytes`, it reads about so many of the rows from
+    /// that key on. Requires: it is called by the machine's `prefetch`.
+    void prefetch(std::string_view key, std::size_t bytes = 0) {
+        ++prefetches_;
+        read_ahead(key, bytes);
+    }
     /// Returns the first error of the storage engine, or an empty string.
     [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
 
@@ -86,6 +94,8 @@ private:
 
     /// Sets or deletes a row in the open transaction. Reads see the change at once.
     virtual void write(std::string_view key, std::optional<std::string_view> value) = 0;
+    /// Begins the work of `prefetch`.
+    virtual void read_ahead(std::string_view /*key*/, std::size_t /*bytes*/) {}
     /// Deletes all rows in the open transaction.
     virtual void erase_all() = 0;
     /// Ends the transaction, and stores `header` with it. A crash leaves the rows and the header of one commit: the last
@@ -108,6 +118,7 @@ private:
 
     mutable std::string failure_;
     std::vector<row_change> changes_;  // For the followers that are getting the rows.
+    std::uint64_t prefetches_ = 0;
     bool is_recording_ = false;
 };
 

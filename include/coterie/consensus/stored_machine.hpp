@@ -15,6 +15,9 @@
 // whenever the rows were replaced. To take over from a `state_machine`, name that one `using in_memory = ...` and write its
 // rows in `void import_state(const in_memory&)`.
 //
+// `apply` runs on the protocol thread. So that it does not wait for the disk, give the machine `void prefetch(const command&)`,
+// which passes the keys of a command to `state_store::prefetch`.
+//
 // The store commits its rows together with the index of the last applied entry, and makes checkpoints in the background.
 // A follower that is far behind gets the rows as a stream, while the leader goes on applying commands.
 

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include <coterie/adapt/detail/sqlite_state_file.hpp>
+#include <coterie/adapt/detail/sqlite_state_reader.hpp>
 #include <coterie/adapt/posix_files.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/consensus/state_store.hpp>
@@ -48,6 +49,7 @@ public:
     /// Opens the folder, makes its state durable, and starts the thread. Returns: the writer's connection.
     std::expected<file, sqlite_error> open();
 
+    [[nodiscard]] sqlite_state_reader& reader() noexcept { return reader_; }
     /// Begins a checkpoint, unless one is in flight that will cover all commits so far.
     void checkpoint();
     void add_to_copy(std::vector<consensus::row_change> changes);
@@ -111,6 +113,8 @@ private:
     file own_;
     file copy_;
     std::size_t unsynced_bytes_ = 0;
+
+    sqlite_state_reader reader_;
 
     std::mutex mutex_;  // It guards the rest.
     std::condition_variable wake_;
@@ -181,7 +185,8 @@ inline auto sqlite_state_worker::open_state() -> file {
     own_ = std::make_unique<sqlite_state_file>(path_of(generation_), journal, own_cache_bytes);
     if (!is_ok(own_->error())) return nullptr;
     auto writer = std::make_unique<sqlite_state_file>(path_of(generation_), journal, cache_bytes_);
-    is_ok(writer->error());
+    if (is_ok(writer->error()))
+        reader_.use(std::make_unique<sqlite_state_file>(writer->path(), journal, own_cache_bytes));
     return writer;
 }
 
@@ -225,7 +230,8 @@ inline auto sqlite_state_worker::poll(file& writer, std::uint64_t& committed)
                                      .is_busy = !jobs_.empty(),
                                      .is_writable = pause_ == pause::none,
                                      .copy_has_room = waiting_bytes_ < most_waiting_bytes,
-                                     .is_replaced = is_replaced};
+                                     .is_replaced = is_replaced,
+                                     .prefetched = reader_.done()};
 }
 
 // --- checkpoints -----------------------------------------------------------------------------------

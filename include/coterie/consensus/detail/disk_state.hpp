@@ -57,8 +57,6 @@ public:
     [[nodiscard]] bool must_refuse(const Message& m) const noexcept {
         return is_overloaded_ && !m.entries.empty();
     }
-    /// The next `settle` belongs to a tick.
-    void tick() noexcept { may_scan_ = true; }
     [[nodiscard]] steady_time next_deadline() const noexcept { return wake_at_; }
 
 private:
@@ -66,7 +64,7 @@ private:
     static constexpr std::array marker{std::byte{1}, std::byte{1}};
     static constexpr std::uint8_t header_version = 1;
     // One call applies so many bytes of commands, and a commit ends about as many, so that neither pauses the node for long.
-    static constexpr std::size_t slice_bytes = std::size_t{32} << 10;
+    static constexpr std::size_t slice_bytes = std::size_t{64} << 10;
     static constexpr std::size_t commit_bytes = std::size_t{256} << 10;
     static constexpr std::chrono::milliseconds poll_interval{1};
     static constexpr decode_limits no_limits{.max_bytes = ~std::size_t{0},
@@ -80,6 +78,8 @@ private:
         steady_time began;
         row_sender rows;
         transfer_window window;
+        std::uint64_t prefetch =
+            0;  // The next scan waits for the prefetch of this number; 0: none.
     };
     /// A stream of rows from a leader. Later streams have a higher term or number.
     struct incoming {
@@ -106,6 +106,8 @@ private:
     template <class R>
     std::expected<void, decode_error> import_state(R& r, std::span<const std::byte> state);
     template <class R>
+    void prefetch(R& r);
+    template <class R>
     void apply(R& r, steady_time now, typename R::output& out);
     template <class R>
     void commit(R& r);
@@ -125,6 +127,10 @@ private:
     template <class R>
     void finish_copy(R& r, std::span<const std::byte> bytes);
 
+    std::uint64_t prefetched_ = 0;     // So many prefetches of the store are done.
+    std::uint64_t cached_until_ = 0;   // The rows of the entries up to this one were prefetched.
+    std::uint64_t caching_until_ = 0;  // Those up to this one are, with the prefetch `caching_by_`.
+    std::uint64_t caching_by_ = 0;
     std::size_t uncommitted_bytes_ = 0;
     std::size_t header_bytes_ = 0;
     bool is_dirty_ = false;
@@ -138,7 +144,6 @@ private:
 
     std::vector<outgoing> outgoing_;
     std::uint64_t last_stream_ = 0;
-    bool may_scan_ = false;
     incoming incoming_;
 };
 
@@ -283,6 +288,8 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
         raft.compact(*std::move(checkpoint_), true, now, out);
         checkpoint_.reset();
     }
+    prefetched_ = progress.prefetched;
+    prefetch(r);
     const bool may_write = progress.is_writable && !installing_;
     if (may_write) apply(r, now, out);
     const bool begins_checkpoint =
@@ -303,7 +310,6 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
         (progress.copy_has_room || incoming_.term_and_number.first != raft.term()))
         take_rows(r, out);
     send_rows(r, now, out);
-    may_scan_ = false;
     if (!store.failure().empty()) return stop(r, out);
 
     const bool is_behind = raft.applied() < raft.committed();
@@ -313,11 +319,32 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
                                     raft.options_.max_uncommitted_bytes) < raft.committed();
         if (is_behind) check_load_at_ = saturating_add(now, raft.options_.heartbeat_interval);
     }
-    if (is_behind && may_write)
+    if (is_behind && may_write && raft.applied() < cached_until_)
         wake_at_ = now;
     else if (progress.is_busy || commits || is_behind || checkpoint_ || installing_ ||
              incoming_.owes_response)
         wake_at_ = std::min(wake_at_, saturating_add(now, poll_interval));
+}
+
+// Entries are prefetched before they are committed, so that the disk works while the followers do.
+template <class R>
+void disk_state::prefetch(R& r) {
+    const auto& log = r.raft_.log();
+    if constexpr (requires { r.machine_.prefetch(log.command_at(0).command); }) {
+        if (prefetched_ < caching_by_) return;
+        cached_until_ = std::clamp(caching_until_, r.raft_.applied(), log.next() - 1);
+        // Rows that are read long before their use may have left the cache by then.
+        if (cached_until_ + 1 == log.next() ||
+            end_within(log, r.raft_.applied() + 1, commit_bytes) <= cached_until_)
+            return;
+        caching_until_ = end_within(log, cached_until_ + 1, commit_bytes) - 1;
+        for (std::uint64_t i = cached_until_ + 1; i <= caching_until_; ++i)
+            if (const auto& e = log.command_at(i); e.client != 0) r.machine_.prefetch(e.command);
+        caching_by_ = store_of(r).prefetches_;
+        if (prefetched_ >= caching_by_) cached_until_ = caching_until_;
+    } else {
+        cached_until_ = log.next() - 1;
+    }
 }
 
 template <class R>
@@ -333,9 +360,10 @@ void disk_state::apply(R& r, steady_time now, typename R::output& out) {
         r.finish_known(out);
         return commit(r);
     }
-    if (raft.applied() == raft.committed()) return;
+    const std::uint64_t last = std::min(raft.committed(), cached_until_);
+    if (raft.applied() >= last) return;
     const std::uint64_t end =
-        std::min(end_within(raft.log(), raft.applied() + 1, slice_bytes), raft.committed() + 1);
+        std::min(end_within(raft.log(), raft.applied() + 1, slice_bytes), last + 1);
     const std::size_t before = r.applied_bytes_;
     auto take = [&](std::uint64_t index, const auto& e) { r.take(index, e, out); };
     state_store& store = store_of(r);

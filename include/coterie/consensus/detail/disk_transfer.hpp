@@ -22,6 +22,7 @@
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/raft_options.hpp>
+#include <coterie/consensus/state_store.hpp>
 #include <coterie/core/clock.hpp>
 
 namespace coterie::inline v0::consensus::detail {
@@ -97,24 +98,28 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
         m.part.assign(part.begin(), part.end());
         return part.size();
     };
-    // A scan may wait for the disk at each row, so each is short and has a tick of its own.
-    const auto can_scan = [&] {
-        return !o.rows.is_finished() && o.window.next() == o.rows.end() &&
-               o.window.has_room(options);
-    };
-    if (may_scan_ && can_scan()) {
-        const bool has_more =
-            o.rows.scan(store_of(r), std::min(options.snapshot_part_bytes, slice_bytes));
+    const bool wants_rows =
+        !o.rows.is_finished() && o.window.next() == o.rows.end() && o.window.has_room(options);
+    const std::size_t bytes = std::min(options.snapshot_part_bytes, slice_bytes);
+    state_store& store = store_of(r);
+    if (wants_rows && o.prefetch != 0 && prefetched_ >= o.prefetch) {
+        o.prefetch = 0;
+        const bool has_more = o.rows.scan(store, bytes);
         // A scan that has failed ends early, and must not pass for the whole state.
-        if (!store_of(r).failure().empty()) return false;
+        if (!store.failure().empty()) return false;
         if (!has_more) {
             o.rows.finish(encode_header(header_of(r)));
             p.catch_up_from = raft.applied() + 1;
         }
     }
+    if (o.prefetch == 0 && !o.rows.is_finished()) {
+        store.prefetch(o.rows.cursor(), bytes);
+        o.prefetch = store.prefetches_;
+    }
     while (o.window.next() < o.rows.end() && o.window.has_room(options))
         o.window.sent(send(options.snapshot_part_bytes), now);
-    if (can_scan()) wake_at_ = now;
+    if (!o.rows.is_finished() && o.window.has_room(options))
+        wake_at_ = saturating_add(now, poll_interval);
     if (o.window.begin_probe(now, options)) (void)send(0);
     return true;
 }

@@ -37,6 +37,9 @@ public:
     [[nodiscard]] std::uint64_t end() const noexcept { return begin_ + bytes_.size(); }
     [[nodiscard]] bool is_finished() const noexcept { return is_finished_; }
 
+    /// Returns the key at which the next scan begins.
+    [[nodiscard]] const std::string& cursor() const noexcept { return cursor_; }
+
     /// Adds the writes that the scan would miss.
     void add_changes(std::span<const row_change> changes) {
         if (is_finished_) return;
