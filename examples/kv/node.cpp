@@ -24,6 +24,7 @@
 #include <asio/signal_set.hpp>
 
 #include <coterie/adapt/asio_sockets.hpp>
+#include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/adapt/sqlite_store.hpp>
 #include <coterie/adapt/store_thread.hpp>
 #include <coterie/core/callback.hpp>
@@ -141,9 +142,10 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
             const bool may_lack_store =
                 *rows == nullptr && made.error().detail.starts_with("state in the snapshot");
             return std::unexpected(
-                coterie::to_string(made.error()) +
-                (may_lack_store ? "; if this node had --state-on-disk, keys.state is missing"
-                                : ""));
+                (may_lack_store
+                     ? "keys.state is missing, if this node had --state-on-disk; otherwise: "
+                     : "") +
+                coterie::to_string(made.error()));
         }
         // Both logs are made before either has an entry. Without this one the node would count for keys, but not for locks.
         const std::string store = options.store + "/coordination-keys";
@@ -165,7 +167,11 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
     if (error) return std::unexpected("--store " + options.store + ": " + error.message());
     auto opened =
         coterie::adapt::sqlite_store<std::string, entry>::open(options.store + "/copies.sqlite");
-    if (!opened.has_value()) return std::unexpected(coterie::to_string(opened.error()));
+    if (!opened.has_value()) {
+        const bool is_damaged = opened.error().code == coterie::adapt::sqlite_errc::damaged;
+        return std::unexpected(coterie::to_string(opened.error()) +
+                               (is_damaged ? "; treat the whole folder as a lost disk" : ""));
+    }
     const auto connect = [&](coterie::hosted<entry_map>& map,
                              coterie::callback<void(const entry_answer&)> on_answer)
         -> coterie::callback<void(const entry_map::event&)> {

@@ -102,6 +102,9 @@ std::string raft_view::find_obstacle(const std::string& name) const {
                replace;
     if (has_name(split_names(known_.text("lost_disks")), name))
         return name + " has come back with an empty disk: " + replace_orders(name);
+    if (node != nullptr && node->text("last") == "0" &&
+        node->text("state") != known_.text("state") && known_.text("state") == "disk")
+        return name + " cannot take keys that are on disk; start it with --state-on-disk";
     return {};
 }
 

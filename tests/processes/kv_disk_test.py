@@ -59,6 +59,10 @@ class DiskTest(unittest.TestCase):
     def insist(self, name, expected, *words):
         wait_until(lambda: self.ask(name, *words) == expected, f"{name} answered {words[:2]}")
 
+    def status(self, name):
+        command = [PROGRAM, "status", "--at", f"127.0.0.1:{self.clients[name]}"]
+        return subprocess.run(command, env=nodes.ENVIRONMENT, capture_output=True, text=True).stdout
+
     def leader(self):
         self.insist(min(self.running), OK, "SET", "ready", 1)
         return next(name for name in self.running if bulk(b"role") + bulk(b"leader") in self.ask(name, "KV", "STATUS"))
@@ -86,6 +90,9 @@ class DiskTest(unittest.TestCase):
         writer.start()
         self.addCleanup(writer.join)
         self.addCleanup(stops.set)
+        self.start(late)
+        wait_until(lambda: f"{late} cannot take keys that are on disk" in self.status(leader), "the status said why")
+        self.kill(late)
         self.start(late, "--state-on-disk")
         self.insist(leader, OK, "KV", "ADD", late)
         state = self.folder / f"{late}.data/keys.state"
