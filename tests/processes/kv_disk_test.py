@@ -118,7 +118,7 @@ class DiskTest(unittest.TestCase):
 
     def test_a_node_ends_on_a_full_disk_and_is_refused_without_its_store(self):
         del self.peers["b"], self.peers["c"]
-        most = 30_000_000
+        most = 80_000_000  # No segment of the Raft log grows so large.
         self.start("a", "--state-on-disk", preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (most, most)))
         self.leader()
         stored = 0
