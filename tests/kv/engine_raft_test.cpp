@@ -512,6 +512,8 @@ TEST_CASE("without a majority a scan fails") {
 TEST_CASE("keys above the limit of memory refuse writes, until some are deleted") {
     cluster nodes(1, 1);
     nodes.max_state_bytes = 10'000;
+    nodes.world.crash(0);
+    nodes.world.restart(0);
     nodes.world.run_for(2s);
     int stored = 0;
     while (nodes.ask(0, {"SET", std::to_string(stored), std::string(1'000, 'v')}) == "+OK\r\n")
