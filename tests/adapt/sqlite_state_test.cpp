@@ -7,19 +7,19 @@
 #include <sqlite3.h>
 
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
+#include <ios>
 #include <iterator>
 #include <optional>
 #include <set>
 #include <string>
 #include <thread>
-#include <utility>
 
 #include <coterie/core/host.hpp>
 #include <coterie/core/text.hpp>
+#include <coterie/trace/node_id.hpp>
 
 #include "consensus/stored_ledger.hpp"
 #include "support/catch.hpp"
@@ -28,9 +28,12 @@
 namespace {
 
 using namespace coterie;
-using namespace std::chrono_literals;
 using adapt::sqlite_errc;
 using adapt::sqlite_state;
+using std::chrono::microseconds;
+using std::chrono::milliseconds;
+using std::chrono::nanoseconds;
+using std::chrono::seconds;
 namespace fs = std::filesystem;
 
 std::string bytes_of_file(const fs::path& path) {
@@ -74,12 +77,12 @@ struct sqlite_cluster : state_folders, test::ledger_cluster<sqlite_state> {
     }
     // The threads of the stores need real time, of which the simulation would leave them none.
     void pace() {
-        std::this_thread::sleep_for(200us);
-        world.after(5ms, [this] { pace(); });
+        std::this_thread::sleep_for(microseconds(200));
+        world.after(milliseconds(5), [this] { pace(); });
     }
     void restart(trace::node_id id) {
         world.restart(id);
-        world.run_for(1ns);
+        world.run_for(nanoseconds(1));
     }
     fs::path path(trace::node_id id) { return folder.path() / world.at(id).name(); }
     /// Writes until the log of the leader no longer has what `late` needs.
@@ -101,14 +104,14 @@ TEST_CASE("rows in SQLite reach a follower under writes, and outlive restarts", 
     c.leave_behind();
     c.restart(c.late);
     c.write(c.first, 200, 300, 2'000);
-    c.check_converges(3'600s);
+    c.check_converges(seconds(3'600));
     CHECK(c.status(c.late).snapshots_installed >= 1);
     for (trace::node_id id = 0; id < 3; ++id) c.world.crash(id);
     // A crash in a transfer leaves a copy, and one just after it leaves the old state.
     std::ofstream(c.path(c.late) / "copy.sqlite") << "half of a copy";
     std::ofstream(c.path(c.late) / "state-1.sqlite-wal") << "the log of an old state";
     for (trace::node_id id = 0; id < 3; ++id) c.restart(id);
-    c.check_converges(3'600s);
+    c.check_converges(seconds(3'600));
     CHECK(names_in(c.path(c.late)).size() == 2);
     CHECK(!names_in(c.path(c.late)).contains("state-1.sqlite"));
 }
@@ -128,7 +131,8 @@ TEST_CASE("a row that has rotted stops its node, and reaches no follower") {
     c.world.crash(sound);
     c.restart(c.late);
     REQUIRE(c.world.run_until(
-        [&] { return c.events[consensus::replicated_event_kind::storage_failed] == 1; }, 3'600s));
+        [&] { return c.events[consensus::replicated_event_kind::storage_failed] == 1; },
+        seconds(3'600)));
     c.with(c.first, [](auto& ledger) {
         CHECK(ledger.call([](auto& r, auto, auto&) { return r.storage_problem(); })
                   .ends_with("state-1.sqlite: damaged (a row does not match its checksum)"));

@@ -16,17 +16,20 @@
 #include <coterie/core/host.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/sim/host.hpp>
+#include <coterie/sim/latency.hpp>
 #include <coterie/sim/links.hpp>
 #include <coterie/sim/world.hpp>
+#include <coterie/trace/node_id.hpp>
 
 #include "support/catch.hpp"
 
 namespace {
 
 using namespace coterie;
-using namespace std::chrono_literals;
 using consensus::raft_errc;
 using consensus::replicated_options;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
 
 constexpr std::size_t mebibyte = std::size_t{1} << 20;
 
@@ -76,7 +79,7 @@ struct text_cluster {
                         warnings += e.what == event_kind::state_too_large;
                     });
             });
-        world.run_for(5s);
+        world.run_for(seconds(5));
         leader = world.find(on(0).protocol().log().leader()).value();
         late = (leader + 1) % 3;
     }
@@ -86,7 +89,7 @@ struct text_cluster {
     std::expected<std::uint64_t, raft_errc> submit(const std::string& command) {
         std::optional<std::expected<std::uint64_t, raft_errc>> result;
         on(leader).submit(command, [&](auto r) { result = r; });
-        REQUIRE(world.run_until([&] { return result.has_value(); }, 60s));
+        REQUIRE(world.run_until([&] { return result.has_value(); }, seconds(60)));
         return result.value_or(0);
     }
     void grow(std::size_t mebibytes) {
@@ -116,10 +119,10 @@ TEST_CASE("a snapshot fills a slow link once, however many reads the leader serv
     c.grow(16);
     c.set_link({.bytes_per_second = rate});
     c.world.restart(c.late);
-    const auto most = 1s + std::chrono::milliseconds(1'200 * 16 * mebibyte / rate);
-    for (auto passed = 0ms; passed < most; passed += 2ms) {
+    const auto most = seconds(1) + milliseconds(1'200 * 16 * mebibyte / rate);
+    for (auto passed = milliseconds(0); passed < most; passed += milliseconds(2)) {
         c.on(c.leader).read([](auto) {});
-        c.world.run_for(2ms);
+        c.world.run_for(milliseconds(2));
     }
     CHECK(c.installed() == 1);
     CHECK(c.on(c.late).protocol().status().raft.elections == 0);
@@ -129,12 +132,13 @@ TEST_CASE("a distant follower catches up with one snapshot under steady writes")
     text_cluster c({.snapshot_after_bytes = mebibyte});
     c.world.crash(c.late);
     c.grow(8);
-    c.set_link({.delay = sim::latency::uniform(40ms, 41ms), .bytes_per_second = 8'000'000});
+    c.set_link({.delay = sim::latency::uniform(milliseconds(40), milliseconds(41)),
+                .bytes_per_second = 8'000'000});
     const std::string load(50'000, '.');
     for (int step = 0; step < 1'200; ++step) {
         if (step == 200) c.world.restart(c.late);
         c.on(c.leader).submit(load, [](auto) {});
-        c.world.run_for(10ms);
+        c.world.run_for(milliseconds(10));
     }
     CHECK(c.installed() == 1);
     CHECK(c.on(c.leader).protocol().log().committed() - c.on(c.late).protocol().log().committed() <
@@ -149,9 +153,9 @@ TEST_CASE("a snapshot arrives although its stream breaks and its responses are l
     c.set_link({.loss = 0.2, .duplication = 0.2, .bytes_per_second = 200'000});
     c.world.restart(c.late);
     for (int second = 0; second < 40; ++second) {
-        c.world.run_for(900ms);
+        c.world.run_for(milliseconds(900));
         c.world.cut(c.leader, c.late);
-        c.world.run_for(100ms);
+        c.world.run_for(milliseconds(100));
         c.world.heal();
     }
     CHECK(c.on(c.late).protocol().machine().text.size() == mebibyte);
@@ -164,11 +168,11 @@ TEST_CASE("a state that is too large to send is reported once, and encoded with 
     c.grow(1);
     growing_text::encodings = 0;
     c.world.restart(c.late);
-    c.world.run_for(120s);
+    c.world.run_for(seconds(120));
     CHECK(c.failures == 1);
     CHECK(growing_text::encodings <= 6);
     REQUIRE(c.submit("").has_value());
-    c.world.run_for(70s);
+    c.world.run_for(seconds(70));
     CHECK(c.installed() == 1);
 }
 
@@ -178,14 +182,14 @@ TEST_CASE("a state above its limit takes only commands that make room") {
     while (accepted < 20 && c.submit(std::string(mebibyte / 4, 's')).has_value()) ++accepted;
     CHECK(accepted >= 16);
     CHECK(c.submit("more") == std::unexpected(raft_errc::state_too_large));
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     CHECK(c.warnings == 3);
     c.world.crash(c.leader);
     c.world.restart(c.leader);
-    c.world.run_for(5s);
+    c.world.run_for(seconds(5));
     CHECK(c.submit("more") == std::unexpected(raft_errc::state_too_large));
     CHECK(c.submit("") == 0);
-    c.world.run_for(10s);
+    c.world.run_for(seconds(10));
     CHECK(c.submit("more") == 4);
 }
 
@@ -201,7 +205,7 @@ TEST_CASE("the leaders of many groups on the same hosts are spread over the node
                                                                  .first_voters = {"a", "b", "c"}}))
                             .has_value());
         });
-    world.run_for(5s);
+    world.run_for(seconds(5));
     std::array<int, 3> led{};
     for (int g = 0; g < groups; ++g) {
         const auto& group = *world.program<sim::host>(0)->find<shared_text>(std::to_string(g));

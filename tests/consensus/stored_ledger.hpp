@@ -13,11 +13,15 @@
 #include <string_view>
 #include <utility>
 
+#include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/stored_machine.hpp>
 #include <coterie/core/fields.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/sim/host.hpp>
+#include <coterie/sim/node.hpp>
 #include <coterie/sim/world.hpp>
+#include <coterie/trace/node_id.hpp>
 
 #include "support/catch.hpp"
 
@@ -148,7 +152,8 @@ public:
 
     /// Waits until all nodes have applied a new command. Then each must have the rows that the commands lead to.
     void check_converges(std::chrono::seconds limit = std::chrono::seconds(120)) {
-        for (const auto& [name, error] : errors) REQUIRE(error == "");
+        for (const auto& [name, error] : errors)
+            if (!error.empty()) FAIL(name << ": " << error);
         write(leader(), 1, 1, 1);
         const std::uint64_t last = acknowledged.rbegin()->first;
         const auto count = [](auto& h) { return h.protocol().machine().count; };

@@ -11,10 +11,14 @@
 #include <set>
 #include <string>
 
+#include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/simulated_state.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/sim/latency.hpp>
 #include <coterie/sim/links.hpp>
+#include <coterie/sim/node.hpp>
+#include <coterie/trace/node_id.hpp>
 
 #include "consensus/stored_ledger.hpp"
 #include "support/catch.hpp"
@@ -23,9 +27,12 @@
 namespace {
 
 using namespace coterie;
-using namespace std::chrono_literals;
 using consensus::replicated_options;
 using consensus::simulated_state;
+using std::chrono::microseconds;
+using std::chrono::milliseconds;
+using std::chrono::nanoseconds;
+using std::chrono::seconds;
 using event_kind = consensus::replicated_event_kind;
 
 /// With these, a few commands make a checkpoint, and a follower that misses them needs the rows.
@@ -54,7 +61,7 @@ struct stored_cluster : simulated_disks, test::ledger_cluster<simulated_state> {
     void restart(trace::node_id id) {
         if (world.at(id).state() != sim::node_state::down) world.crash(id);
         world.restart(id);
-        world.run_for(1ns);
+        world.run_for(nanoseconds(1));
     }
     const std::string& name(trace::node_id id) { return world.at(id).name(); }
 
@@ -67,7 +74,7 @@ struct stored_cluster : simulated_disks, test::ledger_cluster<simulated_state> {
 TEST_CASE("a state on disk outlives a crash of all nodes, and its log stays short") {
     stored_cluster c;
     c.write(c.first, 200, 50, 100);
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     CHECK(c.status(c.late).last + 1 - c.status(c.late).first < 30);
     for (trace::node_id id = 0; id < 3; ++id) c.restart(id);
     c.check_converges();
@@ -91,7 +98,7 @@ TEST_CASE("a node may crash at each step of a checkpoint and of a transfer") {
                     return f.state == consensus::progress_state::snapshot;
                 });
             },
-            10s));
+            seconds(10)));
         std::uint64_t installed_at = 0;
         for (int step = 0; step < steps; ++step) {
             if (step % 24 == 0) c.submit(c.first, c.next_command(12, 60));
@@ -119,9 +126,10 @@ TEST_CASE("a state on disk keeps each command once through crashes, partitions a
         options.raft.max_catch_up_bytes = uniform_between(random, 0uz, 4'000uz);
         options.snapshot_after_bytes = uniform_between(random, 0uz, 3'000uz);
         stored_cluster c(seed, options);
-        c.world.links().set_profile({.delay = sim::latency::uniform(200us, 8ms),
-                                     .loss = seed % 2 == 0 ? 0.05 : 0.0,
-                                     .duplication = 0.05});
+        c.world.links().set_profile(
+            {.delay = sim::latency::uniform(microseconds(200), milliseconds(8)),
+             .loss = seed % 2 == 0 ? 0.05 : 0.0,
+             .duplication = 0.05});
         for (int step = 0; step < 1'000; ++step) {
             const auto id = static_cast<trace::node_id>(uniform_below(random, 3));
             const std::uint64_t what = uniform_below(random, 100);
@@ -137,7 +145,7 @@ TEST_CASE("a state on disk keeps each command once through crashes, partitions a
             } else if (what < 60 && c.runs(id)) {
                 c.submit(id, c.next_command(30, uniform_between(random, 1uz, 100uz)));
             }
-            c.world.run_for(std::chrono::milliseconds(uniform_below(random, 80)));
+            c.world.run_for(milliseconds(uniform_below(random, 80)));
         }
         c.world.heal();
         for (trace::node_id id = 0; id < 3; ++id)
@@ -158,17 +166,17 @@ TEST_CASE("a transfer under writes takes the time of the state and the writes, a
     std::uint64_t longest_log = 0;
     for (int step = 0; step < 120; ++step) {
         c.submit(c.first, c.next_command(10'000, 10'000));
-        c.world.run_for(100ms);
+        c.world.run_for(milliseconds(100));
         longest_log = std::max(longest_log, c.status(c.first).last + 1 - c.status(c.first).first);
     }
     CHECK(c.status(c.late).snapshots_installed == 1);
     CHECK(longest_log < 60);
-    c.check_converges(2s);
+    c.check_converges(seconds(2));
 }
 
 TEST_CASE("a follower that was down briefly gets entries, not rows") {
     stored_cluster c(1, {.raft = {.kept_entries = 0}, .snapshot_after_bytes = 1'000});
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     c.world.crash(c.late);
     c.write(c.first, 100, 50, 100);
     c.restart(c.late);
@@ -186,7 +194,7 @@ TEST_CASE("a cluster moves its state from memory to disk, one node after another
         c.check_converges();
     }
     c.write(c.leader(), 30, 20, 100);
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     c.without_store = {"a"};
     c.restart(0);
     CHECK(c.errors["a"].starts_with("cannot decode what is stored: state in the snapshot"));
@@ -213,20 +221,20 @@ TEST_CASE("a leader on disk reports once that a follower in memory cannot take i
     c.write(c.first, 60, 20, 100);
     c.without_store.insert(c.name(c.late));
     c.restart(c.late);
-    c.world.run_for(300s);
+    c.world.run_for(seconds(300));
     CHECK(c.events[event_kind::snapshot_failed] == 1);
     c.without_store.clear();
     c.restart(c.late);
-    c.check_converges(5s);
+    c.check_converges(seconds(5));
 }
 
 TEST_CASE("a store that does not fit its log is refused, and left as it is") {
     stored_cluster c;
     c.write(c.first, 30, 20, 100);
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     const simulated_state::disk backup = c.disks[c.name(c.late)];
     c.write(c.first, 30, 20, 100);
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     c.world.crash(c.late);
     simulated_state::disk& disk = c.disks[c.name(c.late)];
     const simulated_state::disk own = disk;
@@ -235,7 +243,7 @@ TEST_CASE("a store that does not fit its log is refused, and left as it is") {
     const auto refusal = [&](const simulated_state::disk& other) {
         disk = other;
         c.restart(c.late);
-        c.world.run_for(1s);
+        c.world.run_for(seconds(1));
         CHECK((disk.rows == other.rows));
         return c.errors[c.name(c.late)];
     };
@@ -259,7 +267,7 @@ TEST_CASE("a node whose store fails gives no result and stops, and the others go
                 results += '\n';
             });
         });
-        c.world.run_for(1s);
+        c.world.run_for(seconds(1));
     }
     CHECK(results ==
           "the command may or may not have been applied\nthe store of the state has failed\n");

@@ -102,7 +102,8 @@ TEST_CASE("a driver that knows only scans of a range still serves a fetch", "[ba
     copies a({.name = "a", .boot = 1}, ring_of({"a", "b"}, 2));
     copies::output out;
     const fetch_request both{{5, 6}};
-    (void)a.receive("b", {.request = copies::message::replica_request, .what = both}, {}, out);
+    REQUIRE(a.receive("b", {.request = copies::message::replica_request, .what = both}, {}, out)
+                .has_value());
     const auto asked = std::get<operation>(out.events.at(0).event);
     CHECK((asked.token == 5 && asked.last == 5 && asked.limit > 1));
     operation::result found{.entries = {{.token = 5, .key = "k", .value = {}}}};
