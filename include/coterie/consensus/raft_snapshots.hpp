@@ -38,6 +38,7 @@ void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_tim
 }
 
 template <replicable C, class E, class M>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved
 raft_snapshot basic_raft<C, E, M>::snapshot_of_applied(std::vector<std::byte> state) const {
     return {.disk = disk_,
             .term = term_,

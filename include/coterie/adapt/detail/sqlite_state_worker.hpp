@@ -97,6 +97,11 @@ private:
     bool is_ok(const std::optional<sqlite_error>& error);
     bool is_ok(const std::expected<void, file_errc>& done, const std::string& path);
 
+    void remove(const std::string& path) {
+        const auto removed = files_.remove(path);
+        if (!removed.has_value() && removed.error() != file_errc::not_found) is_ok(removed, path);
+    }
+
     void run();
     file open_state();
     void run_checkpoint();
@@ -174,7 +179,7 @@ inline auto sqlite_state_worker::open() -> std::expected<file, sqlite_error> {
         return failed();
     for (const file_entry& f : *found)
         if (const std::uint64_t n = generation_of(f.name); n != 0 && n != generation_)
-            (void)files_.remove(directory_ + '/' + f.name);
+            remove(directory_ + '/' + f.name);
     delete_copy();
     thread_ = std::thread([this] { run(); });
     return writer;
@@ -221,8 +226,8 @@ inline auto sqlite_state_worker::poll(file& writer, std::uint64_t& committed)
         jobs_.emplace_back([this, old = std::exchange(writer, std::move(next_writer_))]() mutable {
             const std::string path = old->path();
             old.reset();
-            (void)files_.remove(path);
-            (void)files_.remove(path + "-wal");
+            remove(path);
+            remove(path + "-wal");
         });
         wake_.notify_one();
     }
@@ -277,7 +282,7 @@ inline sqlite_state_file& sqlite_state_worker::copy() {
 
 inline void sqlite_state_worker::delete_copy() {
     copy_.reset();
-    for (const char* suffix : {"", "-wal", "-journal"}) (void)files_.remove(copy_path() + suffix);
+    for (const char* suffix : {"", "-wal", "-journal"}) remove(copy_path() + suffix);
 }
 
 inline void sqlite_state_worker::add_to_copy(std::vector<consensus::row_change> changes) {

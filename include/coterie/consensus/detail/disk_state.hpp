@@ -23,7 +23,6 @@
 #include <coterie/consensus/command_bytes.hpp>
 #include <coterie/consensus/detail/row_stream.hpp>
 #include <coterie/consensus/detail/transfer_window.hpp>
-#include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/state_store.hpp>
