@@ -375,8 +375,8 @@ void basic_replica<Key, Value, Mistakes>::on_copied(const task& t,
     const auto c = std::ranges::find(comparisons_, t.request, &comparison::search);
     if (c == comparisons_.end()) return;
     --c->in_store;
-    if (failure == store_errc::too_large) block(*c, t.key.first, now);
     if (failure.value_or(store_errc::too_large) == store_errc::too_large) {
+        if (failure.has_value()) block(*c, t.key.first, now);
         go_on(*c, now, out);
     } else {
         c->needs_pause = true;
