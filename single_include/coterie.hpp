@@ -36559,6 +36559,7 @@ void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_tim
 }
 
 template <replicable C, class E, class M>
+
 raft_snapshot basic_raft<C, E, M>::snapshot_of_applied(std::vector<std::byte> state) const {
     return {.disk = disk_,
             .term = term_,
@@ -56265,8 +56266,8 @@ void basic_replica<Key, Value, Mistakes>::on_copied(const task& t,
     const auto c = std::ranges::find(comparisons_, t.request, &comparison::search);
     if (c == comparisons_.end()) return;
     --c->in_store;
-    if (failure == store_errc::too_large) block(*c, t.key.first, now);
     if (failure.value_or(store_errc::too_large) == store_errc::too_large) {
+        if (failure.has_value()) block(*c, t.key.first, now);
         go_on(*c, now, out);
     } else {
         c->needs_pause = true;
