@@ -36559,17 +36559,18 @@ void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_tim
 }
 
 template <replicable C, class E, class M>
-
 raft_snapshot basic_raft<C, E, M>::snapshot_of_applied(std::vector<std::byte> state) const {
-    return {.disk = disk_,
-            .term = term_,
-            .vote = vote_,
-            .index = applied_,
-            .log_term = term_of(applied_),
-            .members = members_,
-            .state = std::move(state),
-            .cluster_id = cluster_id_,
-            .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_};
+    raft_snapshot s{.disk = disk_,
+                    .term = term_,
+                    .vote = vote_,
+                    .index = applied_,
+                    .log_term = term_of(applied_),
+                    .members = members_,
+                    .state = {},
+                    .cluster_id = cluster_id_,
+                    .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_};
+    s.state = std::move(state);
+    return s;
 }
 
 template <replicable C, class E, class M>

@@ -38,17 +38,18 @@ void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_tim
 }
 
 template <replicable C, class E, class M>
-// NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved
 raft_snapshot basic_raft<C, E, M>::snapshot_of_applied(std::vector<std::byte> state) const {
-    return {.disk = disk_,
-            .term = term_,
-            .vote = vote_,
-            .index = applied_,
-            .log_term = term_of(applied_),
-            .members = members_,
-            .state = std::move(state),
-            .cluster_id = cluster_id_,
-            .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_};
+    raft_snapshot s{.disk = disk_,
+                    .term = term_,
+                    .vote = vote_,
+                    .index = applied_,
+                    .log_term = term_of(applied_),
+                    .members = members_,
+                    .state = {},
+                    .cluster_id = cluster_id_,
+                    .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_};
+    s.state = std::move(state);
+    return s;
 }
 
 // The state of `s` may be that of an earlier entry. The term and the vote are always today's.
