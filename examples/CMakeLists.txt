@@ -8,7 +8,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${COTERIE_EXAMPLES_DIR})
 add_custom_target(examples)
 
 # Their local names collide with those of the other files of kv.
-set_source_files_properties(kv/engine_dynamo.cpp kv/engine_raft.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(kv/engines/dynamo/engine_dynamo.cpp kv/engines/raft/engine_raft.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} common/*.cpp)
 coterie_units(units common SOURCES ${sources})
@@ -35,7 +35,7 @@ set(members_needs ${sockets})
 set(pingpong_needs ${sockets})
 
 # A file that is left out by itself: the definition that tells its program that it is there, then what it needs.
-set(kv/load_etcd.cpp KV_HAS_HTTP coterie::etcd)
+set(kv/load/load_etcd.cpp KV_HAS_HTTP coterie::etcd)
 set(coordinate/store_etcd.cpp COORDINATE_HAS_ETCD coterie::etcd)
 set(coordinate/store_zookeeper.cpp COORDINATE_HAS_ZOOKEEPER coterie::zookeeper)
 set(coordinate/store_raft.cpp COORDINATE_HAS_RAFT ${sockets})
@@ -49,7 +49,7 @@ foreach(program IN LISTS programs)
         set(COTERIE_${program}_MISSING ${missing} PARENT_SCOPE)
         continue()
     endif()
-    file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${program}/*.cpp)
+    file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${program}/*.cpp)
     set(libraries examples_common coterie_warnings ${${program}_needs})
     set(definitions)
     foreach(source IN LISTS sources)

@@ -31,8 +31,8 @@ add_library(coterie_test_allocations OBJECT support/allocations.cpp)
 target_include_directories(coterie_test_allocations PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(coterie_test_allocations PRIVATE coterie::coterie coterie_warnings)
 
-# What runs a scenario of sim/scenarios/ with many seeds, for the simulations of all modules.
-coterie_units(units scenarios SOURCES sim/scenarios/planted.cpp sim/scenarios/sweep.cpp)
+# What runs a scenario of <module>/scenarios/ with many seeds, for the simulations of all modules.
+coterie_units(units scenarios SOURCES support/scenarios/planted.cpp support/scenarios/sweep.cpp)
 add_library(coterie_test_scenarios STATIC ${units})
 target_include_directories(coterie_test_scenarios PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(

@@ -13,10 +13,10 @@
 
 #include <coterie/core/error.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/id/crockford.hpp>
-#include <coterie/id/hex.hpp>
+#include <coterie/id/detail/crockford.hpp>
+#include <coterie/id/detail/hex.hpp>
+#include <coterie/id/detail/text_x86.hpp>
 #include <coterie/id/layouts.hpp>
-#include <coterie/id/text_x86.hpp>
 #include <coterie/id/ulid.hpp>
 #include <coterie/id/uuid.hpp>
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>

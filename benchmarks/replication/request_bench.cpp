@@ -12,8 +12,8 @@
 #include <variant>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/replication/last_writer_wins.hpp>

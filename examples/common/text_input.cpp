@@ -14,7 +14,7 @@
 #include <system_error>
 #include <utility>
 
-#include <coterie/core/utf8.hpp>
+#include <coterie/core/detail/utf8.hpp>
 
 namespace examples {
 

@@ -9,9 +9,9 @@
 #include <CLI/CLI.hpp>
 
 #include "common/program.hpp"
-#include "kv/command_line.hpp"
-#include "kv/node.hpp"
-#include "kv/tools.hpp"
+#include "kv/admin/tools.hpp"
+#include "kv/server/command_line.hpp"
+#include "kv/server/node.hpp"
 
 namespace {
 

@@ -23,7 +23,7 @@
 #include <asio/post.hpp>
 
 #include <coterie/adapt/asio_host_options.hpp>
-#include <coterie/adapt/asio_sockets.hpp>
+#include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>

@@ -15,9 +15,9 @@
 
 #include <coterie/adapt/asio_host.hpp>
 #include <coterie/adapt/asio_host_options.hpp>
-#include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/adapt/asio_store_server.hpp>
 #include <coterie/adapt/asio_store_stream.hpp>
+#include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/server_link.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/server.hpp>

@@ -24,7 +24,7 @@
 
 #include <coterie/adapt/asio_host.hpp>
 #include <coterie/adapt/asio_host_options.hpp>
-#include <coterie/adapt/asio_sockets.hpp>
+#include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/session.hpp>
 #include <coterie/core/callback.hpp>

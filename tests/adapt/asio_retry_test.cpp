@@ -37,7 +37,7 @@
 #include <system_error>
 #endif
 
-#include <coterie/adapt/detail/asio_library.hpp>
+#include <coterie/adapt/detail/asio/library.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>

@@ -34,8 +34,8 @@
 #include <asio/write.hpp>
 
 #include <coterie/adapt/asio_host.hpp>
-#include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/adapt/chosen_seal.hpp>
+#include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/session.hpp>
 #include <coterie/coordination/request.hpp>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/adapt/broken_pipe.hpp>
+#include <coterie/adapt/detail/posix/broken_pipe.hpp>
 
 #include <signal.h>
 #include <unistd.h>

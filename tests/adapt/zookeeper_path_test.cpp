@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/adapt/detail/zookeeper_names.hpp>
+#include <coterie/adapt/detail/zookeeper/names.hpp>
 #include <coterie/adapt/zookeeper_path.hpp>
 #include <cstdint>
 #include <limits>

@@ -19,7 +19,7 @@
 #include <utility>
 
 #include <coterie/adapt/coordinator.hpp>
-#include <coterie/adapt/detail/zookeeper_ensemble.hpp>
+#include <coterie/adapt/detail/zookeeper/ensemble.hpp>
 #include <coterie/adapt/zookeeper.hpp>
 #include <coterie/adapt/zookeeper_connection.hpp>
 #include <coterie/coordination/client_options.hpp>

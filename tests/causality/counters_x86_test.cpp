@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/causality/counters_x86.hpp>
+#include <coterie/causality/detail/counters_x86.hpp>
 
 #include <algorithm>
 #include <cstddef>

@@ -13,7 +13,7 @@
 #include <coterie/causality/retired_replicas.hpp>
 #include <coterie/causality/stability_frontier.hpp>
 #include <coterie/causality/version_vector.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/wire.hpp>
 
 #include "support/catch.hpp"

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSL-1.0
 
-#include "sim/scenarios/hybrid_clocks.hpp"
+#include "causality/scenarios/hybrid_clocks.hpp"
 
 #include <chrono>
 #include <cstdint>
 #include <vector>
 
-#include "sim/scenarios/planted.hpp"
-#include "sim/scenarios/sweep.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/planted.hpp"
+#include "support/scenarios/sweep.hpp"
 
 using namespace std::chrono_literals;
 using namespace coterie;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
-#include "sim/scenarios/sessions.hpp"
+#include "causality/scenarios/sessions.hpp"
 
-#include "sim/scenarios/sweep.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/sweep.hpp"
 
 using namespace coterie;
 using namespace coterie::test;

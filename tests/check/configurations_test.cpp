@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/check/configurations.hpp>
-#include <coterie/check/timeline.hpp>
+#include <coterie/check/detail/configurations.hpp>
+#include <coterie/check/detail/timeline.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 

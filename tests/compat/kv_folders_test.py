@@ -147,7 +147,7 @@ NEWER = 200
 
 
 def make_log_newer(file):
-    """Changes the version in the header of a segment or a snapshot, as core/record_frame.hpp lays it out."""
+    """Changes the version in the header of a segment or a snapshot, as core/detail/record_frame.hpp lays it out."""
     with file.open("r+b") as stream:
         header = bytearray(stream.read(20))
         header[7] = NEWER

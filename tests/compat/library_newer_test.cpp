@@ -19,8 +19,8 @@
 #include <coterie/consensus/session_command.hpp>
 #include <coterie/consensus/session_table.hpp>
 #include <coterie/coordination/replicated_server.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/core/versioned_codec.hpp>

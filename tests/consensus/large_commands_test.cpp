@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/consensus/command_bytes.hpp>
+#include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/core/clock.hpp>

@@ -27,8 +27,8 @@
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/replicated.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
@@ -40,11 +40,11 @@
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/trace.hpp>
 
-#include "sim/scenarios/planted.hpp"
-#include "sim/scenarios/raft_proof.hpp"
-#include "sim/scenarios/sweep.hpp"
-#include "sim/scenarios/witness.hpp"
+#include "consensus/scenarios/raft_proof.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/planted.hpp"
+#include "support/scenarios/sweep.hpp"
+#include "support/scenarios/witness.hpp"
 
 using namespace std::chrono_literals;
 

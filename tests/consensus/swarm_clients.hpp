@@ -26,11 +26,11 @@
 #include <coterie/core/text.hpp>
 #include <coterie/sim/world.hpp>
 
+#include "consensus/scenarios/raft_proof.hpp"
 #include "consensus/swarm_application.hpp"
 #include "consensus/swarm_driver.hpp"
 #include "consensus/swarm_setup.hpp"
-#include "sim/scenarios/raft_proof.hpp"
-#include "sim/scenarios/witness.hpp"
+#include "support/scenarios/witness.hpp"
 
 namespace coterie::test::swarm {
 

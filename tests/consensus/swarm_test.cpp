@@ -13,8 +13,8 @@
 #include "consensus/swarm_clients.hpp"
 #include "consensus/swarm_run.hpp"
 #include "consensus/swarm_setup.hpp"
-#include "sim/scenarios/seeds.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/seeds.hpp"
 #include "support/seed.hpp"
 
 namespace {

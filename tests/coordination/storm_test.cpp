@@ -3,8 +3,8 @@
 #include <cstdint>
 
 #include "coordination/storm.hpp"
-#include "sim/scenarios/seeds.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/seeds.hpp"
 
 using namespace coterie::test;
 

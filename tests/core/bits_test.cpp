@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 #include <array>
 #include <bit>

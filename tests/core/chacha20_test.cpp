@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/core/chacha20.hpp>
+#include <coterie/core/detail/chacha20.hpp>
 
 #include <algorithm>
 #include <array>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/core/elementary.hpp>
+#include <coterie/core/detail/elementary.hpp>
 
 #include <algorithm>
 #include <bit>

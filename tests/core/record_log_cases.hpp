@@ -15,10 +15,10 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/record_frame.hpp>
 #include <coterie/core/file_system.hpp>
-#include <coterie/core/record_frame.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/core/text.hpp>

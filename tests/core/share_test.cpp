@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/core/share.hpp>
+#include <coterie/core/detail/share.hpp>
 
 #include <cstdint>
 #include <cstdlib>

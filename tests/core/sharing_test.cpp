@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/core/sharing.hpp>
+#include <coterie/core/detail/sharing.hpp>
 
 #include <atomic>
 #include <cstdint>

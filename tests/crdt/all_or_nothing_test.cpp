@@ -22,7 +22,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/anti_entropy.hpp>
-#include <coterie/crdt/causal_value.hpp>
+#include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lww_map.hpp>
 #include <coterie/crdt/or_map.hpp>

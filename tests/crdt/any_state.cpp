@@ -11,7 +11,7 @@
 #include <vector>
 
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/causal_value.hpp>
+#include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/envelope.hpp>
 #include <coterie/crdt/lattice.hpp>
 

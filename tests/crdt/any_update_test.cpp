@@ -13,7 +13,7 @@
 
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
-#include <coterie/crdt/causal_value.hpp>
+#include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/extreme_register.hpp>
 #include <coterie/crdt/flag.hpp>

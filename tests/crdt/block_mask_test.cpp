@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/crdt/block_mask.hpp>
+#include <coterie/crdt/detail/block_mask.hpp>
 
 #include <cstddef>
 #include <cstdint>

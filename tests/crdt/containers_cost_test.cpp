@@ -10,7 +10,7 @@
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/crdt/anti_entropy.hpp>
 
 #include "crdt/any_container.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/crdt/dot_block.hpp>
+#include <coterie/crdt/detail/dot_block.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -7,7 +7,7 @@
 #include <random>
 #include <string>
 
-#include <coterie/crdt/block_mask.hpp>
+#include <coterie/crdt/detail/block_mask.hpp>
 
 #include "support/catch.hpp"
 #include "support/seed.hpp"

@@ -2,7 +2,7 @@
 
 // Large states find what a small delta is about by an index: merged so, and asked so, they are what they are without one.
 
-#include <coterie/crdt/dot_store.hpp>
+#include <coterie/crdt/detail/dot_store.hpp>
 
 #include <cstddef>
 #include <cstdint>

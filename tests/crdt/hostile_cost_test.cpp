@@ -10,10 +10,10 @@
 
 #include <coterie/causality/causal_context.hpp>
 #include <coterie/causality/replica_id.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
-#include <coterie/crdt/causal_value.hpp>
+#include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/flag.hpp>
 
 #include "crdt/any_container.hpp"

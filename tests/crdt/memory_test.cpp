@@ -8,7 +8,7 @@
 
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/vector_clock.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/or_map.hpp>

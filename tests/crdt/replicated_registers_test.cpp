@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: BSL-1.0
 
-#include "sim/scenarios/replicated_value.hpp"
+#include "crdt/scenarios/replicated_value.hpp"
 
 #include <vector>
 
 #include <coterie/crdt/extreme_register.hpp>
 
+#include "crdt/scenarios/naive_values.hpp"
+#include "crdt/scenarios/registers.hpp"
 #include "crdt/specifications/lww_map.hpp"
 #include "crdt/specifications/mv_register.hpp"
 #include "crdt/specifications/registers.hpp"
-#include "sim/scenarios/naive_values.hpp"
-#include "sim/scenarios/planted.hpp"
-#include "sim/scenarios/registers.hpp"
-#include "sim/scenarios/sweep.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/planted.hpp"
+#include "support/scenarios/sweep.hpp"
 
 using namespace coterie;
 using test::replicated_value;

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: BSL-1.0
 
-#include "sim/scenarios/replicated_value.hpp"
+#include "crdt/scenarios/replicated_value.hpp"
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include "crdt/scenarios/naive_values.hpp"
 #include "crdt/specifications/g_set.hpp"
 #include "crdt/specifications/or_map.hpp"
 #include "crdt/specifications/or_set.hpp"
 #include "crdt/specifications/rw_set.hpp"
-#include "sim/scenarios/naive_values.hpp"
-#include "sim/scenarios/planted.hpp"
-#include "sim/scenarios/sweep.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/planted.hpp"
+#include "support/scenarios/sweep.hpp"
 
 using namespace coterie;
 using test::replica_mistakes;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/crdt/run_codec.hpp>
+#include <coterie/crdt/detail/run_codec.hpp>
 
 #include <algorithm>
 #include <cstddef>

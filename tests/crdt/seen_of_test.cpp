@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/crdt/seen_of.hpp>
+#include <coterie/crdt/detail/seen_of.hpp>
 
 #include <cstddef>
 #include <cstdint>
 #include <random>
 
 #include <coterie/causality/causal_context.hpp>
-#include <coterie/crdt/block_mask.hpp>
+#include <coterie/crdt/detail/block_mask.hpp>
 
 #include "support/catch.hpp"
 #include "support/seed.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/crdt/sorted_rows.hpp>
+#include <coterie/crdt/detail/sorted_rows.hpp>
 
 #include <cstddef>
 #include <cstdint>

@@ -13,16 +13,16 @@
 #include "kv/local_session.hpp"
 
 // What the fuzzer is to see, and the test of its cost to count.
-#include "kv/disk_table.cpp"        // NOLINT(bugprone-suspicious-include)
-#include "kv/glob.cpp"              // NOLINT(bugprone-suspicious-include)
-#include "kv/keyspace.cpp"          // NOLINT(bugprone-suspicious-include)
-#include "kv/memory_table.cpp"      // NOLINT(bugprone-suspicious-include)
-#include "kv/operation.cpp"         // NOLINT(bugprone-suspicious-include)
-#include "kv/request_reader.cpp"    // NOLINT(bugprone-suspicious-include)
-#include "kv/scan_command.cpp"      // NOLINT(bugprone-suspicious-include)
-#include "kv/session.cpp"           // NOLINT(bugprone-suspicious-include)
-#include "kv/session_commands.cpp"  // NOLINT(bugprone-suspicious-include)
-#include "kv/transaction.cpp"       // NOLINT(bugprone-suspicious-include)
+#include "kv/engines/operation.cpp"          // NOLINT(bugprone-suspicious-include)
+#include "kv/engines/raft/disk_table.cpp"    // NOLINT(bugprone-suspicious-include)
+#include "kv/engines/raft/keyspace.cpp"      // NOLINT(bugprone-suspicious-include)
+#include "kv/engines/raft/memory_table.cpp"  // NOLINT(bugprone-suspicious-include)
+#include "kv/engines/transaction.cpp"        // NOLINT(bugprone-suspicious-include)
+#include "kv/server/glob.cpp"                // NOLINT(bugprone-suspicious-include)
+#include "kv/server/request_reader.cpp"      // NOLINT(bugprone-suspicious-include)
+#include "kv/server/scan_command.cpp"        // NOLINT(bugprone-suspicious-include)
+#include "kv/server/session.cpp"             // NOLINT(bugprone-suspicious-include)
+#include "kv/server/session_commands.cpp"    // NOLINT(bugprone-suspicious-include)
 
 namespace {
 

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/range_reconciler.hpp>

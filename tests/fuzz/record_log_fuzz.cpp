@@ -17,10 +17,10 @@
 #include <string>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/record_frame.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/core/record_frame.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/sim/disk.hpp>

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include <coterie/id/bits128.hpp>
-#include <coterie/id/text_x86.hpp>
+#include <coterie/id/detail/text_x86.hpp>
 #include <coterie/id/ulid.hpp>
 #include <coterie/id/uuid.hpp>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-#include <coterie/id/crockford.hpp>
+#include <coterie/id/detail/crockford.hpp>
 
 #include <array>
 #include <cstddef>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/id/offered_leases.hpp>
+#include <coterie/id/detail/offered_leases.hpp>
 
 #include <cstdint>
 #include <random>

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSL-1.0
 
-#include "sim/scenarios/sortable_ids.hpp"
+#include "id/scenarios/sortable_ids.hpp"
 
 #include <vector>
 
 #include <coterie/id/uuid_v7_generator.hpp>
 
-#include "sim/scenarios/planted.hpp"
-#include "sim/scenarios/sweep.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/planted.hpp"
+#include "support/scenarios/sweep.hpp"
 
 using namespace coterie;
 using coterie::id::uuid_v7_method;

@@ -2,7 +2,7 @@
 
 // The vector paths of id text beside the portable one, at each level that this processor has.
 
-#include <coterie/id/text_x86.hpp>
+#include <coterie/id/detail/text_x86.hpp>
 
 #include <array>
 #include <cstddef>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include "kv/clock_watch.hpp"
+#include "kv/engines/clock_watch.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -17,10 +17,10 @@
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
-#include "kv/clock_guard.hpp"
-#include "kv/engine.hpp"
+#include "kv/engines/engine.hpp"
+#include "kv/engines/operation.hpp"
 #include "kv/local_session.hpp"
-#include "kv/operation.hpp"
+#include "kv/server/clock_guard.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;

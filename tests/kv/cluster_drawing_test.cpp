@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/cluster_view.hpp"
+#include "kv/admin/cluster_view.hpp"
 #include "support/catch.hpp"
 
 using kv::node_view;

@@ -26,10 +26,10 @@
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
-#include "kv/engine.hpp"
-#include "kv/engine_dynamo.hpp"
-#include "kv/entry.hpp"
-#include "kv/operation.hpp"
+#include "kv/engines/dynamo/engine_dynamo.hpp"
+#include "kv/engines/dynamo/entry.hpp"
+#include "kv/engines/engine.hpp"
+#include "kv/engines/operation.hpp"
 #include "support/catch.hpp"
 
 namespace coterie::test {

@@ -26,10 +26,10 @@
 #include <coterie/trace/node_id.hpp>
 
 #include "kv/dynamo_cluster.hpp"
-#include "kv/engine.hpp"
-#include "kv/operation.hpp"
-#include "sim/scenarios/seeds.hpp"
+#include "kv/engines/engine.hpp"
+#include "kv/engines/operation.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/seeds.hpp"
 
 using namespace coterie;
 using namespace std::chrono_literals;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include "kv/engine_raft.hpp"
+#include "kv/engines/raft/engine_raft.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -29,12 +29,12 @@
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
-#include "kv/engine.hpp"
-#include "kv/founding_state.hpp"
-#include "kv/operation.hpp"
-#include "sim/scenarios/chaos.hpp"
-#include "sim/scenarios/seeds.hpp"
+#include "kv/engines/engine.hpp"
+#include "kv/engines/operation.hpp"
+#include "kv/engines/raft/founding_state.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/chaos.hpp"
+#include "support/scenarios/seeds.hpp"
 
 using namespace coterie;
 using namespace std::chrono_literals;

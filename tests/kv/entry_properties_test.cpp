@@ -13,7 +13,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/replication/value.hpp>
 
-#include "kv/entry.hpp"
+#include "kv/engines/dynamo/entry.hpp"
 #include "support/catch.hpp"
 #include "support/laws.hpp"
 #include "support/properties.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include "kv/entry.hpp"
+#include "kv/engines/dynamo/entry.hpp"
 
 #include <algorithm>
 #include <cstddef>

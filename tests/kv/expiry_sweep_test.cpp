@@ -7,7 +7,7 @@
 #include <string>
 
 #include "kv/dynamo_cluster.hpp"
-#include "kv/operation.hpp"
+#include "kv/engines/operation.hpp"
 #include "support/catch.hpp"
 
 using coterie::test::dynamo_cluster;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include "kv/keyspace.hpp"
+#include "kv/engines/raft/keyspace.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -19,9 +19,9 @@
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
 
-#include "kv/engine.hpp"
-#include "kv/operation.hpp"
-#include "kv/reply.hpp"
+#include "kv/engines/engine.hpp"
+#include "kv/engines/operation.hpp"
+#include "kv/engines/reply.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;

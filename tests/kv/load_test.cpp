@@ -14,10 +14,10 @@
 #include <coterie/check/verdict.hpp>
 #include <coterie/core/clock.hpp>
 
-#include "kv/load_call.hpp"
-#include "kv/load_history.hpp"
-#include "kv/load_judge.hpp"
-#include "kv/load_target.hpp"
+#include "kv/load/load_call.hpp"
+#include "kv/load/load_history.hpp"
+#include "kv/load/load_judge.hpp"
+#include "kv/load/load_target.hpp"
 #include "support/catch.hpp"
 
 namespace {

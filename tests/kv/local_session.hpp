@@ -13,11 +13,11 @@
 #include <utility>
 #include <vector>
 
-#include "kv/engine.hpp"
-#include "kv/keyspace.hpp"
-#include "kv/members.hpp"
-#include "kv/operation.hpp"
-#include "kv/session.hpp"
+#include "kv/engines/engine.hpp"
+#include "kv/engines/operation.hpp"
+#include "kv/engines/raft/keyspace.hpp"
+#include "kv/server/members.hpp"
+#include "kv/server/session.hpp"
 
 namespace kv::test {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include "kv/request_reader.hpp"
+#include "kv/server/request_reader.hpp"
 
 #include <algorithm>
 #include <cstddef>

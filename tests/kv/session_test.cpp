@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include "kv/session.hpp"
+#include "kv/server/session.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -11,7 +11,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "kv/reply.hpp"
+#include "kv/engines/reply.hpp"
 #include "local_session.hpp"
 #include "support/allocation_counter.hpp"
 #include "support/catch.hpp"

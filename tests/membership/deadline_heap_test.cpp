@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/membership/deadline_heap.hpp>
+#include <coterie/membership/detail/deadline_heap.hpp>
 
 #include <algorithm>
 #include <chrono>

@@ -22,9 +22,9 @@
 
 #include "membership/cluster.hpp"
 #include "membership/published.hpp"
-#include "sim/scenarios/seeds.hpp"
 #include "support/catch.hpp"
 #include "support/sanitized.hpp"
+#include "support/scenarios/seeds.hpp"
 
 using namespace coterie;
 using namespace std::chrono_literals;

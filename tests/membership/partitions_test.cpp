@@ -16,8 +16,8 @@
 #include <coterie/membership/swim_timing.hpp>
 
 #include "membership/cluster.hpp"
-#include "sim/scenarios/seeds.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/seeds.hpp"
 #include "support/seed.hpp"
 
 using namespace coterie;

@@ -33,9 +33,9 @@
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
-#include "sim/scenarios/seeds.hpp"
-#include "sim/scenarios/witness.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/seeds.hpp"
+#include "support/scenarios/witness.hpp"
 #include "support/seed.hpp"
 
 using namespace coterie;

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include <coterie/core/wire.hpp>
-#include <coterie/membership/rumor_queue.hpp>
+#include <coterie/membership/detail/rumor_queue.hpp>
 #include <coterie/membership/swim.hpp>
 
 #include "membership/many_members.hpp"

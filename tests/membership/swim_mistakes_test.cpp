@@ -33,10 +33,10 @@
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/trace.hpp>
 
-#include "sim/scenarios/planted.hpp"
-#include "sim/scenarios/sweep.hpp"
-#include "sim/scenarios/witness.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/planted.hpp"
+#include "support/scenarios/sweep.hpp"
+#include "support/scenarios/witness.hpp"
 
 using namespace std::chrono_literals;
 

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>

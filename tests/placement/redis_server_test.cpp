@@ -11,7 +11,7 @@
 #include <string>
 #include <thread>
 
-#include <coterie/adapt/descriptor.hpp>
+#include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/placement/redis_slot.hpp>
 

@@ -30,11 +30,11 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/adapt/descriptor.hpp>
+#include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/session.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/channel.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
 

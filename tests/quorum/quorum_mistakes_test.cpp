@@ -10,11 +10,11 @@
 #include <coterie/quorum/nrw.hpp>
 #include <coterie/sim/nemesis.hpp>
 
-#include "sim/scenarios/planted.hpp"
-#include "sim/scenarios/replicated_register.hpp"
-#include "sim/scenarios/sessions.hpp"
-#include "sim/scenarios/split_brain.hpp"
+#include "causality/scenarios/sessions.hpp"
+#include "quorum/scenarios/replicated_register.hpp"
+#include "quorum/scenarios/split_brain.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/planted.hpp"
 
 using namespace coterie;
 using namespace coterie::test;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include "sim/scenarios/replicated_register.hpp"
+#include "quorum/scenarios/replicated_register.hpp"
 
 #include <array>
 #include <cstdint>
@@ -13,8 +13,8 @@
 #include <coterie/quorum/parse.hpp>
 #include <coterie/quorum/quorum_system.hpp>
 
-#include "sim/scenarios/sweep.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/sweep.hpp"
 
 using namespace coterie;
 using namespace coterie::test;

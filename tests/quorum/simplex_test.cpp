@@ -6,7 +6,7 @@
 #include <vector>
 
 #include <coterie/core/random.hpp>
-#include <coterie/quorum/simplex.hpp>
+#include <coterie/quorum/detail/simplex.hpp>
 
 #include "quorum/reference.hpp"
 #include "support/catch.hpp"

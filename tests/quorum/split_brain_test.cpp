@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSL-1.0
-#include "sim/scenarios/split_brain.hpp"
+#include "quorum/scenarios/split_brain.hpp"
 
 #include <cstdint>
 
 #include <coterie/sim/nemesis.hpp>
 
-#include "sim/scenarios/sweep.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/sweep.hpp"
 
 using namespace coterie;
 using namespace coterie::test;

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include <coterie/core/random.hpp>
+#include <coterie/quorum/detail/surviving.hpp>
 #include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/node_set.hpp>
-#include <coterie/quorum/surviving.hpp>
 
 #include "quorum/random_expression.hpp"
 #include "quorum/reference.hpp"

@@ -9,7 +9,7 @@
 #include <map>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/replication/fingerprint_tree.hpp>

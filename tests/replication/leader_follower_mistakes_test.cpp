@@ -14,8 +14,8 @@
 
 #include "replication/shipping_cluster.hpp"
 #include "replication/shipping_storm.hpp"
-#include "sim/scenarios/seeds.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/seeds.hpp"
 
 namespace coterie::test {
 

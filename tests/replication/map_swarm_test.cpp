@@ -9,8 +9,8 @@
 #include <string>
 
 #include "replication/small_store.hpp"
-#include "sim/scenarios/seeds.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/seeds.hpp"
 #include "support/seed.hpp"
 
 using namespace coterie;

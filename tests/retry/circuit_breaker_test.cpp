@@ -16,8 +16,8 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/sharing.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/core/sharing.hpp>
 #include <coterie/core/text.hpp>
 #include <nlohmann/json.hpp>
 

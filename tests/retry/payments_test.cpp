@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSL-1.0
 
-#include "sim/scenarios/payments.hpp"
+#include "retry/scenarios/payments.hpp"
 
 #include <cstdint>
 #include <vector>
 
-#include "sim/scenarios/planted.hpp"
-#include "sim/scenarios/sweep.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/planted.hpp"
+#include "support/scenarios/sweep.hpp"
 
 using namespace coterie;
 using test::payments;

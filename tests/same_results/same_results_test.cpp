@@ -15,8 +15,8 @@
 #include <string_view>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/membership/phi.hpp>
 #include <coterie/membership/phi_accrual.hpp>

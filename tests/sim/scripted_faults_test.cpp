@@ -10,11 +10,11 @@
 #include <coterie/sim/nemesis.hpp>
 #include <coterie/sim/scenario_setup.hpp>
 
-#include "sim/scenarios/any_scenario.hpp"
-#include "sim/scenarios/payments.hpp"
-#include "sim/scenarios/seeds.hpp"
-#include "sim/scenarios/snowflake.hpp"
+#include "id/scenarios/snowflake.hpp"
+#include "retry/scenarios/payments.hpp"
 #include "support/catch.hpp"
+#include "support/scenarios/any_scenario.hpp"
+#include "support/scenarios/seeds.hpp"
 
 using namespace std::chrono_literals;
 using namespace coterie;

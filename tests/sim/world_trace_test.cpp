@@ -9,7 +9,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
-#include <coterie/sim/message_text.hpp>
+#include <coterie/sim/detail/message_text.hpp>
 #include <coterie/sim/network.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/trace.hpp>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Runs threads in all orders that they can run in. A type that takes its atomics as a policy (core/sharing.hpp) is
+// Runs threads in all orders that they can run in. A type that takes its atomics as a policy (core/detail/sharing.hpp) is
 // given `interleaved` here: each operation on a cell is then a point at which another thread may go on, and a load
 // may return any value that its memory order allows. So the real code is tried, not a model of it.
 //

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Real threads that are interrupted often and at the worst moment: a policy (core/sharing.hpp) whose cells are atomic,
+// Real threads that are interrupted often and at the worst moment: a policy (core/detail/sharing.hpp) whose cells are atomic,
 // and before one in so many operations give the processor away. What interleave.hpp tries exhaustively with a few
 // operations, this tries at random with millions.
 
@@ -10,8 +10,8 @@
 #include <functional>
 #include <thread>
 
-#include <coterie/core/bits.hpp>
-#include <coterie/core/sharing.hpp>
+#include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/sharing.hpp>
 
 namespace coterie::test {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/trace/label_space.hpp>
+#include <coterie/trace/detail/label_space.hpp>
 
 #include <array>
 #include <cstddef>

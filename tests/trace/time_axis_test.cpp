@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/trace/time_axis.hpp>
+#include <coterie/trace/detail/time_axis.hpp>
 
 #include <chrono>
 #include <cstddef>

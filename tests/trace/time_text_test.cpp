@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/trace/time_text.hpp>
+#include <coterie/trace/detail/time_text.hpp>
 
 #include <chrono>
 #include <string>

@@ -48,14 +48,14 @@
 #include <asio/thread_pool.hpp>
 #endif
 
-#include <coterie/adapt/asio_alarm.hpp>
-#include <coterie/adapt/asio_datagram_links.hpp>
 #include <coterie/adapt/asio_host_options.hpp>
-#include <coterie/adapt/asio_network.hpp>
-#include <coterie/adapt/asio_sockets.hpp>
-#include <coterie/adapt/asio_stream_links.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
-#include <coterie/adapt/detail/asio_library.hpp>
+#include <coterie/adapt/detail/asio/alarm.hpp>
+#include <coterie/adapt/detail/asio/datagram_links.hpp>
+#include <coterie/adapt/detail/asio/library.hpp>
+#include <coterie/adapt/detail/asio/network.hpp>
+#include <coterie/adapt/detail/asio/sockets.hpp>
+#include <coterie/adapt/detail/asio/stream_links.hpp>
 #include <coterie/adapt/message_queue.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/posix_files.hpp>

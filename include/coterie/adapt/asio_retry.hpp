@@ -44,11 +44,11 @@
 #include <system_error>
 #endif
 
-#include <coterie/adapt/detail/asio_library.hpp>
+#include <coterie/adapt/detail/asio/library.hpp>
 #include <coterie/adapt/detail/retry_parts.hpp>
 #include <coterie/adapt/retry_on.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
-#include <coterie/retry/passage.hpp>
+#include <coterie/retry/detail/passage.hpp>
 
 namespace coterie::inline v0::adapt::detail {
 

@@ -32,13 +32,13 @@
 #endif
 
 #include <coterie/adapt/asio_host_options.hpp>
-#include <coterie/adapt/asio_network.hpp>
-#include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/adapt/asio_store_stream.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/chosen_seal.hpp>
 #include <coterie/adapt/detail/address_text.hpp>
-#include <coterie/adapt/detail/asio_library.hpp>
+#include <coterie/adapt/detail/asio/library.hpp>
+#include <coterie/adapt/detail/asio/network.hpp>
+#include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/server.hpp>
 #include <coterie/core/callback.hpp>

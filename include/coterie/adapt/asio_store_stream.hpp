@@ -31,12 +31,12 @@
 #include <asio/steady_timer.hpp>
 #endif
 
-#include <coterie/adapt/asio_frame_socket.hpp>
-#include <coterie/adapt/asio_network.hpp>
-#include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/chosen_seal.hpp>
-#include <coterie/adapt/detail/asio_library.hpp>
+#include <coterie/adapt/detail/asio/frame_socket.hpp>
+#include <coterie/adapt/detail/asio/library.hpp>
+#include <coterie/adapt/detail/asio/network.hpp>
+#include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/session.hpp>

@@ -18,8 +18,8 @@
 
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/packet_seal.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/channel.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/retry/replay_window.hpp>
 

@@ -4,8 +4,8 @@
 // The protocol of an etcd client, without I/O. It turns the requests of a store into HTTP requests, and their answers
 // into answers of the store. adapt/etcd.hpp runs it on threads; it also runs in the simulated world.
 //
-// The work is in three parts. detail/etcd_calls.hpp sends HTTP requests with a token, detail/etcd_questions.hpp answers
-// all requests but polls, and detail/etcd_watches.hpp answers polls from watches that stay open between them.
+// The work is in three parts. detail/etcd/calls.hpp sends HTTP requests with a token, detail/etcd/questions.hpp answers
+// all requests but polls, and detail/etcd/watches.hpp answers polls from watches that stay open between them.
 
 #include <algorithm>
 #include <cstddef>
@@ -15,9 +15,9 @@
 #include <string>
 #include <utility>
 
-#include <coterie/adapt/detail/etcd_calls.hpp>
-#include <coterie/adapt/detail/etcd_questions.hpp>
-#include <coterie/adapt/detail/etcd_watches.hpp>
+#include <coterie/adapt/detail/etcd/calls.hpp>
+#include <coterie/adapt/detail/etcd/questions.hpp>
+#include <coterie/adapt/detail/etcd/watches.hpp>
 #include <coterie/adapt/etcd_protocol_options.hpp>  // IWYU pragma: export
 #include <coterie/adapt/etcd_requests.hpp>          // IWYU pragma: export
 #include <coterie/adapt/http_transport.hpp>

@@ -24,8 +24,8 @@
 #include <vector>
 
 #include <coterie/adapt/base64.hpp>
-#include <coterie/adapt/detail/etcd_errors.hpp>
-#include <coterie/adapt/detail/etcd_json.hpp>
+#include <coterie/adapt/detail/etcd/errors.hpp>
+#include <coterie/adapt/detail/etcd/json.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 

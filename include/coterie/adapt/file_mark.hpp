@@ -31,7 +31,7 @@
 #include <system_error>
 #include <utility>
 
-#include <coterie/adapt/descriptor.hpp>
+#include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/high_water_mark.hpp>
 

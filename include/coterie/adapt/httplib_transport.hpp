@@ -21,11 +21,11 @@
 #include <system_error>
 #include <utility>
 
-#include <coterie/adapt/broken_pipe.hpp>
-#include <coterie/adapt/descriptor.hpp>
-#include <coterie/adapt/detail/tls_errors.hpp>
+#include <coterie/adapt/detail/etcd/httplib_client.hpp>
+#include <coterie/adapt/detail/etcd/tls_errors.hpp>
+#include <coterie/adapt/detail/posix/broken_pipe.hpp>
+#include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/adapt/http_transport.hpp>
-#include <coterie/adapt/httplib_client.hpp>
 #include <coterie/core/callback.hpp>
 
 namespace coterie::inline v0::adapt {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0::adapt {
 

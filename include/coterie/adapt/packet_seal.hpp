@@ -14,8 +14,8 @@
 #include <span>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0::adapt {
 

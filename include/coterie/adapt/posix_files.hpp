@@ -27,7 +27,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/adapt/descriptor.hpp>
+#include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/core/file_system.hpp>
 
 namespace coterie::inline v0::adapt {

@@ -33,13 +33,13 @@
 #include <asio/strand.hpp>
 #endif
 
-#include <coterie/adapt/asio_network.hpp>
-#include <coterie/adapt/asio_sockets.hpp>
 #include <coterie/adapt/asio_store_stream.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/chosen_seal.hpp>
 #include <coterie/adapt/detail/address_text.hpp>
-#include <coterie/adapt/detail/asio_library.hpp>
+#include <coterie/adapt/detail/asio/library.hpp>
+#include <coterie/adapt/detail/asio/network.hpp>
+#include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/store_link.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/core/assert.hpp>

@@ -34,8 +34,8 @@
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/assert.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/channel.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/wire.hpp>

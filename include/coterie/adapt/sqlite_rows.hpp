@@ -23,9 +23,9 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/adapt/detail/sqlite_connection.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/adapt/detail/sqlite/connection.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/replication/store_operation.hpp>
 
 namespace coterie::inline v0::adapt {

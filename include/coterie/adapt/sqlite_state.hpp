@@ -22,7 +22,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/adapt/detail/sqlite_state_worker.hpp>
+#include <coterie/adapt/detail/sqlite/state_worker.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>         // IWYU pragma: export
 #include <coterie/consensus/state_store.hpp>     // IWYU pragma: export
 #include <coterie/consensus/stored_machine.hpp>  // IWYU pragma: export

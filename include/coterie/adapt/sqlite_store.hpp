@@ -28,7 +28,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/adapt/detail/decoded_rows.hpp>
+#include <coterie/adapt/detail/sqlite/decoded_rows.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/store_operation.hpp>

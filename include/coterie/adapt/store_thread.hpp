@@ -25,7 +25,7 @@
 #include <asio/post.hpp>
 #endif
 
-#include <coterie/adapt/detail/asio_library.hpp>  // IWYU pragma: keep
+#include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/hash_key.hpp>

@@ -16,9 +16,9 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/detail/zookeeper/client.hpp>
 #include <coterie/adapt/protocol_thread.hpp>
 #include <coterie/adapt/store_link.hpp>
-#include <coterie/adapt/zookeeper_client.hpp>
 #include <coterie/adapt/zookeeper_connection.hpp>  // IWYU pragma: export
 #include <coterie/coordination/request.hpp>
 #include <coterie/core/callback.hpp>

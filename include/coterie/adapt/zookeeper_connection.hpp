@@ -21,8 +21,8 @@
 #include <vector>
 
 #include <coterie/adapt/boottime_clock.hpp>
-#include <coterie/adapt/detail/zookeeper_descriptors.hpp>
-#include <coterie/adapt/detail/zookeeper_ensemble.hpp>
+#include <coterie/adapt/detail/zookeeper/descriptors.hpp>
+#include <coterie/adapt/detail/zookeeper/ensemble.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 

@@ -12,7 +12,7 @@
 
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/text.hpp>
 
 namespace coterie::inline v0::causality {

@@ -28,12 +28,12 @@
 #include <utility>
 
 #include <coterie/causality/clock_error.hpp>
-#include <coterie/causality/hybrid_rules.hpp>
+#include <coterie/causality/detail/hybrid_rules.hpp>
 #include <coterie/causality/hybrid_timestamp.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/core/detail/sharing.hpp>
 #include <coterie/core/high_water_mark.hpp>
-#include <coterie/core/sharing.hpp>
 
 namespace coterie::inline v0::causality {
 

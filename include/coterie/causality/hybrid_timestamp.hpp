@@ -23,8 +23,8 @@
 #include <string_view>
 
 #include <coterie/causality/clock_error.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/text.hpp>
 

@@ -26,7 +26,7 @@
 
 #include <coterie/causality/clock_error.hpp>
 #include <coterie/causality/lamport_timestamp.hpp>  // IWYU pragma: export
-#include <coterie/core/sharing.hpp>
+#include <coterie/core/detail/sharing.hpp>
 
 namespace coterie::inline v0::causality {
 

@@ -19,7 +19,7 @@
 #include <cstdint>
 #include <span>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/hashable.hpp>
 

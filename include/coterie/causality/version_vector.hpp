@@ -20,7 +20,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/causality/counter_table.hpp>
+#include <coterie/causality/detail/counter_table.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>

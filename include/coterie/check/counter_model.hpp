@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-#include <coterie/check/text_of.hpp>
+#include <coterie/check/detail/text_of.hpp>
 
 namespace coterie::inline v0::check {
 

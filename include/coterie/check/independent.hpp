@@ -13,8 +13,8 @@
 #include <string>
 #include <utility>
 
+#include <coterie/check/detail/text_of.hpp>
 #include <coterie/check/model.hpp>
-#include <coterie/check/text_of.hpp>
 
 namespace coterie::inline v0::check {
 

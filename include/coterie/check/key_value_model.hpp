@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <string>
 
-#include <coterie/check/text_of.hpp>
+#include <coterie/check/detail/text_of.hpp>
 #include <coterie/core/printable.hpp>
 
 namespace coterie::inline v0::check {

@@ -23,14 +23,14 @@
 #include <vector>
 
 #include <coterie/check/detail/key_value_stand_in.hpp>  // IWYU pragma: keep
-#include <coterie/check/detail/queue_stand_in.hpp>      // IWYU pragma: keep
-#include <coterie/check/detail/set_stand_in.hpp>        // IWYU pragma: keep
+#include <coterie/check/detail/linearization_search.hpp>
+#include <coterie/check/detail/queue_stand_in.hpp>  // IWYU pragma: keep
+#include <coterie/check/detail/set_stand_in.hpp>    // IWYU pragma: keep
 #include <coterie/check/detail/stand_in.hpp>
 #include <coterie/check/detail/store_stand_in.hpp>  // IWYU pragma: keep
+#include <coterie/check/detail/timeline.hpp>
 #include <coterie/check/history.hpp>
-#include <coterie/check/linearization_search.hpp>
 #include <coterie/check/model.hpp>
-#include <coterie/check/timeline.hpp>
 #include <coterie/check/verdict.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>

@@ -17,8 +17,8 @@
 #include <string>
 #include <vector>
 
-#include <coterie/check/held_bytes.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/check/detail/held_bytes.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0::check {
 

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include <coterie/check/text_of.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/check/detail/text_of.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0::check {
 

@@ -24,11 +24,11 @@
 #include <type_traits>
 #include <utility>
 
+#include <coterie/check/detail/recorded_calls.hpp>
 #include <coterie/check/detail/words.hpp>
 #include <coterie/check/history.hpp>
 #include <coterie/check/key_value_model.hpp>
 #include <coterie/check/model.hpp>
-#include <coterie/check/recorded_calls.hpp>
 #include <coterie/check/recorded_error.hpp>
 #include <coterie/check/recorded_events.hpp>
 #include <coterie/check/recorded_models.hpp>

@@ -20,13 +20,13 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/check/detail/edn_reader.hpp>
 #include <coterie/check/detail/event_order.hpp>
 #include <coterie/check/detail/other_fields.hpp>
 #include <coterie/check/detail/other_lines.hpp>
 #include <coterie/check/detail/other_times.hpp>
 #include <coterie/check/detail/plain_text.hpp>
 #include <coterie/check/detail/words.hpp>
-#include <coterie/check/edn_reader.hpp>
 #include <coterie/check/recorded_error.hpp>
 #include <coterie/check/recorded_value.hpp>
 

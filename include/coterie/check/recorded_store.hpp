@@ -15,7 +15,7 @@
 #include <vector>
 
 #include <coterie/check/recorded_value.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0::check {
 

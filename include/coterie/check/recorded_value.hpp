@@ -19,7 +19,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/check/edn_reader.hpp>
+#include <coterie/check/detail/edn_reader.hpp>
 
 namespace coterie::inline v0::check {
 

@@ -18,9 +18,9 @@
 #include <string>
 #include <vector>
 
+#include <coterie/check/detail/text_of.hpp>
 #include <coterie/check/history.hpp>
 #include <coterie/check/register_model.hpp>
-#include <coterie/check/text_of.hpp>
 #include <coterie/check/verdict.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>

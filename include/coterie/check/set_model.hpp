@@ -11,7 +11,7 @@
 #include <cstdint>
 #include <string>
 
-#include <coterie/check/text_of.hpp>
+#include <coterie/check/detail/text_of.hpp>
 
 namespace coterie::inline v0::check {
 

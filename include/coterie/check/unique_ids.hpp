@@ -10,8 +10,8 @@
 #include <string>
 #include <unordered_map>
 
+#include <coterie/check/detail/text_of.hpp>
 #include <coterie/check/history.hpp>
-#include <coterie/check/text_of.hpp>
 #include <coterie/check/verdict.hpp>
 #include <coterie/core/hash_key.hpp>
 

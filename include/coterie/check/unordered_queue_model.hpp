@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
-#include <coterie/check/held_bytes.hpp>
+#include <coterie/check/detail/held_bytes.hpp>
 #include <coterie/check/queue_model.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0::check {
 

@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
+#include <coterie/check/detail/text_of.hpp>
 #include <coterie/check/queue_model.hpp>
-#include <coterie/check/text_of.hpp>
 
 namespace coterie::inline v0::check {
 

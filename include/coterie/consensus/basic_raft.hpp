@@ -20,6 +20,7 @@
 
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_check.hpp>
+#include <coterie/consensus/detail/record_positions.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/quorum_config.hpp>
@@ -28,7 +29,6 @@
 #include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/raft_output.hpp>
-#include <coterie/consensus/record_positions.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>

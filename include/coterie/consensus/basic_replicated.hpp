@@ -17,8 +17,8 @@
 #include <vector>
 
 #include <coterie/consensus/basic_raft.hpp>
-#include <coterie/consensus/command_bytes.hpp>
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/detail/command_check.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_mistake.hpp>

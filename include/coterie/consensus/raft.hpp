@@ -15,15 +15,15 @@
 // Bridging Theory and Practice", 2014: chapters 3 (elections, leader transfer), 4 (members), 5 (snapshots), 6 (clients,
 // reads), 9.6 (pre-vote), 10.2 (writing to disk in parallel).
 
-#include <coterie/consensus/basic_raft.hpp>           // IWYU pragma: export
-#include <coterie/consensus/detail/raft_cluster.hpp>  // IWYU pragma: export
-#include <coterie/consensus/raft_details.hpp>         // IWYU pragma: export
-#include <coterie/consensus/raft_elections.hpp>       // IWYU pragma: export
-#include <coterie/consensus/raft_hibernation.hpp>     // IWYU pragma: export
-#include <coterie/consensus/raft_members.hpp>         // IWYU pragma: export
-#include <coterie/consensus/raft_reads.hpp>           // IWYU pragma: export
-#include <coterie/consensus/raft_replication.hpp>     // IWYU pragma: export
-#include <coterie/consensus/raft_snapshots.hpp>       // IWYU pragma: export
+#include <coterie/consensus/basic_raft.hpp>             // IWYU pragma: export
+#include <coterie/consensus/impl/raft/cluster_id.hpp>   // IWYU pragma: export
+#include <coterie/consensus/impl/raft/elections.hpp>    // IWYU pragma: export
+#include <coterie/consensus/impl/raft/hibernation.hpp>  // IWYU pragma: export
+#include <coterie/consensus/impl/raft/lifecycle.hpp>    // IWYU pragma: export
+#include <coterie/consensus/impl/raft/members.hpp>      // IWYU pragma: export
+#include <coterie/consensus/impl/raft/reads.hpp>        // IWYU pragma: export
+#include <coterie/consensus/impl/raft/replication.hpp>  // IWYU pragma: export
+#include <coterie/consensus/impl/raft/snapshots.hpp>    // IWYU pragma: export
 
 namespace coterie::inline v0::consensus {
 

@@ -8,7 +8,7 @@
 #include <expected>
 #include <utility>
 
-#include <coterie/consensus/command_bytes.hpp>
+#include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline v0::consensus {

@@ -32,13 +32,13 @@
 
 #include <coterie/coordination/client_event.hpp>    // IWYU pragma: export
 #include <coterie/coordination/client_options.hpp>  // IWYU pragma: export
-#include <coterie/coordination/lock.hpp>            // IWYU pragma: export
-#include <coterie/coordination/registration.hpp>
+#include <coterie/coordination/detail/registration.hpp>
+#include <coterie/coordination/detail/watch.hpp>
+#include <coterie/coordination/lock.hpp>  // IWYU pragma: export
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/session.hpp>
 #include <coterie/coordination/transaction.hpp>  // IWYU pragma: export
-#include <coterie/coordination/watch.hpp>
-#include <coterie/coordination/worker_ids.hpp>  // IWYU pragma: export
+#include <coterie/coordination/worker_ids.hpp>   // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>

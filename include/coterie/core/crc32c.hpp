@@ -13,7 +13,7 @@
 #include <cstdint>
 #include <span>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0 {
 

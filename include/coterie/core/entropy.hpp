@@ -13,7 +13,7 @@
 #include <span>
 #include <type_traits>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/random.hpp>
 
 namespace coterie::inline v0 {

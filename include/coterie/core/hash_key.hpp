@@ -27,7 +27,7 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/hashable.hpp>

@@ -29,7 +29,7 @@ extern "C" __declspec(dllimport) unsigned char __stdcall SystemFunction036(void*
 #endif
 #endif
 
-#include <coterie/core/chacha20.hpp>
+#include <coterie/core/detail/chacha20.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/fork.hpp>

@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include <coterie/core/utf8.hpp>
+#include <coterie/core/detail/utf8.hpp>
 
 namespace coterie::inline v0 {
 

@@ -17,7 +17,7 @@
 #include <type_traits>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0 {
 

@@ -36,15 +36,15 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/log_files.hpp>
 #include <coterie/core/detail/log_progress.hpp>
+#include <coterie/core/detail/record_frame.hpp>
+#include <coterie/core/detail/segment_reader.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/hash_key.hpp>
-#include <coterie/core/log_files.hpp>
-#include <coterie/core/record_frame.hpp>
 #include <coterie/core/record_log_error.hpp>
-#include <coterie/core/segment_reader.hpp>
 
 namespace coterie::inline v0 {
 

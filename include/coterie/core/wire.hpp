@@ -38,7 +38,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/nothing.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export

@@ -15,8 +15,8 @@
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/nothing.hpp>
-#include <coterie/crdt/causal_value.hpp>
-#include <coterie/crdt/dot_store.hpp>
+#include <coterie/crdt/detail/causal_value.hpp>
+#include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/wire_type.hpp>
 

@@ -18,12 +18,12 @@
 #include <expected>
 #include <utility>
 
-#include <coterie/causality/counter_table.hpp>
+#include <coterie/causality/detail/counter_table.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/amount.hpp>
+#include <coterie/crdt/detail/exact_sum.hpp>
 #include <coterie/crdt/error.hpp>
-#include <coterie/crdt/exact_sum.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline v0::crdt {

@@ -23,8 +23,8 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/journal.hpp>
 #include <coterie/crdt/detail/layered_set.hpp>
+#include <coterie/crdt/detail/sorted_rows.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
-#include <coterie/crdt/sorted_rows.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline v0::crdt {

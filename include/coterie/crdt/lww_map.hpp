@@ -22,12 +22,12 @@
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
-#include <coterie/core/content_count.hpp>
+#include <coterie/core/detail/content_count.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/journal.hpp>
+#include <coterie/crdt/detail/sorted_rows.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
-#include <coterie/crdt/sorted_rows.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline v0::crdt {

@@ -21,10 +21,10 @@
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
-#include <coterie/crdt/causal_value.hpp>
-#include <coterie/crdt/dot_store.hpp>
+#include <coterie/crdt/detail/causal_value.hpp>
+#include <coterie/crdt/detail/dot_store.hpp>
+#include <coterie/crdt/detail/sorted_rows.hpp>
 #include <coterie/crdt/error.hpp>
-#include <coterie/crdt/sorted_rows.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline v0::crdt {

@@ -37,15 +37,15 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/causal_value.hpp>
-#include <coterie/crdt/count_shares.hpp>
+#include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/detail/change_function.hpp>
+#include <coterie/crdt/detail/count_shares.hpp>
 #include <coterie/crdt/detail/counter_map_wire.hpp>
+#include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/journal.hpp>
+#include <coterie/crdt/detail/keyed_stores.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
-#include <coterie/crdt/dot_store.hpp>
 #include <coterie/crdt/error.hpp>
-#include <coterie/crdt/keyed_stores.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
 

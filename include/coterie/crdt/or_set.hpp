@@ -25,8 +25,8 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/hash_key.hpp>
-#include <coterie/crdt/causal_value.hpp>
-#include <coterie/crdt/dot_table.hpp>
+#include <coterie/crdt/detail/causal_value.hpp>
+#include <coterie/crdt/detail/dot_table.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/wire_type.hpp>
 

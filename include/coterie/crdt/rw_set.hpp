@@ -26,11 +26,11 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
-#include <coterie/crdt/causal_value.hpp>
+#include <coterie/crdt/detail/causal_value.hpp>
+#include <coterie/crdt/detail/dot_store.hpp>
+#include <coterie/crdt/detail/keyed_stores.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
-#include <coterie/crdt/dot_store.hpp>
 #include <coterie/crdt/error.hpp>
-#include <coterie/crdt/keyed_stores.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline v0::crdt {

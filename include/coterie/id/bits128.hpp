@@ -13,8 +13,8 @@
 #include <expected>
 #include <span>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/id/error.hpp>
 
 namespace coterie::inline v0::id {

@@ -14,7 +14,7 @@
 #include <type_traits>
 
 #include <coterie/core/clock.hpp>
-#include <coterie/core/sharing.hpp>
+#include <coterie/core/detail/sharing.hpp>
 
 namespace coterie::inline v0::id {
 

@@ -2,6 +2,6 @@
 #pragma once
 
 #include <coterie/core/detail/deprecated.hpp>
-#include <coterie/id/monotonic_engine.hpp>  // IWYU pragma: export
+#include <coterie/id/detail/monotonic_engine.hpp>  // IWYU pragma: export
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/id/monotonic_engine.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/id/detail/monotonic_engine.hpp")

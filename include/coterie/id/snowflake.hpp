@@ -28,12 +28,12 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/bits128.hpp>
+#include <coterie/id/detail/field_places.hpp>
 #include <coterie/id/error.hpp>
-#include <coterie/id/field_places.hpp>
 #include <coterie/id/layout.hpp>
 
 namespace coterie::inline v0::id {

@@ -30,17 +30,17 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/sharing.hpp>
 #include <coterie/core/fork.hpp>
 #include <coterie/core/high_water_mark.hpp>
-#include <coterie/core/sharing.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/id/bits128.hpp>
 #include <coterie/id/clock_policy.hpp>
+#include <coterie/id/detail/offered_leases.hpp>
 #include <coterie/id/detail/process_words.hpp>
 #include <coterie/id/error.hpp>
 #include <coterie/id/layout.hpp>
 #include <coterie/id/lease.hpp>
-#include <coterie/id/offered_leases.hpp>
 #include <coterie/id/snowflake.hpp>
 
 namespace coterie::inline v0::id {

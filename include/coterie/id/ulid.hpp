@@ -26,10 +26,10 @@
 #include <coterie/core/error.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/bits128.hpp>
-#include <coterie/id/crockford.hpp>
+#include <coterie/id/detail/crockford.hpp>
+#include <coterie/id/detail/text128.hpp>
+#include <coterie/id/detail/text_x86.hpp>
 #include <coterie/id/error.hpp>
-#include <coterie/id/text128.hpp>
-#include <coterie/id/text_x86.hpp>
 
 namespace coterie::inline v0::id {
 

@@ -20,7 +20,7 @@
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/id/clock_policy.hpp>
-#include <coterie/id/monotonic_engine.hpp>
+#include <coterie/id/detail/monotonic_engine.hpp>
 #include <coterie/id/monotonic_options.hpp>
 #include <coterie/id/ulid.hpp>
 

@@ -28,10 +28,10 @@
 #include <coterie/core/error.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/bits128.hpp>
+#include <coterie/id/detail/hex.hpp>
+#include <coterie/id/detail/text128.hpp>
+#include <coterie/id/detail/text_x86.hpp>
 #include <coterie/id/error.hpp>
-#include <coterie/id/hex.hpp>
-#include <coterie/id/text128.hpp>
-#include <coterie/id/text_x86.hpp>
 #include <coterie/id/ulid.hpp>
 
 namespace coterie::inline v0::id {

@@ -20,13 +20,13 @@
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/membership/broadcast_queue.hpp>
+#include <coterie/membership/detail/broadcast_queue.hpp>
+#include <coterie/membership/detail/news_filter.hpp>
+#include <coterie/membership/detail/rumor_queue.hpp>
+#include <coterie/membership/detail/suspicion_table.hpp>
 #include <coterie/membership/local_health.hpp>
 #include <coterie/membership/member_list.hpp>
 #include <coterie/membership/member_state.hpp>
-#include <coterie/membership/news_filter.hpp>
-#include <coterie/membership/rumor_queue.hpp>
-#include <coterie/membership/suspicion_table.hpp>
 #include <coterie/membership/swim_event.hpp>
 #include <coterie/membership/swim_message.hpp>
 #include <coterie/membership/swim_mistake.hpp>

@@ -23,9 +23,9 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/row_index.hpp>
 #include <coterie/core/hash_key.hpp>
-#include <coterie/core/row_index.hpp>
-#include <coterie/membership/deadline_heap.hpp>
+#include <coterie/membership/detail/deadline_heap.hpp>
 #include <coterie/membership/failure_detector.hpp>
 #include <coterie/membership/pause_detector.hpp>
 #include <coterie/membership/phi_accrual.hpp>

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/bits.hpp>
-#include <coterie/core/unfused.hpp>
+#include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/unfused.hpp>
 
 namespace coterie::inline v0::membership {
 

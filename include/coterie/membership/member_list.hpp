@@ -19,11 +19,11 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/row_index.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/core/row_index.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/membership/member_state.hpp>
 #include <coterie/membership/swim_message.hpp>

@@ -20,8 +20,8 @@
 #include <cstdint>
 #include <limits>
 
-#include <coterie/core/elementary.hpp>
-#include <coterie/core/unfused.hpp>
+#include <coterie/core/detail/elementary.hpp>
+#include <coterie/core/detail/unfused.hpp>
 
 namespace coterie::inline v0::membership {
 

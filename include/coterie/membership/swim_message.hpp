@@ -17,8 +17,8 @@
 
 #include <coterie/core/error.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/membership/detail/message_body.hpp>
 #include <coterie/membership/member_state.hpp>
-#include <coterie/membership/message_body.hpp>
 
 namespace coterie::inline v0::membership {
 

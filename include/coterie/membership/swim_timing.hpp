@@ -13,8 +13,8 @@
 #include <cstdint>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/elementary.hpp>
-#include <coterie/core/unfused.hpp>
+#include <coterie/core/detail/elementary.hpp>
+#include <coterie/core/detail/unfused.hpp>
 
 namespace coterie::inline v0::membership {
 

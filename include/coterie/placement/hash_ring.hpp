@@ -24,11 +24,11 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
-#include <coterie/core/unfused.hpp>
-#include <coterie/placement/next_nodes.hpp>
+#include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/unfused.hpp>
+#include <coterie/placement/detail/next_nodes.hpp>
+#include <coterie/placement/detail/spread.hpp>
 #include <coterie/placement/node.hpp>
-#include <coterie/placement/spread.hpp>
 #include <coterie/placement/token.hpp>
 
 namespace coterie::inline v0::placement {

@@ -10,7 +10,7 @@
 #include <cstdint>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/unfused.hpp>
+#include <coterie/core/detail/unfused.hpp>
 #include <coterie/placement/token.hpp>
 
 namespace coterie::inline v0::placement {

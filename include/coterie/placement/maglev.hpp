@@ -19,7 +19,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/placement/token.hpp>
 

@@ -17,7 +17,7 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0::placement {
 

@@ -21,7 +21,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/cheapest.hpp>
-#include <coterie/quorum/elementary.hpp>
+#include <coterie/quorum/detail/elementary.hpp>
 #include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/node_set.hpp>
 

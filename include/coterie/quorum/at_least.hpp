@@ -13,7 +13,7 @@
 #include <span>
 #include <vector>
 
-#include <coterie/quorum/elementary.hpp>
+#include <coterie/quorum/detail/elementary.hpp>
 
 namespace coterie::inline v0::quorum {
 

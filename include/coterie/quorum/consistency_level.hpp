@@ -25,7 +25,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
-#include <coterie/quorum/elementary.hpp>
+#include <coterie/quorum/detail/elementary.hpp>
 #include <coterie/quorum/node_set.hpp>
 
 namespace coterie::inline v0::quorum {

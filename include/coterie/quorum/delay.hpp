@@ -24,7 +24,7 @@
 
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
-#include <coterie/quorum/elementary.hpp>
+#include <coterie/quorum/detail/elementary.hpp>
 
 namespace coterie::inline v0::quorum {
 

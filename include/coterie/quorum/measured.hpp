@@ -19,7 +19,7 @@
 
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/delay.hpp>
-#include <coterie/quorum/elementary.hpp>
+#include <coterie/quorum/detail/elementary.hpp>
 
 namespace coterie::inline v0::quorum {
 

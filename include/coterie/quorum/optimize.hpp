@@ -29,11 +29,11 @@
 
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/cheapest.hpp>
-#include <coterie/quorum/elementary.hpp>
+#include <coterie/quorum/detail/elementary.hpp>
+#include <coterie/quorum/detail/pricing.hpp>
+#include <coterie/quorum/detail/simplex.hpp>
 #include <coterie/quorum/expression.hpp>
-#include <coterie/quorum/pricing.hpp>
 #include <coterie/quorum/quorum_system.hpp>
-#include <coterie/quorum/simplex.hpp>
 #include <coterie/quorum/strategy.hpp>
 
 namespace coterie::inline v0::quorum {

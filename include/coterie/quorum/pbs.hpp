@@ -36,12 +36,12 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/share.hpp>
+#include <coterie/core/detail/unfused.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/core/share.hpp>
-#include <coterie/core/unfused.hpp>
 #include <coterie/quorum/delay.hpp>
 #include <coterie/quorum/detail/delay_batch.hpp>
-#include <coterie/quorum/elementary.hpp>
+#include <coterie/quorum/detail/elementary.hpp>
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/nrw.hpp>
 

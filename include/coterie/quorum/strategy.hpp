@@ -22,7 +22,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/quorum/cheapest.hpp>
-#include <coterie/quorum/elementary.hpp>
+#include <coterie/quorum/detail/elementary.hpp>
 #include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/quorum_system.hpp>
 

@@ -19,9 +19,9 @@
 #include <coterie/causality/clock_error.hpp>
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/status_text.hpp>
 #include <coterie/core/wire.hpp>
@@ -30,8 +30,8 @@
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/tally.hpp>
 #include <coterie/replication/clock.hpp>
-#include <coterie/replication/detail/message_parts.hpp>
-#include <coterie/replication/detail/payload.hpp>
+#include <coterie/replication/detail/leaderless/message_parts.hpp>
+#include <coterie/replication/detail/leaderless/payload.hpp>
 #include <coterie/replication/latency_quantile.hpp>
 #include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/requirement.hpp>

@@ -17,18 +17,19 @@
 #include <vector>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/status_text.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/clock.hpp>
-#include <coterie/replication/detail/blocked_tokens.hpp>
-#include <coterie/replication/detail/message_parts.hpp>
-#include <coterie/replication/detail/payload.hpp>
-#include <coterie/replication/fifo.hpp>
+#include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
+#include <coterie/replication/detail/leaderless/fifo.hpp>
+#include <coterie/replication/detail/leaderless/message_parts.hpp>
+#include <coterie/replication/detail/leaderless/payload.hpp>
+#include <coterie/replication/detail/leaderless/token_filter.hpp>
 #include <coterie/replication/held_ranges.hpp>
 #include <coterie/replication/hint_queue.hpp>
 #include <coterie/replication/range_reconciler.hpp>
@@ -38,7 +39,6 @@
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
-#include <coterie/replication/token_filter.hpp>
 #include <coterie/replication/value.hpp>
 
 namespace coterie::inline v0::replication {

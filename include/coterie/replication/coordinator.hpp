@@ -23,8 +23,8 @@
 // Source: DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store", SOSP 2007; Attiya, Bar-Noy, Dolev, "Sharing Memory
 // Robustly in Message-Passing Systems", JACM 1995, for atomic reads.
 
-#include <coterie/replication/basic_coordinator.hpp>    // IWYU pragma: export
-#include <coterie/replication/coordinator_details.hpp>  // IWYU pragma: export
+#include <coterie/replication/basic_coordinator.hpp>                     // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/coordinator_requests.hpp>  // IWYU pragma: export
 #include <coterie/replication/value.hpp>
 
 namespace coterie::inline v0::replication {

@@ -20,8 +20,8 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/count_leading.hpp>
-#include <coterie/quorum/elementary.hpp>
+#include <coterie/crdt/detail/count_leading.hpp>
+#include <coterie/quorum/detail/elementary.hpp>
 
 namespace coterie::inline v0::replication {
 

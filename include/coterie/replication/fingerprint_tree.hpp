@@ -24,9 +24,9 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/hash_key.hpp>
+#include <coterie/replication/detail/reconciliation/tree_nodes.hpp>
 #include <coterie/replication/fingerprint.hpp>
 #include <coterie/replication/item_position.hpp>
-#include <coterie/replication/tree_nodes.hpp>
 
 namespace coterie::inline v0::replication {
 

@@ -31,11 +31,11 @@
 //
 // If the nodes should elect the leader themselves, take consensus/raft.hpp.
 
-#include <coterie/replication/basic_leader_follower.hpp>         // IWYU pragma: export
-#include <coterie/replication/detail/leader_follower_peers.hpp>  // IWYU pragma: export
-#include <coterie/replication/leader_follower_details.hpp>       // IWYU pragma: export
-#include <coterie/replication/leader_follower_shipping.hpp>      // IWYU pragma: export
-#include <coterie/replication/leader_follower_states.hpp>        // IWYU pragma: export
+#include <coterie/replication/basic_leader_follower.hpp>           // IWYU pragma: export
+#include <coterie/replication/impl/leader_follower/lifecycle.hpp>  // IWYU pragma: export
+#include <coterie/replication/impl/leader_follower/peers.hpp>      // IWYU pragma: export
+#include <coterie/replication/impl/leader_follower/shipping.hpp>   // IWYU pragma: export
+#include <coterie/replication/impl/leader_follower/snapshots.hpp>  // IWYU pragma: export
 
 namespace coterie::inline v0::replication {
 

@@ -36,17 +36,17 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/start_number.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/replication/difference_search.hpp>
+#include <coterie/replication/detail/reconciliation/difference_search.hpp>
+#include <coterie/replication/detail/reconciliation/range_view.hpp>
 #include <coterie/replication/fingerprint_tree.hpp>
 #include <coterie/replication/item_position.hpp>
-#include <coterie/replication/range_view.hpp>
 #include <coterie/replication/reconcile_message.hpp>
 #include <coterie/replication/reconcile_options.hpp>
 

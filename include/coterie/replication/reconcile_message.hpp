@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/item_position.hpp>
 

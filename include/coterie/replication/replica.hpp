@@ -17,10 +17,10 @@
 // It also holds keys for nodes that are out of reach, and hands them over when these nodes answer again. It goes
 // through its keys, page by page, to forget old deletions and to hand over keys that belong elsewhere.
 
-#include <coterie/replication/basic_replica.hpp>            // IWYU pragma: export
-#include <coterie/replication/detail/replica_scanning.hpp>  // IWYU pragma: export
-#include <coterie/replication/replica_copying.hpp>          // IWYU pragma: export
-#include <coterie/replication/replica_details.hpp>          // IWYU pragma: export
+#include <coterie/replication/basic_replica.hpp>                         // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/replica_anti_entropy.hpp>  // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/replica_requests.hpp>      // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/replica_scans.hpp>         // IWYU pragma: export
 #include <coterie/replication/value.hpp>
 
 namespace coterie::inline v0::replication {

@@ -10,7 +10,7 @@
 
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/protocol.hpp>
-#include <coterie/replication/detail/key_hash.hpp>
+#include <coterie/replication/detail/leaderless/key_hash.hpp>
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>

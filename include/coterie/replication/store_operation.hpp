@@ -18,8 +18,8 @@
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/replication/detail/key_hash.hpp>
-#include <coterie/replication/detail/payload.hpp>
+#include <coterie/replication/detail/leaderless/key_hash.hpp>
+#include <coterie/replication/detail/leaderless/payload.hpp>
 #include <coterie/replication/value.hpp>
 
 namespace coterie::inline v0::replication {

@@ -19,9 +19,9 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/core/detail/share.hpp>
+#include <coterie/core/detail/unfused.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/core/share.hpp>
-#include <coterie/core/unfused.hpp>
 #include <coterie/retry/call_window.hpp>
 
 namespace coterie::inline v0::retry {

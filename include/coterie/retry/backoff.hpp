@@ -21,8 +21,8 @@
 #include <cstdint>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/unfused.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/core/unfused.hpp>
 
 namespace coterie::inline v0::retry {
 

@@ -15,7 +15,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
-#include <coterie/core/sharing.hpp>
+#include <coterie/core/detail/sharing.hpp>
 
 namespace coterie::inline v0::retry {
 

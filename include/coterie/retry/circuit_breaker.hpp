@@ -23,9 +23,9 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
-#include <coterie/core/share.hpp>
+#include <coterie/core/detail/share.hpp>
 #include <coterie/retry/call_window.hpp>
-#include <coterie/retry/probe_slots.hpp>
+#include <coterie/retry/detail/probe_slots.hpp>
 
 namespace coterie::inline v0::retry {
 

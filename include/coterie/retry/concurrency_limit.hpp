@@ -17,8 +17,8 @@
 #include <cstdint>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/share.hpp>
-#include <coterie/core/sharing.hpp>
+#include <coterie/core/detail/share.hpp>
+#include <coterie/core/detail/sharing.hpp>
 
 namespace coterie::inline v0::retry {
 

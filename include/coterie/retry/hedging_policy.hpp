@@ -21,9 +21,9 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/core/detail/share.hpp>
+#include <coterie/core/detail/sharing.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/core/share.hpp>
-#include <coterie/core/sharing.hpp>
 #include <coterie/retry/deadline.hpp>
 #include <coterie/retry/detail/spread.hpp>
 #include <coterie/retry/error.hpp>

@@ -23,8 +23,8 @@
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/deadline.hpp>
+#include <coterie/retry/detail/passage.hpp>
 #include <coterie/retry/gate.hpp>  // IWYU pragma: export
-#include <coterie/retry/passage.hpp>
 #include <coterie/retry/retry_async.hpp>
 #include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_state.hpp>

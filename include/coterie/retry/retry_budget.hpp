@@ -22,8 +22,8 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
-#include <coterie/core/share.hpp>
-#include <coterie/core/sharing.hpp>
+#include <coterie/core/detail/share.hpp>
+#include <coterie/core/detail/sharing.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/retry_state.hpp>
 

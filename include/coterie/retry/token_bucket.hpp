@@ -16,8 +16,8 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
-#include <coterie/core/sharing.hpp>
-#include <coterie/retry/token_meter.hpp>
+#include <coterie/core/detail/sharing.hpp>
+#include <coterie/retry/detail/token_meter.hpp>
 
 namespace coterie::inline v0::retry {
 

@@ -16,7 +16,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
-#include <coterie/core/sharing.hpp>
+#include <coterie/core/detail/sharing.hpp>
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>  // IWYU pragma: export
 

@@ -29,8 +29,8 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/sim/scenario_setup.hpp>
 #include <coterie/sim/script_error.hpp>

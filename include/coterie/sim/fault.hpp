@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
+#include <coterie/sim/detail/fault_operand_text.hpp>
 #include <coterie/sim/duration_text.hpp>
 #include <coterie/sim/fault_kind.hpp>
-#include <coterie/sim/fault_operand_text.hpp>
 #include <coterie/sim/link_change.hpp>
 #include <coterie/sim/node_clock.hpp>
 

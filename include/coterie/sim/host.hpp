@@ -34,15 +34,15 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/record_frame.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/core/record_frame.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/core/text.hpp>
-#include <coterie/sim/anchor.hpp>
+#include <coterie/sim/detail/anchor.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/network.hpp>
 #include <coterie/sim/node.hpp>

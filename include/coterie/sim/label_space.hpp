@@ -2,6 +2,6 @@
 #pragma once
 
 #include <coterie/core/detail/deprecated.hpp>
-#include <coterie/trace/label_space.hpp>  // IWYU pragma: export
+#include <coterie/trace/detail/label_space.hpp>  // IWYU pragma: export
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace/label_space.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace/detail/label_space.hpp")

@@ -12,7 +12,7 @@
 #include <cstdint>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/random.hpp>
 
 namespace coterie::inline v0::sim {

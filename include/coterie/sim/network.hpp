@@ -40,12 +40,12 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/sim/anchor.hpp>
+#include <coterie/sim/detail/anchor.hpp>
+#include <coterie/sim/detail/message_text.hpp>
+#include <coterie/sim/detail/slot_table.hpp>
+#include <coterie/sim/detail/world_events.hpp>
 #include <coterie/sim/links.hpp>
-#include <coterie/sim/message_text.hpp>
-#include <coterie/sim/slot_table.hpp>
 #include <coterie/sim/world.hpp>
-#include <coterie/sim/world_events.hpp>
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 

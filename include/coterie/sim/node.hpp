@@ -24,13 +24,13 @@
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/sim/anchor.hpp>
+#include <coterie/sim/detail/anchor.hpp>
 #include <coterie/sim/detail/moved_names.hpp>  // IWYU pragma: export
+#include <coterie/sim/detail/slot_table.hpp>
+#include <coterie/sim/detail/world_events.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/event_queue.hpp>
 #include <coterie/sim/node_clock.hpp>
-#include <coterie/sim/slot_table.hpp>
-#include <coterie/sim/world_events.hpp>
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 

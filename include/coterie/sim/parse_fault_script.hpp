@@ -23,10 +23,10 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/sim/detail/fault_operand_text.hpp>
 #include <coterie/sim/duration_text.hpp>
 #include <coterie/sim/fault.hpp>
 #include <coterie/sim/fault_kind.hpp>
-#include <coterie/sim/fault_operand_text.hpp>
 #include <coterie/sim/link_change.hpp>
 #include <coterie/sim/script_error.hpp>
 

@@ -2,6 +2,6 @@
 #pragma once
 
 #include <coterie/core/detail/deprecated.hpp>
-#include <coterie/trace/svg_writer.hpp>  // IWYU pragma: export
+#include <coterie/trace/detail/svg_writer.hpp>  // IWYU pragma: export
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace/svg_writer.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace/detail/svg_writer.hpp")

@@ -25,7 +25,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/platform.hpp>
-#include <coterie/sim/anchor.hpp>
+#include <coterie/sim/detail/anchor.hpp>
 
 namespace coterie::inline v0::sim {
 

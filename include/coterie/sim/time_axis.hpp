@@ -2,6 +2,6 @@
 #pragma once
 
 #include <coterie/core/detail/deprecated.hpp>
-#include <coterie/trace/time_axis.hpp>  // IWYU pragma: export
+#include <coterie/trace/detail/time_axis.hpp>  // IWYU pragma: export
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace/time_axis.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace/detail/time_axis.hpp")

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-#include <coterie/check/timeline.hpp>  // IWYU pragma: export
+#include <coterie/check/detail/timeline.hpp>  // IWYU pragma: export
 #include <coterie/core/detail/deprecated.hpp>
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/check/timeline.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/check/detail/timeline.hpp")

@@ -44,11 +44,11 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/nothing.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/sim/detail/slot_table.hpp>
+#include <coterie/sim/detail/world_events.hpp>
 #include <coterie/sim/links.hpp>
 #include <coterie/sim/node.hpp>  // IWYU pragma: export
 #include <coterie/sim/node_clock.hpp>
-#include <coterie/sim/slot_table.hpp>
-#include <coterie/sim/world_events.hpp>
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 

@@ -13,12 +13,12 @@
 #include <string_view>
 #include <vector>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/printable.hpp>
-#include <coterie/trace/label_space.hpp>
+#include <coterie/trace/detail/label_space.hpp>
+#include <coterie/trace/detail/time_axis.hpp>
 #include <coterie/trace/node_id.hpp>
-#include <coterie/trace/time_axis.hpp>
 #include <coterie/trace/trace.hpp>
 #include <coterie/trace/trace_clocks.hpp>
 #include <coterie/trace/trace_window.hpp>

@@ -22,8 +22,8 @@
 
 #include <coterie/core/error.hpp>
 #include <coterie/core/printable.hpp>
+#include <coterie/trace/detail/time_text.hpp>
 #include <coterie/trace/node_id.hpp>
-#include <coterie/trace/time_text.hpp>
 #include <coterie/trace/trace.hpp>
 #include <coterie/trace/trace_clocks.hpp>
 #include <coterie/trace/trace_text.hpp>

@@ -18,15 +18,15 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/error.hpp>
-#include <coterie/trace/diagram_arrows.hpp>
-#include <coterie/trace/diagram_canvas.hpp>
-#include <coterie/trace/diagram_divisions.hpp>
-#include <coterie/trace/diagram_lanes.hpp>
+#include <coterie/trace/detail/diagram_arrows.hpp>
+#include <coterie/trace/detail/diagram_canvas.hpp>
+#include <coterie/trace/detail/diagram_divisions.hpp>
+#include <coterie/trace/detail/diagram_lanes.hpp>
+#include <coterie/trace/detail/diagram_legend.hpp>
+#include <coterie/trace/detail/diagram_marks.hpp>
+#include <coterie/trace/detail/svg_writer.hpp>
+#include <coterie/trace/detail/time_axis.hpp>
 #include <coterie/trace/diagram_layout.hpp>
-#include <coterie/trace/diagram_legend.hpp>
-#include <coterie/trace/diagram_marks.hpp>
-#include <coterie/trace/svg_writer.hpp>
-#include <coterie/trace/time_axis.hpp>
 #include <coterie/trace/trace.hpp>
 
 namespace coterie::inline v0::trace {

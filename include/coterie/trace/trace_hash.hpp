@@ -18,7 +18,7 @@
 #include <initializer_list>
 #include <string_view>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0::trace {
 

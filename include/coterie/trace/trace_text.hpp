@@ -21,8 +21,8 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/printable.hpp>
+#include <coterie/trace/detail/time_text.hpp>
 #include <coterie/trace/node_id.hpp>
-#include <coterie/trace/time_text.hpp>
 #include <coterie/trace/trace.hpp>
 #include <coterie/trace/trace_window.hpp>
 

@@ -2,7 +2,7 @@
 #pragma once
 
 // The safety properties that concern several nodes, for the systematic search (search.hpp). Unlike
-// sim/scenarios/raft_proof.hpp, this checker is a small value with a hash, because it is a part of each state.
+// consensus/scenarios/raft_proof.hpp, this checker is a small value with a hash, because it is a part of each state.
 // Source: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm", ATC 2014, figure 3.
 
 #include <algorithm>

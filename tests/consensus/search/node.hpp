@@ -24,9 +24,9 @@
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/replicated.hpp>  // IWYU pragma: keep
-#include <coterie/core/bits.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
 

@@ -13,7 +13,7 @@
 
 #include <coterie/check/detail/stand_in.hpp>
 #include <coterie/check/key_value_model.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0::check::detail {
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include <coterie/check/detail/edn_reader.hpp>
 #include <coterie/check/detail/words.hpp>
-#include <coterie/check/edn_reader.hpp>
 
 namespace coterie::inline v0::check::detail {
 

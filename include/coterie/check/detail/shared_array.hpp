@@ -11,8 +11,8 @@
 #include <string>  // IWYU pragma: keep (std::hash)
 #include <utility>
 
-#include <coterie/check/held_bytes.hpp>
-#include <coterie/core/bits.hpp>
+#include <coterie/check/detail/held_bytes.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0::check::detail {
 

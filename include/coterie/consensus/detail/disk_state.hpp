@@ -20,7 +20,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/consensus/command_bytes.hpp>
+#include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/detail/row_stream.hpp>
 #include <coterie/consensus/detail/transfer_window.hpp>
 #include <coterie/consensus/raft_event.hpp>

@@ -8,7 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include <coterie/core/bits.hpp>
+#include <coterie/core/detail/bits.hpp>
 
 namespace coterie::inline v0::detail {
 

@@ -19,13 +19,13 @@
 #include <string>
 #include <string_view>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/log_files.hpp>
+#include <coterie/core/detail/record_frame.hpp>
+#include <coterie/core/detail/segment_reader.hpp>
 #include <coterie/core/file_system.hpp>
-#include <coterie/core/log_files.hpp>
-#include <coterie/core/record_frame.hpp>
 #include <coterie/core/record_log_error.hpp>
-#include <coterie/core/segment_reader.hpp>
 
 namespace coterie::inline v0::detail {
 

@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/random.hpp>
 

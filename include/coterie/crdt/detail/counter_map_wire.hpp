@@ -17,8 +17,8 @@
 #include <utility>
 
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/causal_value.hpp>
-#include <coterie/crdt/count_shares.hpp>
+#include <coterie/crdt/detail/causal_value.hpp>
+#include <coterie/crdt/detail/count_shares.hpp>
 
 namespace coterie::inline v0::crdt::detail {
 

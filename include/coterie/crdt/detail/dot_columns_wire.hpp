@@ -12,10 +12,10 @@
 #include <utility>
 
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/block_mask.hpp>
-#include <coterie/crdt/dot_columns.hpp>
-#include <coterie/crdt/run_codec.hpp>
-#include <coterie/crdt/seen_of.hpp>
+#include <coterie/crdt/detail/block_mask.hpp>
+#include <coterie/crdt/detail/dot_columns.hpp>
+#include <coterie/crdt/detail/run_codec.hpp>
+#include <coterie/crdt/detail/seen_of.hpp>
 
 namespace coterie::inline v0::crdt::detail {
 

@@ -8,7 +8,7 @@
 #include <cstddef>
 #include <utility>
 
-#include <coterie/crdt/sorted_rows.hpp>
+#include <coterie/crdt/detail/sorted_rows.hpp>
 
 namespace coterie::inline v0::crdt::detail {
 

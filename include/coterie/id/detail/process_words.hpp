@@ -13,8 +13,8 @@
 #include <cstdint>
 #include <type_traits>
 
-#include <coterie/core/bits.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/id/layout.hpp>

@@ -8,11 +8,11 @@
 #include <array>
 #include <cstddef>
 
-#include <coterie/core/elementary.hpp>
+#include <coterie/core/detail/elementary.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/quorum/delay.hpp>
+#include <coterie/quorum/detail/elementary.hpp>
 #include <coterie/quorum/detail/lanes.hpp>
-#include <coterie/quorum/elementary.hpp>
 
 namespace coterie::inline v0::quorum::detail {
 

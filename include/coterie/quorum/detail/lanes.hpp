@@ -36,7 +36,7 @@ struct lanes {
     }
     friend lanes operator-(const lanes& x) noexcept { return {-x.a, -x.b, -x.c, -x.d}; }
 
-    /// As in core/unfused.hpp.
+    /// As in core/detail/unfused.hpp.
     friend lanes unfused(lanes x) noexcept {
 #ifdef __aarch64__
         __asm__("" : "+w"(x.a), "+w"(x.b), "+w"(x.c), "+w"(x.d));

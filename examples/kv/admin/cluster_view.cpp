@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: BSL-1.0
+#include "kv/admin/cluster_view.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "kv/admin/client.hpp"
+#include "kv/engines/name_list.hpp"
+#include "kv/engines/operation.hpp"
+
+namespace kv {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr auto patience = 1s;  // with one node
+
+void ask_for_status(node_view& node, const std::string& password) {
+    const auto fields = ask_node(node.clients, password, {"KV", "STATUS"}, patience);
+    if (!fields.has_value()) {
+        node.silence = fields.error();
+        return;
+    }
+    for (std::size_t i = 0; i + 1 < fields->list.size(); i += 2)
+        node.fields[fields->list[i].text] = fields->list[i + 1].text;
+}
+
+}  // namespace
+
+std::string node_view::text(std::string_view field) const {
+    const auto found = fields.find(std::string(field));
+    return found == fields.end() ? std::string() : found->second;
+}
+
+std::uint64_t node_view::number(std::string_view field) const {
+    const std::string digits = text(field);
+    std::uint64_t n = 0;
+    std::from_chars(digits.data(), digits.data() + digits.size(), n);
+    return n;
+}
+
+bool node_view::has_full_disk() const { return has_name(split_names(text("full_disks")), name); }
+
+std::expected<answer, std::string> ask_node(const std::string& node, const std::string& password,
+                                            const words& command,
+                                            std::chrono::milliseconds timeout) {
+    auto connection = client::connect(node, timeout, password);
+    if (!connection.has_value()) return std::unexpected(std::move(connection.error()));
+    auto said = connection->call(command);
+    if (!said.has_value()) return std::unexpected(node + ": " + said.error());
+    if (said->what == answer::kind::error) {
+        if (said->text.starts_with("NOAUTH"))
+            return std::unexpected(node + ": expected --password FILE with its password");
+        return std::unexpected(said->text);
+    }
+    return said;
+}
+
+std::expected<std::vector<node_view>, std::string> look_at(const cluster_address& cluster) {
+    if (cluster.at.empty()) return std::unexpected("expected the address of a node");
+    // Each address is asked, since a node that has founded a cluster of its own knows no other node.
+    std::vector<std::expected<answer, std::string>> lists(cluster.at.size());
+    std::vector<std::jthread> questions;
+    for (std::size_t i = 0; i < lists.size(); ++i)
+        questions.emplace_back([&, i] {
+            lists[i] = ask_node(cluster.at[i], cluster.password, {"KV", "NODES"}, patience);
+        });
+    questions.clear();  // waits for them
+    std::vector<node_view> nodes;
+    std::string why;
+    for (const auto& members : lists) {
+        if (!members.has_value()) why += (why.empty() ? "" : "; ") + members.error();
+        for (std::size_t i = 0; members.has_value() && i + 2 < members->list.size(); i += 3)
+            if (std::ranges::count(nodes, members->list[i].text, &node_view::name) == 0)
+                nodes.push_back({.name = members->list[i].text,
+                                 .state = members->list[i + 1].text,
+                                 .clients = members->list[i + 2].text,
+                                 .fields = {},
+                                 .silence = {}});
+    }
+    if (nodes.empty() && !why.empty()) return std::unexpected(why);
+    std::ranges::sort(nodes, {}, &node_view::name);
+    for (node_view& node : nodes)
+        questions.emplace_back([&] { ask_for_status(node, cluster.password); });
+    questions.clear();  // waits for them
+    return nodes;
+}
+
+}  // namespace kv

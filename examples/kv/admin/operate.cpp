@@ -1,0 +1,376 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// `kv status`, `kv members` and `kv repair`: what an operator asks a running cluster.
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <cstdio>
+#include <expected>
+#include <functional>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <unistd.h>
+
+#include <fmt/format.h>
+#include <CLI/CLI.hpp>
+
+#include <coterie/adapt/detail/asio/sockets.hpp>
+
+#include "common/arguments.hpp"
+#include "common/program.hpp"
+#include "common/secret.hpp"
+#include "common/text_input.hpp"
+#include "kv/admin/cluster_view.hpp"
+#include "kv/admin/raft_view.hpp"
+#include "kv/admin/repair.hpp"
+#include "kv/admin/say.hpp"
+#include "kv/admin/tools.hpp"
+#include "kv/engines/name_list.hpp"
+
+namespace kv {
+
+namespace {
+
+using namespace std::chrono_literals;
+using std::chrono::steady_clock;
+
+constexpr auto limit = 60s;  // for a change of the members that makes no progress
+
+/// Adds a command that is carried out with the address of the cluster.
+CLI::App* add_command(CLI::App& app, const char* name, const char* what, tool& chosen,
+                      std::function<int(const cluster_address&)> carry_out) {
+    CLI::App* const command = app.add_subcommand(name, what);
+    const auto asked = std::make_shared<cluster_arguments>();
+    add_cluster_arguments(*command, *asked);
+    command->callback([&chosen, asked, carry_out = std::move(carry_out)] {
+        chosen = [asked, carry_out] {
+            const auto cluster = read_cluster_arguments(*asked);
+            return cluster.has_value() ? carry_out(*cluster)
+                                       : fail(cluster.error(), examples::bad_input);
+        };
+    });
+    return command;
+}
+
+int show_status(const cluster_address& cluster, bool watches) {
+    for (;;) {
+        const auto nodes = look_at(cluster);
+        if (!nodes.has_value() && !watches) return fail("--at: " + nodes.error());
+        const std::string text = nodes.has_value() ? draw(*nodes) : nodes.error() + '\n';
+        if (watches && ::isatty(STDOUT_FILENO) != 0) fmt::print("\x1b[H\x1b[2J");
+        fmt::print("{}", examples::for_terminal(text));
+        std::fflush(stdout);
+        if (!watches) return 0;
+        std::this_thread::sleep_for(1s);
+    }
+}
+
+// --- members ---
+
+enum class member_order : std::uint8_t {
+    add,
+    remove,
+    transfer
+};
+
+/// Whether a node knows that the vote of `name` counts, for the keys and for the coordination store. A node of the
+/// release ec43dc4 names only the voters.
+bool counts_at(const node_view& node, const std::string& name) {
+    const bool says = node.fields.contains("counted");
+    return has_name(split_names(node.text(says ? "counted" : "voters")), name) &&
+           has_name(split_names(node.text(says ? "coordination_counted" : "coordination_voters")),
+                    name);
+}
+
+/// What the cluster says once the order has been carried out; empty until then.
+std::string outcome_of(member_order order, const std::string& name, const raft_view& view) {
+    const node_view& leader = *view.leader();
+    const node_view* const node = view.find(name);
+    const std::string voters = leader.text("voters");
+    const bool has_followed = leader.text("coordination_voters") == voters;
+    switch (order) {
+        case member_order::add:
+            // A node that has applied the entry which lets it vote has applied all earlier ones.
+            if (has_followed && node != nullptr && counts_at(leader, name) &&
+                counts_at(*node, name))
+                return name + " is a member; the voters are " + voters;
+            break;
+        case member_order::remove:
+            if (has_followed && !view.is_member(name))
+                return name + " is no member and may be stopped; the voters are " + voters;
+            break;
+        case member_order::transfer:
+            if (leader.name == name) return name + " leads";
+            break;
+    }
+    return {};
+}
+
+bool runs(const std::vector<node_view>& nodes, const std::string& engine) {
+    return std::ranges::any_of(nodes,
+                               [&](const node_view& n) { return n.text("engine") == engine; });
+}
+
+/// Asks a cluster of the engine raft how it stands.
+std::expected<raft_view, std::string> look_at_raft(const cluster_address& cluster) {
+    auto nodes = look_at(cluster);
+    if (!nodes.has_value()) return std::unexpected("--at: " + nodes.error());
+    if (runs(*nodes, "dynamo"))
+        return std::unexpected(
+            "expected a cluster of the engine raft; the nodes of dynamo are fixed");
+    return raft_view(*std::move(nodes));
+}
+
+/// Says what a command waits for, and ends its wait.
+class waiter {
+public:
+    [[nodiscard]] bool goes_on() const { return steady_clock::now() < until_; }
+    void wait_for(const std::string& what) {
+        if (std::exchange(told_, what) != what) say("waits: " + what);
+        std::this_thread::sleep_for(200ms);
+    }
+    /// Extends the wait if more is done than before.
+    void note_progress(std::uint64_t done) {
+        if (std::exchange(done_, done) < done) until_ = steady_clock::now() + limit;
+    }
+    [[nodiscard]] int give_up() const {
+        return fail(fmt::format("not done within {} s: {}; it may still be: see kv status",
+                                limit.count(), told_));
+    }
+
+private:
+    steady_clock::time_point until_ = steady_clock::now() + limit;
+    std::string told_;
+    std::uint64_t done_ = 0;
+};
+
+/// How far a new member is.
+std::string describe_progress(const node_view& node, const node_view& leader) {
+    if (node.has_full_disk()) return "the disk of " + node.name + " is full";
+    if (has_name(split_names(node.text("counted")), node.name))
+        return node.name + " gets the coordination store";
+    return fmt::format("{} gets the data: {} of {} keys, entry {} of {}", node.name,
+                       node.number("keys"), leader.number("keys"), node.number("applied"),
+                       leader.number("applied"));
+}
+
+int change_members(const cluster_address& cluster, member_order order, const std::string& name) {
+    const auto began = steady_clock::now();
+    bool is_asked = false, is_done = false;
+    waiter waits;
+    while (waits.goes_on()) {
+        const auto view = look_at_raft(cluster);
+        if (!view.has_value()) return fail(view.error());
+        const node_view* const leader = view->leader();
+        if (leader == nullptr) {
+            waits.wait_for(is_asked ? "the members elect a leader"
+                                    : "no node leads; a majority of the members must run");
+            continue;
+        }
+        const node_view* const node = view->find(name);
+        const bool removes = order == member_order::remove;
+        if (removes && !is_asked && node == nullptr && !view->is_member(name))
+            return fail(fmt::format("{}: expected a member; the voters are {}", name,
+                                    leader->text("voters")),
+                        examples::bad_input);
+        // Nodes take a moment to notice that one has started or ended.
+        const bool is_early = steady_clock::now() < began + 2s;
+        const bool lacks_node = !removes && (node == nullptr || !node->silence.empty());
+        if (lacks_node && is_early) {
+            std::this_thread::sleep_for(200ms);
+            continue;
+        }
+        if (const std::string obstacle = view->find_obstacle(name); !removes && !obstacle.empty())
+            return fail(obstacle);
+        if (const std::string outcome = outcome_of(order, name, *view); !outcome.empty()) {
+            say(outcome);
+            return 0;
+        }
+        if (lacks_node) {
+            // A node that installs a large snapshot is silent meanwhile.
+            if (is_done && node != nullptr && node->state == "alive") {
+                waits.wait_for(name + " does not answer");
+                continue;
+            }
+            return fail(
+                fmt::format("{}: expected a node that runs; {}", name,
+                            order == member_order::add
+                                ? fmt::format("start it by kv --name {} --join HOST:PORT", name)
+                                : "kv status shows which do"));
+        }
+        if (order == member_order::add && has_name(split_names(leader->text("voters")), name)) {
+            if (!has_name(view->counted(), name)) waits.note_progress(node->number("applied"));
+            is_done = true;
+            waits.wait_for(describe_progress(*node, *leader));
+            continue;
+        }
+        if (is_done) {
+            waits.wait_for("the others hear of it");
+            continue;
+        }
+        if (removes && leader->text("voters") == name)
+            return fail(name + " is the only voter; expected another one, by kv members add");
+        // Once the leader has noticed that a voter has ended, it refuses the removal itself.
+        name_list left = view->counted();
+        std::erase(left, name);
+        if (removes && !view->has_majority(left) && is_early) {
+            waits.wait_for("too few of the other voters answer");
+            continue;
+        }
+        if (const std::string full = view->find_needed_full_disk(left); removes && !full.empty())
+            return fail(
+                fmt::format("{}: refused, since no majority would store writes afterwards; the "
+                            "disk of {} is full",
+                            name, full));
+        const char* const word = order == member_order::add ? "ADD"
+                                 : removes                  ? "REMOVE"
+                                                            : "TRANSFER";
+        is_asked = true;
+        const auto said = ask_node(leader->clients, cluster.password, {"KV", word, name}, 10s);
+        if (said.has_value())
+            is_done = true;
+        else if (removes && said.error().starts_with("ERR this change"))
+            waits.wait_for("the cluster has not heard from its newest member yet");
+        else if (said.error().starts_with("ERR") && !(is_early && order == member_order::add))
+            return fail(said.error().substr(4));
+        else
+            waits.wait_for(said.error());
+    }
+    return waits.give_up();
+}
+
+/// Why a node must not become the only member; empty if it may.
+std::string find_reason_not_to_force(const raft_view& view, const std::string& name) {
+    const node_view* const node = view.find(name);
+    if (node == nullptr || !node->silence.empty())
+        return name + ": expected a node that runs; kv status shows which do";
+    if (view.counted() != name_list{name} && view.has_majority(view.counted()))
+        return "a majority answers, so nothing was forced; use kv members remove";
+    const auto end_of_log = [](const node_view& n) {
+        return std::pair(n.number("last_term"), n.number("last"));
+    };
+    for (const std::string& member : view.counted())
+        if (const node_view* const other = view.find(member);
+            other != nullptr && !view.is_foreign(member) && end_of_log(*other) > end_of_log(*node))
+            return fmt::format("{0} has a later log than {1}; expected kv members force {0}",
+                               member, name);
+    return {};
+}
+
+int force_member(const cluster_address& cluster, const std::string& name, bool is_confirmed) {
+    if (!is_confirmed)
+        return fail(
+            "force: acknowledged writes may be lost; expected --accept-data-loss, see kv members "
+            "force --help",
+            examples::bad_input);
+    bool is_forced = false;
+    waiter waits;
+    while (waits.goes_on()) {
+        const auto view = look_at_raft(cluster);
+        if (!view.has_value()) return fail(view.error());
+        if (const std::string reason = find_reason_not_to_force(*view, name); !reason.empty())
+            return fail(reason);
+        const node_view& node = *view->find(name);
+        if (is_forced && node.text("role") == "leader" &&
+            node.text("coordination_leader") == name) {
+            say(name + " is the only member; start the others with empty folders, and add them");
+            return 0;
+        }
+        const auto said = ask_node(node.clients, cluster.password,
+                                   {"KV", "FORCE", name, "ACCEPT-DATA-LOSS"}, 10s);
+        if (!said.has_value() && said.error().starts_with("ERR"))
+            return fail(said.error().substr(4));
+        is_forced = said.has_value();
+        waits.wait_for(is_forced ? name + " elects itself" : said.error());
+    }
+    return waits.give_up();
+}
+
+}  // namespace
+
+void add_cluster_arguments(CLI::App& command, cluster_arguments& into) {
+    command
+        .add_option("--at", into.at,
+                    "where a node listens for clients, or several do;\ndefault "
+                    "127.0.0.1:6379,127.0.0.1:6380,127.0.0.1:6381")
+        ->delimiter(',')
+        ->allow_extra_args(false)
+        ->type_name("HOST:PORT")
+        ->check(examples::no_octal_address())
+        ->check(examples::not_empty());
+    command.add_option("--password", into.password_file, "a file with the password for clients")
+        ->type_name("FILE")
+        ->check(examples::not_empty());
+}
+
+std::expected<cluster_address, std::string> read_cluster_arguments(const cluster_arguments& a) {
+    for (const std::string& node : a.at)
+        if (!coterie::adapt::detail::split_address(node).has_value())
+            return std::unexpected("--at " + node + ": expected HOST:PORT, as 127.0.0.1:6379");
+    auto password = examples::read_password(a.password_file);
+    if (!password.has_value()) return std::unexpected(std::move(password.error()));
+    return cluster_address{a.at, *std::move(password)};
+}
+
+void add_status(CLI::App& app, tool& chosen) {
+    const auto watches = std::make_shared<bool>(false);
+    add_command(app, "status", "how the cluster stands", chosen,
+                [watches](const cluster_address& c) { return show_status(c, *watches); })
+        ->add_flag("--watch", *watches, "once a second, until Ctrl-C");
+}
+
+void add_members(CLI::App& app, tool& chosen) {
+    CLI::App* const members =
+        app.add_subcommand("members", "raft: add a node, remove one, or let one lead");
+    members->callback([&chosen, members] {
+        if (members->get_subcommands().empty())
+            chosen = [] {
+                fmt::print(stderr, "kv: members: expected add, remove, transfer or force\n");
+                return examples::bad_input;
+            };
+    });
+    const auto node = std::make_shared<std::string>();
+    const auto add = [&](const char* name, const char* what, auto carry_out) {
+        CLI::App* const command = add_command(*members, name, what, chosen, carry_out);
+        command->add_option("node", *node, "the name of the node")
+            ->required()
+            ->type_name("NODE")
+            ->check(examples::not_empty("a name"));
+        return command;
+    };
+    const auto change = [&](member_order order) {
+        return [node, order](const cluster_address& c) { return change_members(c, order, *node); };
+    };
+    add("add", "make a running node a member", change(member_order::add));
+    add("remove", "end the membership of a node, which is stopped afterwards",
+        change(member_order::remove));
+    add("transfer", "let a member lead", change(member_order::transfer));
+    const auto is_confirmed = std::make_shared<bool>(false);
+    add("force", "make a node the only member, after a majority is lost",
+        [node, is_confirmed](const cluster_address& c) {
+            return force_member(c, *node, *is_confirmed);
+        })
+        ->add_flag("--accept-data-loss", *is_confirmed,
+                   "writes that only the other members had are lost; never\n"
+                   "start those members with their old folders again");
+}
+
+void add_repair(CLI::App& app, tool& chosen) {
+    const auto lost = std::make_shared<name_list>();
+    add_command(app, "repair", "dynamo: compare all copies now, and copy what is missing", chosen,
+                [lost](const cluster_address& c) { return repair(c, *lost); })
+        ->add_option("--accept-loss-of", *lost,
+                     "stop waiting for these dead nodes; writes that no\nother node has are lost")
+        ->delimiter(',')
+        ->allow_extra_args(false)
+        ->type_name("NODE")
+        ->check(examples::not_empty("a name"));
+}
+
+}  // namespace kv

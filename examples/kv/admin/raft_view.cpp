@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: BSL-1.0
+#include "kv/admin/raft_view.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "kv/admin/cluster_view.hpp"
+#include "kv/engines/name_list.hpp"
+#include "kv/engines/raft/founding_state.hpp"
+
+namespace kv {
+
+raft_view::raft_view(std::vector<node_view> nodes) : nodes_(std::move(nodes)) {
+    std::vector<const node_view*> members;
+    for (const node_view& n : nodes_)
+        if (n.silence.empty() && n.text("role") != "no member" && n.text("role") != "stopped")
+            members.push_back(&n);
+    // Of several clusters, the one with a leader and with more nodes is meant. In it, the highest term knows best.
+    const auto rank = [&](const node_view* n) {
+        const std::uint64_t id = n->number("cluster_id");
+        bool is_led = false;
+        std::size_t size = 0;
+        for (const node_view* other : members) {
+            if (other->number("cluster_id") != id) continue;
+            is_led = is_led || other->text("role") == "leader";
+            ++size;
+        }
+        return std::tuple(is_led, id != 0, size, n->number("term"), n->text("role") == "leader",
+                          n->number("last"));
+    };
+    if (!members.empty()) known_ = **std::ranges::max_element(members, {}, rank);
+    // A node of the release ec43dc4 does not say whose vote counts.
+    counted_ = split_names(known_.text(known_.fields.contains("counted") ? "counted" : "voters"));
+}
+
+const node_view* raft_view::find(const std::string& name) const {
+    const auto found = std::ranges::find(nodes_, name, &node_view::name);
+    return found == nodes_.end() ? nullptr : &*found;
+}
+
+const node_view* raft_view::leader() const {
+    const node_view* const found = find(known_.text("leader"));
+    return found != nullptr && found->text("role") == "leader" ? found : nullptr;
+}
+
+bool raft_view::is_member(const std::string& name) const {
+    return has_name(split_names(known_.text("voters") + ' ' + known_.text("learners")), name);
+}
+
+bool raft_view::is_foreign(const std::string& name) const {
+    const node_view* const node = find(name);
+    if (node == nullptr || !node->silence.empty())
+        return has_name(split_names(known_.text("other_clusters")), name);
+    const std::uint64_t id = node->number("cluster_id");
+    const std::uint64_t own = known_.number("cluster_id");
+    return node->text("role") == "stopped" || (id != 0 && own != 0 && id != own);
+}
+
+bool raft_view::has_vote(const std::string& name) const {
+    const node_view* const node = find(name);
+    const bool is_empty = node != nullptr && node->text("last") == "0" && known_.number("last") > 0;
+    return has_name(counted_, name) && !is_empty && find_obstacle(name).empty();
+}
+
+std::size_t raft_view::count_answering(const name_list& voters) const {
+    return static_cast<std::size_t>(std::ranges::count_if(voters, [&](const std::string& name) {
+        const node_view* const node = find(name);
+        return node != nullptr && node->silence.empty() && has_vote(name);
+    }));
+}
+
+std::string raft_view::find_needed_full_disk(const name_list& voters) const {
+    name_list storing, full;
+    for (const std::string& name : voters)
+        if (const node_view* const node = find(name))
+            (node->has_full_disk() ? full : storing).push_back(name);
+    return full.empty() || count_answering(storing) > voters.size() / 2 ? "" : full.front();
+}
+
+std::string raft_view::find_obstacle(const std::string& name) const {
+    const node_view* const node = find(name);
+    if (node != nullptr && node->text("role") == "stopped") return describe_mistake(name);
+    const std::string replace = "start it with an empty folder and --join; " +
+                                (is_member(name) ? replace_orders(name) : "kv members add " + name);
+    if (is_foreign(name)) {
+        // A cluster with a leader takes writes, and only the operator knows which ones matter.
+        const std::string leader = node == nullptr ? "" : node->text("leader");
+        return name + " belongs to another cluster" +
+               (leader.empty() ? ": "
+                               : ", which " + leader + " leads; if that is the wrong one, ") +
+               replace;
+    }
+    if (node != nullptr && !node->text("refused_leader").empty())
+        return name +
+               " refuses its leader, which lacks committed entries; if the others were restored on "
+               "purpose, " +
+               replace;
+    if (has_name(split_names(known_.text("lost_disks")), name))
+        return name + " has come back with an empty disk: " + replace_orders(name);
+    if (node != nullptr && node->text("last") == "0" &&
+        node->text("state") != known_.text("state") && known_.text("state") == "disk")
+        return name + " cannot take keys that are on disk; start it with --state-on-disk";
+    return {};
+}
+
+}  // namespace kv

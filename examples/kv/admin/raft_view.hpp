@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// What the nodes of the engine raft say, put together: which of them are the cluster, who leads, and whose vote counts.
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "kv/admin/cluster_view.hpp"
+#include "kv/engines/name_list.hpp"
+
+namespace kv {
+
+/// A cluster of the engine raft, as the operator's commands see it.
+class raft_view {
+public:
+    explicit raft_view(std::vector<node_view> nodes);
+
+    /// Returns the node of a name, or null.
+    [[nodiscard]] const node_view* find(const std::string& name) const;
+    /// Returns the member that knows the cluster best. It has no fields if no member answers.
+    [[nodiscard]] const node_view& known() const { return known_; }
+    /// Returns the leader, or null if none answers.
+    [[nodiscard]] const node_view* leader() const;
+    /// Returns the voters of which a majority is needed.
+    [[nodiscard]] const name_list& counted() const { return counted_; }
+
+    [[nodiscard]] bool is_member(const std::string& name) const;
+    /// Returns whether a node has the data of another cluster.
+    [[nodiscard]] bool is_foreign(const std::string& name) const;
+    /// Returns whether a node would vote if it ran.
+    [[nodiscard]] bool has_vote(const std::string& name) const;
+    /// Returns how many of these nodes answer and have a vote.
+    [[nodiscard]] std::size_t count_answering(const name_list& voters) const;
+    /// Returns whether these are more than half of them.
+    [[nodiscard]] bool has_majority(const name_list& voters) const {
+        return count_answering(voters) > voters.size() / 2;
+    }
+    /// Returns a voter with a full disk if the others that answer are no majority of these; else an empty text.
+    [[nodiscard]] std::string find_needed_full_disk(const name_list& voters) const;
+    /// Returns why a node cannot become a voter with the folder that it has, and what to do; empty if it can.
+    [[nodiscard]] std::string find_obstacle(const std::string& name) const;
+
+private:
+    std::vector<node_view> nodes_;
+    node_view known_;
+    name_list counted_;
+};
+
+}  // namespace kv

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: BSL-1.0
+#include "kv/engines/clock_watch.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <functional>
+#include <limits>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/clock.hpp>
+
+namespace kv {
+
+namespace {
+
+using namespace std::chrono_literals;
+using coterie::steady_time;
+using std::chrono::nanoseconds;
+
+constexpr auto first_interval = 200ms;  // at the start, when commands wait for the answers
+constexpr auto longest_silence = 5s;    // of a node whose clock counts
+constexpr auto longest_use = 10s;       // of a reading, while later ones are less sure
+// Of the wall time: the year 2116. Two of these can be subtracted.
+constexpr std::int64_t latest = std::numeric_limits<std::int64_t>::max() / 2;
+
+}  // namespace
+
+clock_watch::clock_watch(std::function<coterie::wall_time()> clock,
+                         const std::vector<std::string>& others)
+    : clock_(std::move(clock)) {
+    for (const std::string& name : others) others_.emplace(name, std::nullopt);
+}
+
+void clock_watch::start(steady_time now, output& out) {
+    started_ = next_ = now;
+    tick(now, out);
+}
+
+void clock_watch::tick(steady_time now, output& out) {
+    last_ = now;
+    if (now < next_) return;
+    for (const auto& [name, known] : others_) ask(name, now, out);
+    look(now, out);
+    next_ = now + (state_ == clock_state::starting ? first_interval : interval);
+}
+
+void clock_watch::met(const address& peer, steady_time now, output& out) {
+    others_.try_emplace(peer);
+    ask(peer, now, out);
+}
+
+void clock_watch::ask(const address& peer, steady_time now, output& out) const {
+    out.messages.push_back({.to = peer, .message = {.asked = now.time_since_epoch().count()}});
+}
+
+std::expected<void, clock_watch::error> clock_watch::receive(const address& from, const message& m,
+                                                             steady_time now, output& out) {
+    last_ = now;
+    if (m.time == 0) {
+        const std::int64_t time = clock_().time_since_epoch().count();
+        out.messages.push_back({.to = from, .message = {.asked = m.asked, .time = time}});
+        return {};
+    }
+    const steady_time asked{nanoseconds(m.asked)};
+    const auto other = others_.find(from);
+    if (other == others_.end() || m.time < 0 || m.time > latest || !started_.has_value() ||
+        asked < *started_ || asked > now)
+        return std::unexpected(error());
+    const nanoseconds unsure = (now - asked) / 2;
+    const nanoseconds lead = nanoseconds(m.time) + unsure - now.time_since_epoch();
+    std::optional<reading>& known = other->second;
+    // A surer reading stays for a while, unless the other clock has been set since.
+    if (known.has_value() && known->unsure < unsure && now - known->taken < longest_use &&
+        std::chrono::abs(known->lead - lead) <= known->unsure + unsure)
+        known->heard = now;
+    else
+        known = {.lead = lead, .unsure = unsure, .taken = now, .heard = now};
+    look(now, out);
+    return {};
+}
+
+/// Calls f(how far this clock is ahead, how unsure that is) for each other clock that counts. Returns: how many do.
+template <class F>
+std::size_t clock_watch::for_each_heard(steady_time now, F f) const {
+    const nanoseconds own = clock_().time_since_epoch() - now.time_since_epoch();
+    std::size_t count = 0;
+    for (const auto& [name, known] : others_) {
+        if (!known.has_value() || now - known->heard > longest_silence) continue;
+        f(own - known->lead, known->unsure);
+        ++count;
+    }
+    return count;
+}
+
+clock_state clock_watch::judge(steady_time now) const {
+    const bool was_wrong = state_ == clock_state::wrong;
+    // It becomes right well below the limit, so that it does not change all the time.
+    const nanoseconds most = was_wrong ? limit / 2 : limit;
+    std::size_t ahead = 0, behind = 0;
+    const std::size_t others = for_each_heard(now, [&](nanoseconds by, nanoseconds unsure) {
+        if (by - unsure > most) ++ahead;
+        if (by + unsure < -most) ++behind;
+    });
+    const std::size_t clocks = others + 1, differ = std::max(ahead, behind);
+    if (2 * differ > clocks) return clock_state::wrong;
+    // Who was wrong stays so until others agree with it.
+    if (was_wrong && (others == 0 || 2 * differ == clocks)) return clock_state::wrong;
+    if (state_ == clock_state::starting && others < others_.size() &&
+        (!started_.has_value() || now - *started_ < interval))
+        return clock_state::starting;
+    return 2 * differ == clocks ? clock_state::doubtful : clock_state::right;
+}
+
+nanoseconds clock_watch::offset(steady_time now) const {
+    std::vector<nanoseconds> all;
+    for_each_heard(now, [&](nanoseconds by, nanoseconds) { all.push_back(by); });
+    if (all.empty()) return {};
+    std::ranges::sort(all);
+    // Of an even number two are in the middle. Between them this clock is right.
+    return std::clamp(nanoseconds(), all[(all.size() - 1) / 2], all[all.size() / 2]);
+}
+
+void clock_watch::look(steady_time now, output& out) {
+    const clock_state found = judge(now);
+    if (std::exchange(state_, found) != found) out.events.push_back({.event = found});
+}
+
+clock_watch::status_type clock_watch::status() const {
+    return {
+        .others = for_each_heard(last_, [](nanoseconds, nanoseconds) {}),
+        .offset_ms = std::chrono::duration_cast<std::chrono::milliseconds>(offset(last_)).count()};
+}
+
+}  // namespace kv

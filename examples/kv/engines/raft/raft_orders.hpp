@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// What operators ask of the engine raft: KV ADD, REMOVE, TRANSFER, FORCE and STATUS.
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <coterie/consensus/raft_event.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/core/hosted.hpp>
+
+#include "kv/engines/engine.hpp"
+#include "kv/engines/operation.hpp"
+#include "kv/engines/raft/engine_raft.hpp"
+#include "kv/engines/raft/founding_guard.hpp"
+
+namespace kv {
+
+/// Carries out the orders of operators, and keeps what they must be told. The arguments of its constructor outlive it.
+class raft_orders {
+public:
+    raft_orders(coterie::host& node, coterie::hosted<shared_keys>& keys,
+                const founding_guard& founding, const raft_engine_options& options)
+        : node_(&node), keys_(&keys), founding_(&founding), options_(&options) {}
+
+    /// As of `engine`.
+    void administer(const words& command, reply_handler done);
+    void set_reachable(const std::string& node, bool is_reachable);  ///< \copydoc administer
+    [[nodiscard]] status_fields status() const;                      ///< \copydoc administer
+
+    /// Takes each event of the log.
+    void hear(const shared_keys::event& e);
+    /// Answers the orders that take too long. Call it ten times a second.
+    void look_after();
+
+private:
+    struct order {
+        reply_handler done;
+        coterie::steady_time deadline;
+        std::uint64_t change = 0;  // the entry of a change of members
+        std::string successor;     // or who is to lead
+    };
+
+    [[nodiscard]] const shared_keys::raft_type& log() const { return keys_->protocol().log(); }
+    [[nodiscard]] std::string force(const words& command);
+    [[nodiscard]] std::string explain(coterie::consensus::raft_errc refusal,
+                                      const std::string& node) const;
+    void finish_orders(const shared_keys::event& e);
+
+    coterie::host* node_;
+    coterie::hosted<shared_keys>* keys_;
+    const founding_guard* founding_;
+    const raft_engine_options* options_;
+    std::vector<order> orders_;
+    std::set<std::string> reachable_;
+    std::set<std::string> lost_disks_;
+    std::set<std::string> reverted_logs_;
+    std::string refused_leader_;
+    std::map<std::string, coterie::steady_time> other_clusters_;  // until when each is named
+};
+
+}  // namespace kv

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: BSL-1.0
+#include "kv/server/client_connection.hpp"
+
+#include <sys/poll.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include <asio/buffer.hpp>
+#include <asio/error.hpp>
+#include <asio/error_code.hpp>
+#include <asio/ip/tcp.hpp>
+#include <asio/post.hpp>  // IWYU pragma: keep
+
+#include "kv/server/session.hpp"
+
+namespace kv {
+
+client_connection::client_connection(std::shared_ptr<connected_service> shared,
+                                     asio::ip::tcp::socket socket)
+    : session(shared),
+      shared_(std::move(shared)),
+      socket_(std::move(socket)),
+      timer_(socket_.get_executor()) {
+    shared_->connections.insert(this);
+}
+
+client_connection::~client_connection() {
+    shared_->unsent -= unsent_;
+    shared_->backlog -= backlog_bytes_;
+    shared_->connections.erase(this);
+}
+
+void client_connection::stop() {
+    end();
+    if (is_reading_) close();
+}
+
+void client_connection::close() {
+    end();
+    asio::error_code ignored;
+    socket_.close(ignored);
+    timer_.cancel();
+    // Many replies may come in one turn of the event loop, so the memory cannot wait for the destructor.
+    shared_->unsent -= std::exchange(unsent_, 0);
+    shared_->backlog -= std::exchange(backlog_bytes_, 0);
+    std::string().swap(replies());
+    backlog_.clear();
+}
+
+std::shared_ptr<client_connection> client_connection::self() {
+    return std::static_pointer_cast<client_connection>(shared_from_this());
+}
+
+// It waits without a buffer, so that an idle client takes none.
+void client_connection::read() {
+    is_reading_ = true;
+    if (!backlog_.empty())
+        // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
+        return asio::post(socket_.get_executor(), [me = self()] { me->read_now(); });
+    socket_.async_wait(asio::ip::tcp::socket::wait_read,
+                       [me = self()](const asio::error_code& error) {
+                           if (!error) me->read_now();
+                       });
+}
+
+void client_connection::read_now() {
+    is_reading_ = false;
+    if (!backlog_.empty()) {
+        const std::string first = std::move(backlog_.front());
+        backlog_.pop_front();
+        backlog_bytes_ -= first.size();
+        shared_->backlog -= first.size();
+        return receive(first);
+    }
+    asio::error_code error;
+    const std::size_t size = socket_.read_some(asio::buffer(shared_->buffer), error);
+    if (error == asio::error::would_block) return read();
+    if (!error) receive({shared_->buffer.data(), size});
+}
+
+bool client_connection::send() {
+    asio::error_code error;
+    sent_ = socket_.write_some(asio::buffer(replies()), error);
+    if (error && error != asio::error::would_block) return false;
+    if (sent_ == replies().size()) {
+        replies().clear();
+        return true;
+    }
+    // This client has had no time to read yet, so the memory comes from clients that have had it.
+    const auto has_unsent = [](const client_connection& c) { return c.unsent_ > 0; };
+    while (shared_->unsent + replies().size() > max_shared &&
+           close_slowest(has_unsent, time_point::max())) {
+    }
+    unsent_ = replies().size();
+    shared_->unsent += unsent_;
+    stalled_from_ = std::max(stalled_from_, std::chrono::steady_clock::now());
+    send_rest();
+    read_ahead();
+    return false;
+}
+
+void client_connection::send_rest() {
+    socket_.async_wait(
+        asio::ip::tcp::socket::wait_write, [this, me = self()](asio::error_code error) {
+            if (error) return close();
+            const std::size_t size = socket_.write_some(asio::buffer(replies()) + sent_, error);
+            if (error == asio::error::would_block) return send_rest();
+            if (error) return close();
+            stalled_from_ = std::chrono::steady_clock::now() + patience;
+            sent_ += size;
+            if (sent_ < unsent_) return send_rest();
+            // The waits of read_ahead() would keep the connection open after its session has ended.
+            socket_.cancel(error);
+            timer_.cancel();
+            shared_->unsent -= std::exchange(unsent_, 0);
+            // Later replies would hold this capacity without counting it.
+            std::string().swap(replies());
+            go_on();
+        });
+}
+
+void client_connection::read_ahead() {
+    const auto on_readable = [this, me = self()](asio::error_code error) {
+        if (error || unsent_ == 0) return;
+        if (!make_backlog_room()) return await_room();
+        auto& buffer = shared_->buffer;
+        const std::size_t size = socket_.read_some(asio::buffer(buffer), error);
+        if (error == asio::error::would_block) return read_ahead();
+        // A client may end its side and still read. If it is gone, send_rest() notices that.
+        if (error) return;
+        if (backlog_.empty() || backlog_.back().size() + size > buffer.size()) {
+            backlog_.emplace_back();
+            // A client in the middle of a pipeline has not stalled. A trickle of bytes does not count.
+            stalled_from_ = std::max(stalled_from_, std::chrono::steady_clock::now());
+        }
+        backlog_.back().append(buffer.data(), size);
+        backlog_bytes_ += size;
+        shared_->backlog += size;
+        read_ahead();
+    };
+    socket_.async_wait(asio::ip::tcp::socket::wait_read, on_readable);
+}
+
+// TCP now holds the client back. That is enough for a client that reads while it sends. Any other one would wait for ever.
+void client_connection::await_room() {
+    timer_.expires_after(patience);
+    timer_.async_wait([this, me = self(), before = stalled_from_](const asio::error_code& error) {
+        if (error || unsent_ == 0) return;
+        note_reading();
+        if (stalled_from_ != before || make_backlog_room())
+            read_ahead();
+        else
+            close();
+    });
+}
+
+// A busy node may not have run send_rest() for seconds, so it asks the socket before it gives up on a client.
+void client_connection::note_reading() {
+    pollfd state{.fd = socket_.native_handle(), .events = POLLOUT, .revents = 0};
+    if (::poll(&state, 1, 0) == 1 && state.revents == POLLOUT)
+        stalled_from_ = std::chrono::steady_clock::now() + patience;
+}
+
+// Only a client that has stalled before this one is closed, and never one that reads.
+bool client_connection::make_backlog_room() {
+    if (backlog_bytes_ >= max_backlog) return false;
+    const auto has_backlog = [](const client_connection& c) {
+        return c.unsent_ > 0 && c.backlog_bytes_ > 0;
+    };
+    while (shared_->backlog >= max_shared)
+        if (!close_slowest(has_backlog, std::min(stalled_from_, std::chrono::steady_clock::now())))
+            return false;
+    return true;
+}
+
+/// Closes the connection that has been stalled longest, of those that hold memory and have stalled before the given time. Returns
+/// whether there was one.
+bool client_connection::close_slowest(bool (*holds_memory)(const client_connection&),
+                                      time_point before) {
+    client_connection* slowest = nullptr;
+    for (client_connection* const c : shared_->connections) {
+        if (!holds_memory(*c)) continue;
+        c->note_reading();
+        if (c->stalled_from_ >= before) continue;
+        slowest = c;
+        before = c->stalled_from_;
+    }
+    if (slowest != nullptr) slowest->close();
+    return slowest != nullptr;
+}
+
+}  // namespace kv

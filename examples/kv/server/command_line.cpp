@@ -1,0 +1,301 @@
+// SPDX-License-Identifier: BSL-1.0
+#include "kv/server/command_line.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <fmt/format.h>
+#include <CLI/CLI.hpp>
+#include <asio/error_code.hpp>
+#include <asio/io_context.hpp>
+#include <asio/ip/udp.hpp>
+
+#include <coterie/adapt/detail/asio/sockets.hpp>
+
+#include "common/arguments.hpp"
+#include "kv/server/node.hpp"
+
+namespace kv {
+
+namespace {
+
+using coterie::adapt::detail::parse_endpoint;
+using coterie::adapt::detail::split_address;
+
+constexpr std::size_t longest_name = 64;
+constexpr unsigned most_copies = 64;
+// The first of --nodes without an address has these ports, the second one the next.
+constexpr unsigned first_node_port = 7101;
+constexpr unsigned first_client_port = 6379;
+
+template <class... Args>
+auto refusal(fmt::format_string<Args...> text, Args&&... args) {
+    return std::unexpected(fmt::format(text, std::forward<Args>(args)...));
+}
+
+bool is_name(std::string_view text) {
+    return !text.empty() && text.size() <= longest_name && text.front() != '.' &&
+           text.front() != '-' && std::ranges::all_of(text, [](char c) {
+               return ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9') ||
+                      c == '-' || c == '_' || c == '.';
+           });
+}
+
+bool is_address(std::string_view text) {
+    const auto parts = split_address(text);
+    return parts.has_value() && parts->port != 0;
+}
+
+/// Whether clients or nodes on other machines can come there.
+bool is_open(const std::string& listen) { return !parse_endpoint(listen)->address().is_loopback(); }
+
+/// Returns HOST:PORT as an IP address and a port, or nothing if the host is unknown. Of several addresses it prefers one of IPv4.
+std::optional<std::string> look_up(const std::string& address) {
+    const auto parts = split_address(address);
+    // The caller refuses what is no address at all.
+    if (!parts.has_value() || parse_endpoint(address).has_value()) return address;
+    asio::io_context io;
+    asio::error_code error;
+    std::optional<asio::ip::udp::endpoint> best;
+    for (const auto& found :
+         asio::ip::udp::resolver(io).resolve(parts->host, std::to_string(parts->port),
+                                             asio::ip::udp::resolver::numeric_service, error))
+        if (!best.has_value() || (best->address().is_v6() && found.endpoint().address().is_v4()))
+            best = found.endpoint();
+    if (!best.has_value()) return std::nullopt;
+    return coterie::adapt::detail::endpoint_text(*best);
+}
+
+/// Where a node listens that others find at this address.
+std::string listen_for(const std::string& address, bool has_key) {
+    if (parse_endpoint(address).has_value()) return address;
+    // With a key, other machines may come even if the name means loopback here: Debian maps a machine's own name to 127.0.1.1.
+    if (!has_key)
+        if (const auto found = look_up(address); found.has_value() && !is_open(*found))
+            return *found;
+    return fmt::format("0.0.0.0:{}", split_address(address)->port);  // a name of this machine
+}
+
+std::expected<void, std::string> read_first_nodes(const node_arguments& a, node_options& o) {
+    std::optional<std::size_t> own;
+    for (std::size_t i = 0; i < a.nodes.size(); ++i) {
+        const std::string& text = a.nodes[i];
+        const std::size_t equals = text.find('=');
+        const std::string name = text.substr(0, equals);
+        if (!is_name(name)) return refusal("--nodes {}: expected NAME or NAME=HOST:PORT", text);
+        std::string address = fmt::format("127.0.0.1:{}", first_node_port + i);
+        if (equals != std::string::npos) address = text.substr(equals + 1);
+        if (!is_address(address))
+            return refusal("--nodes {}: expected NAME=HOST:PORT, as {}=10.0.0.1:7101", text, name);
+        if (!o.join.emplace(name, address).second)
+            return refusal("--nodes: {} is there twice; expected each node once", name);
+        if (name != a.name) continue;
+        own = i;
+        if (o.advertise.empty() && (equals != std::string::npos || o.listen.empty()))
+            o.advertise = address;
+        if (o.listen.empty()) o.listen = listen_for(address, !a.key_file.empty());
+        if (o.clients.empty() && equals == std::string::npos)
+            o.clients = fmt::format("127.0.0.1:{}", first_client_port + i);
+    }
+    if (!own.has_value())
+        return refusal("--name {}: expected one of --nodes, which begin with {}", a.name,
+                       a.nodes.front());
+    o.join.erase(a.name);
+    return {};
+}
+
+std::expected<void, std::string> read_copies(const node_arguments& a, node_options& o) {
+    const auto nodes = static_cast<unsigned>(o.join.size() + 1);
+    o.n = a.n.value_or(std::min(3U, nodes));
+    if (o.n == 0 || o.n > nodes)
+        return refusal("--n {}: expected 1 to {}, the number of nodes", o.n, nodes);
+    o.r = a.r.value_or(o.n / 2 + 1);
+    o.w = a.w.value_or(o.n / 2 + 1);
+    if (o.r == 0 || o.r > o.n)
+        return refusal("--r {}: expected 1 to {}, the copies of a key", o.r, o.n);
+    if (o.w == 0 || o.w > o.n)
+        return refusal("--w {}: expected 1 to {}, the copies of a key", o.w, o.n);
+    o.syncs = a.syncs.value_or(true);
+    return {};
+}
+
+std::expected<void, std::string> read_addresses(const node_arguments& a, node_options& o) {
+    for (const auto& [option, address] : {std::pair{"--listen", &o.listen},
+                                          {"--clients", &o.clients},
+                                          {"--coordination", &o.coordination}}) {
+        const auto found = look_up(*address);
+        if (!found.has_value())
+            return refusal("{} {}: unknown host; expected a name or an IP address of this machine",
+                           option, *address);
+        *address = *found;
+    }
+    if (!parse_endpoint(o.listen).has_value())
+        return refusal("--listen {}: expected HOST:PORT, as 127.0.0.1:7101", o.listen);
+    if (!parse_endpoint(o.clients).has_value())
+        return refusal("--clients {}: expected HOST:PORT, as 127.0.0.1:6379", o.clients);
+    if (!o.advertise.empty() && !is_address(o.advertise))
+        return refusal("--advertise {}: expected HOST:PORT, as db-1.example.com:7101", o.advertise);
+    if (o.advertise.empty() && parse_endpoint(o.listen)->address().is_unspecified())
+        return refusal(
+            "--listen {}: expected --advertise HOST:PORT too, where others find this node",
+            o.listen);
+    if (!o.coordination.empty() && !parse_endpoint(o.coordination).has_value())
+        return refusal("--coordination {}: expected HOST:PORT, as 127.0.0.1:7201", o.coordination);
+    if (is_open(o.listen) && a.key_file.empty())
+        return refusal("--listen {}: expected --key FILE, since others than this machine reach it",
+                       o.listen);
+    if (!o.coordination.empty() && is_open(o.coordination) && a.key_file.empty())
+        return refusal(
+            "--coordination {}: expected --key FILE, since others than this machine reach it",
+            o.coordination);
+    if (is_open(o.clients) && a.password_file.empty())
+        return refusal(
+            "--clients {}: expected --password FILE, since others than this machine reach it",
+            o.clients);
+    return {};
+}
+
+}  // namespace
+
+void add_node_arguments(CLI::App& app, node_arguments& into) {
+    const auto add = [&](const char* group, const char* name, auto& value, const char* type,
+                         const char* what) {
+        return app.add_option(name, value, what)
+            ->group(group)
+            ->type_name(type)
+            ->check(examples::not_empty());
+    };
+    constexpr const char* node = "A node";
+    add(node, "--name", into.name, "NAME", "its name");
+    add(node, "--nodes", into.nodes, "NAMES",
+        "the nodes that the cluster begins with, the same on each:\n"
+        "a,b,c on this machine, or a=HOST:PORT,b=HOST:PORT,...")
+        ->check(examples::no_octal_address())
+        ->delimiter(',')
+        ->allow_extra_args(false);
+    add(node, "--join", into.join, "HOST:PORT",
+        "instead: a node of a running cluster; then call\n`kv members add` there")
+        ->check(examples::no_octal_address())
+        ->delimiter(',')
+        ->allow_extra_args(false);
+    add(node, "--engine", into.engine, "ENGINE",
+        "dynamo: any node takes any write; raft: a majority\n"
+        "decides each write; default dynamo, with --join raft")
+        ->check(examples::one_of({"dynamo", "raft"}).description(""));
+    add(node, "--store", into.store, "FOLDER", "its data; default NAME.data");
+    add(node, "--cluster", into.cluster, "NAME",
+        "the name of its cluster, which its folder keeps; nodes\n"
+        "of other clusters are not heard; default kv");
+    add(node, "--rename-from", into.former_cluster, "NAME",
+        "take a folder of this cluster for --cluster, as for a\nrestored backup");
+
+    constexpr const char* network = "Its network";
+    add(network, "--clients", into.clients, "HOST:PORT",
+        "where it listens for clients; default 127.0.0.1:6379,\n"
+        "for the second of a,b,c 6380, and so on")
+        ->check(examples::no_octal_address());
+    add(network, "--password", into.password_file, "FILE",
+        "what clients must give; needed beyond this machine");
+    add(network, "--listen", into.listen, "HOST:PORT",
+        "where it listens for nodes; default as --nodes says")
+        ->check(examples::no_octal_address());
+    add(network, "--advertise", into.advertise, "HOST:PORT",
+        "where nodes find it; default as --nodes says")
+        ->check(examples::no_octal_address());
+    add(network, "--key", into.key_file, "FILE",
+        "the key of the cluster; needed beyond this machine");
+
+    constexpr const char* dynamo = "With --engine dynamo";
+    const auto copies = examples::between(1U, most_copies).description("");
+    add(dynamo, "--n", into.n, "COPIES", "of each key; default 3")->check(copies);
+    add(dynamo, "--r", into.r, "COPIES", "that a read asks; default more than half")->check(copies);
+    add(dynamo, "--w", into.w, "COPIES", "that a write waits for; default more than half")
+        ->check(copies);
+    add(dynamo, "--sync", into.syncs, "yes|no", "whether a write waits for the disks; default yes")
+        ->check(examples::one_of({"yes", "no", "true", "false"}).description(""));
+
+    constexpr const char* raft = "With --engine raft";
+    add(raft, "--coordination", into.coordination, "HOST:PORT",
+        "where it serves locks, leases and elections to the\n"
+        "programs of coordination/; default nowhere")
+        ->check(examples::no_octal_address());
+    app.add_flag("--lease", into.reads_by_lease,
+                 "the leader reads without a question to the others,\nand trusts their clocks")
+        ->group(raft);
+    app.add_flag("--state-on-disk", into.is_state_on_disk,
+                 "keep the keys in SQLite, not in memory, which takes\n256 MiB at most; the folder "
+                 "then stays so")
+        ->group(raft);
+}
+
+std::expected<node_options, std::string> read_node_arguments(const node_arguments& a) {
+    if (a.name.empty())
+        return refusal("expected --name NAME to start a node, or a command; see kv --help");
+    for (const auto& [option, name] : {std::pair{"--name", a.name},
+                                       {"--cluster", a.cluster},
+                                       {"--rename-from", a.former_cluster}})
+        if (!name.empty() && !is_name(name))
+            return refusal(
+                "{} {}: expected up to {} letters, digits, -, _ and ., with no - or . first",
+                option, name, longest_name);
+    if (!a.nodes.empty() && !a.join.empty())
+        return refusal("--join {}: expected no --nodes beside it: a cluster is new or runs already",
+                       a.join.front());
+    node_options o;
+    o.name = a.name;
+    if (!a.cluster.empty()) o.cluster = a.cluster;
+    o.former_cluster = a.former_cluster;
+    o.listen = a.listen;
+    o.advertise = a.advertise;
+    o.seeds = a.join;
+    o.store = a.store.empty() ? a.name + ".data" : a.store;
+    o.engine = a.engine;
+    if (o.engine.empty()) o.engine = a.join.empty() ? "dynamo" : "raft";
+    o.reads_by_lease = a.reads_by_lease;
+    o.is_state_on_disk = a.is_state_on_disk;
+    o.coordination = a.coordination;
+    o.key_file = a.key_file;
+    o.clients = a.clients;
+    o.password_file = a.password_file;
+    if (a.join.empty()) {
+        node_arguments with_nodes = a;
+        if (a.nodes.empty()) with_nodes.nodes = {a.name};
+        if (auto read = read_first_nodes(with_nodes, o); !read.has_value())
+            return std::unexpected(std::move(read.error()));
+    }
+    for (const std::string& address : a.join)
+        if (!is_address(address))
+            return refusal("--join {}: expected HOST:PORT, as 127.0.0.1:7101", address);
+    const bool is_raft = o.engine == "raft";
+    if (!a.join.empty() && !is_raft)
+        return refusal(
+            "--join {}: expected --engine raft; the nodes of dynamo are fixed by --nodes",
+            a.join.front());
+    // What joins takes free ports, so that it starts beside the others.
+    if (o.listen.empty()) o.listen = "127.0.0.1:0";
+    if (o.clients.empty()) o.clients = a.join.empty() ? "127.0.0.1:6379" : "127.0.0.1:0";
+    if (auto read = read_addresses(a, o); !read.has_value())
+        return std::unexpected(std::move(read.error()));
+    if (is_raft) {
+        if (a.n.has_value() || a.r.has_value() || a.w.has_value() || a.syncs.has_value())
+            return refusal("--{}: expected --engine dynamo beside it", a.n.has_value()   ? "n"
+                                                                       : a.r.has_value() ? "r"
+                                                                       : a.w.has_value() ? "w"
+                                                                                         : "sync");
+        return o;
+    }
+    if (a.reads_by_lease) return refusal("--lease: expected --engine raft beside it");
+    if (a.is_state_on_disk) return refusal("--state-on-disk: expected --engine raft beside it");
+    if (!a.coordination.empty()) return refusal("--coordination: expected --engine raft beside it");
+    if (auto read = read_copies(a, o); !read.has_value())
+        return std::unexpected(std::move(read.error()));
+    return o;
+}
+
+}  // namespace kv

@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: BSL-1.0
+#include "kv/server/node.hpp"
+
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <chrono>
+#include <csignal>
+#include <cstddef>
+#include <cstdint>
+#include <cstdio>
+#include <cstdlib>
+#include <expected>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <asio/error_code.hpp>
+#include <asio/io_context.hpp>
+#include <asio/signal_set.hpp>
+
+#include <coterie/adapt/detail/asio/sockets.hpp>
+#include <coterie/adapt/sqlite_rows.hpp>
+#include <coterie/adapt/sqlite_store.hpp>
+#include <coterie/adapt/store_thread.hpp>
+#include <coterie/core/callback.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/core/record_log_error.hpp>
+#include <coterie/core/text.hpp>
+#include <coterie/membership/swim.hpp>
+#include <coterie/replication/store_operation.hpp>
+
+#include "common/program.hpp"
+#include "common/secret.hpp"
+#include "common/sockets/socket_node.hpp"
+#include "common/text_input.hpp"
+#include "kv/engines/dynamo/engine_dynamo.hpp"
+#include "kv/engines/dynamo/entry.hpp"
+#include "kv/engines/engine.hpp"
+#include "kv/engines/name_list.hpp"
+#include "kv/engines/raft/engine_raft.hpp"
+#include "kv/engines/raft/founding_state.hpp"
+#include "kv/server/address_book.hpp"
+#include "kv/server/client_server.hpp"
+#include "kv/server/clock_guard.hpp"
+#include "kv/server/coordination.hpp"
+#include "kv/server/disk_guard.hpp"
+#include "kv/server/members.hpp"
+#include "kv/server/state_folder.hpp"
+#include "kv/server/store_folder.hpp"
+
+namespace kv {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// Of the files that a process may open, what is left for other nodes and for the disk.
+constexpr rlim_t files_of_node = 640;
+// Some may be for an earlier start of this node.
+constexpr std::uint64_t packets_of_stranger = 2;
+// A founder with an empty disk must be reached before it founds again: see founding_guard.hpp.
+constexpr auto longest_reconnect = 500ms;
+
+/// Tells whoever runs the node. A log that is full, or that nobody reads any more, ends no node.
+void tell(const std::string& what) {
+    const std::string line = "kv: " + examples::for_terminal(what) + '\n';
+    (void)std::fwrite(line.data(), 1, line.size(), stderr);
+}
+
+/// Whatever was acknowledged is in the log, so an orderly end would save nothing.
+[[noreturn]] void end_at_once(const std::string& why) {
+    tell(why + "; this node has stopped");
+    std::_Exit(1);
+}
+
+/// Sees to it that clients cannot take the files that the disk needs. Returns: how many clients there may be.
+std::size_t make_room_for(std::size_t clients) {
+    rlimit files{};
+    if (::getrlimit(RLIMIT_NOFILE, &files) != 0) return clients;
+    files.rlim_cur = std::max(files.rlim_cur, std::min(files.rlim_max, clients + files_of_node));
+    if (::setrlimit(RLIMIT_NOFILE, &files) != 0) ::getrlimit(RLIMIT_NOFILE, &files);
+    if (files.rlim_cur >= clients + files_of_node) return clients;
+    const std::size_t fit = files.rlim_cur - std::min(files.rlim_cur * 2 / 3, files_of_node);
+    tell("takes " + std::to_string(fit) + " clients, not " + std::to_string(clients) +
+         ": the system lets it open only " + std::to_string(files.rlim_cur) +
+         " files; see ulimit -n");
+    return fit;
+}
+
+/// The same for both kinds of clients.
+void share_files(node_options& options) {
+    if (options.coordination.empty()) options.max_coordination_clients = 0;
+    const std::size_t wanted = options.max_clients + options.max_coordination_clients;
+    const std::size_t fit = make_room_for(wanted);
+    options.max_coordination_clients = options.max_coordination_clients * fit / wanted;
+    options.max_clients = fit - options.max_coordination_clients;
+}
+
+/// Returns a field of an engine's status, or an empty text.
+std::string field_of(const engine& commands, const std::string& name) {
+    for (const auto& [field, value] : commands.status())
+        if (field == name) return value;
+    return {};
+}
+
+using started_engine = std::expected<std::unique_ptr<engine>, std::string>;
+
+/// `is_store_full` follows the store of the engine dynamo, which the host does not know.
+started_engine start_engine(examples::socket_node& process, const node_options& options,
+                            const address_book& book, const std::shared_ptr<bool>& is_store_full) {
+    coterie::host& node = process.host();
+    std::vector<std::string> names;
+    for (const auto& [name, address] : options.join) names.push_back(name);
+    if (options.seeds.empty()) names.push_back(options.name);
+    std::ranges::sort(names);
+    if (options.engine == "raft") {
+        const auto founding = load_founding(options, book.knows_others());
+        if (!founding.has_value()) return std::unexpected(founding.error());
+        const auto save = [folder = options.store](founding_state state) {
+            return save_founding(folder, state).has_value();
+        };
+        // The engine with the coordination port owns this one, and is set before the host runs.
+        const auto outer = std::make_shared<engine*>();
+        const auto rows = open_state(options);
+        if (!rows.has_value()) return std::unexpected(rows.error());
+        auto made = start_raft_engine(
+            node, {.first_voters = names,
+                   .reads = options.reads_by_lease ? read_mode::by_lease : read_mode::by_index,
+                   .founding = *founding,
+                   .save_founding = save,
+                   .tell = tell,
+                   .before_stop = [outer] { (*outer)->stop(); },
+                   .rows = *rows,
+                   .on_failure = end_at_once,
+                   .bytes_received = [&process] { return process.network().bytes_received; }});
+        if (!made.has_value()) {
+            const bool may_lack_store =
+                *rows == nullptr && made.error().detail.starts_with("state in the snapshot");
+            return std::unexpected(
+                (may_lack_store
+                     ? "keys.state is missing, if this node had --state-on-disk; otherwise: "
+                     : "") +
+                coterie::to_string(made.error()));
+        }
+        // Both logs are made before either has an entry. Without this one the node would count for keys, but not for locks.
+        const std::string store = options.store + "/coordination-keys";
+        if (std::error_code ignored;
+            field_of(**made, "last") != "0" && !std::filesystem::exists(store, ignored))
+            return std::unexpected(store + " is missing; treat the whole folder as a lost disk");
+        if (!is_founded(*founding)) names.clear();
+        const bool is_stopped = *founding == founding_state::mistaken;
+        auto whole = add_coordination(process, *std::move(made),
+                                      {.listen = is_stopped ? "" : options.coordination,
+                                       .max_clients = options.max_coordination_clients,
+                                       .key_file = options.key_file,
+                                       .first_voters = names});
+        if (whole.has_value()) *outer = whole->get();
+        return whole;
+    }
+    std::error_code error;
+    std::filesystem::create_directory(options.store, error);
+    if (error) return std::unexpected("--store " + options.store + ": " + error.message());
+    auto opened =
+        coterie::adapt::sqlite_store<std::string, entry>::open(options.store + "/copies.sqlite");
+    if (!opened.has_value()) {
+        const bool is_damaged = opened.error().code == coterie::adapt::sqlite_errc::damaged;
+        return std::unexpected(coterie::to_string(opened.error()) +
+                               (is_damaged ? "; treat the whole folder as a lost disk" : ""));
+    }
+    const auto connect = [&](coterie::hosted<entry_map>& map,
+                             coterie::callback<void(const entry_answer&)> on_answer)
+        -> coterie::callback<void(const entry_map::event&)> {
+        return coterie::adapt::store_thread(
+            map, process.executor(), *std::move(opened), std::move(on_answer),
+            [is_store_full](const std::expected<void, coterie::replication::store_errc>& disk) {
+                const bool is_full =
+                    !disk.has_value() && disk.error() == coterie::replication::store_errc::no_space;
+                const bool was_full = std::exchange(*is_store_full, is_full);
+                if (disk.has_value() ? !was_full : !is_full)
+                    tell(disk.has_value() ? "the store works again" : describe(disk.error()));
+            });
+    };
+    auto made = start_dynamo_engine(
+        node,
+        {.nodes = names, .n = options.n, .r = options.r, .w = options.w, .syncs = options.syncs},
+        connect);
+    if (!made.has_value()) return std::unexpected(coterie::to_string(made.error()));
+    return *std::move(made);
+}
+
+/// The engine, which heeds how the clock and the disk of the node stand. Only `dynamo` orders writes by clocks.
+started_engine start_guarded_engine(examples::socket_node& process, const node_options& options,
+                                    const address_book& book) {
+    const auto is_store_full = std::make_shared<bool>(false);
+    auto commands = start_engine(process, options, book, is_store_full);
+    if (!commands.has_value()) return commands;
+    std::vector<std::string> others;
+    for (const auto& [name, address] : options.join)
+        if (name != options.name) others.push_back(name);
+    auto made = guard_clock(process.host(), *std::move(commands),
+                            {.others = others, .refuses_writes = options.engine == "dynamo"}, tell);
+    const auto problem = [&process, is_store_full, folder = options.store] {
+        return *is_store_full ? folder + ": " + describe(coterie::record_log_errc::no_space)
+                              : process.host().storage_problem();
+    };
+    if (made.has_value()) made = guard_disk(process.host(), *std::move(made), problem, tell);
+    if (!made.has_value()) return std::unexpected(coterie::to_string(made.error()));
+    return *std::move(made);
+}
+
+/// Lets another member lead, if this node does, so that no command is lost with it. Then calls `done`.
+void hand_over(engine& commands, const member_view& members, const std::string& own,
+               coterie::callback<void()> done) {
+    const name_list counted = split_names(field_of(commands, "counted"));
+    const std::vector<member> all = members.all();
+    const auto next = std::ranges::find_if(all, [&](const member& m) {
+        return m.name != own && m.state == "alive" && has_name(counted, m.name);
+    });
+    if (field_of(commands, "role") != "leader" || next == all.end()) return done();
+    commands.administer({"KV", "TRANSFER", next->name},
+                        [done = std::move(done)](const std::string&) mutable { done(); });
+}
+
+/// Says why this node meets no other, though packets come. Looks until it has met one.
+void look_for_other_keys(examples::socket_node& process, const member_view& members) {
+    process.host().after(5s, [&] {
+        if (members.all().size() > 1) return;
+        if (process.network().bad_packets < packets_of_stranger)
+            return look_for_other_keys(process, members);
+        tell(
+            "others send packets, but have another key or cluster; expected the same --key and "
+            "--cluster on all nodes");
+    });
+}
+
+void update_regularly(coterie::host& node, address_book& book, const member_view& members) {
+    book.update(members.all());
+    node.after(1s, [&] { update_regularly(node, book, members); });
+}
+
+int fail_to_start(const std::string& why) {
+    tell(why);
+    return examples::bad_input;
+}
+
+/// Where clients find a node that others find at `advertised`: what listens at every address of a machine has the same host.
+std::string find_clients(const std::string& listens, const std::string& advertised) {
+    using coterie::adapt::detail::parse_endpoint;
+    const auto at = parse_endpoint(listens);
+    if (!at.has_value() || !at->address().is_unspecified()) return listens;
+    return advertised.substr(0, advertised.rfind(':') + 1) + std::to_string(at->port());
+}
+
+}  // namespace
+
+int run_node(node_options options) {
+    std::signal(SIGPIPE, SIG_IGN);
+    std::signal(SIGXFSZ, SIG_IGN);  // A file that may not grow is a full disk.
+    share_files(options);
+    const auto password = examples::read_password(options.password_file);
+    if (!password.has_value()) return fail_to_start(password.error());
+    asio::io_context io(1);
+    const auto opened =
+        examples::socket_node::open(io,
+                                    {.name = options.name,
+                                     .cluster = options.cluster,
+                                     .listen = options.listen,
+                                     .advertise = options.advertise,
+                                     .peers = options.join,
+                                     .seeds = options.seeds,
+                                     .directory = options.store,
+                                     .reconnect = {.base = 100ms, .cap = longest_reconnect}},
+                                    options.key_file);
+    if (!opened.has_value()) return fail_to_start(opened.error());
+    const auto folder = store_folder::take(options);
+    if (!folder.has_value()) return fail_to_start(folder.error());
+    examples::socket_node& process = **opened;
+    coterie::host& node = process.host();
+    address_book book(options);
+    if (!book.ignored().empty())
+        tell("the command line has changed, so the remembered addresses of " +
+             join_names(book.ignored()) + " are not used; --nodes or --join must lead to them");
+    book.teach(node);
+    auto commands = start_guarded_engine(process, options, book);
+    if (!commands.has_value()) return fail_to_start(commands.error());
+    auto clients = client_server::open(io, node, **commands,
+                                       {.listen = options.clients,
+                                        .password = *password,
+                                        .max_clients = options.max_clients,
+                                        .is_engine_atomic = options.engine == "raft"});
+    if (!clients.has_value()) return fail_to_start("--clients " + clients.error());
+    const auto members = member_view::start(
+        node, find_clients((*clients)->address(), node.address()), common_settings(options),
+        [](const std::string& fault) { tell(fault); },
+        [&](const std::string& name, bool is_reachable) {
+            (*commands)->set_reachable(name, is_reachable);
+        });
+    update_regularly(node, book, *members);
+    (*clients)->start(*members);
+    look_for_other_keys(process, *members);
+    if (options.join.empty() && options.seeds.empty())
+        fmt::print("--nodes names no others: a new cluster has {} alone\n", options.name);
+    fmt::print("{} listens for clients at {}, and for nodes at {}; Ctrl-C ends it\n", options.name,
+               (*clients)->address(), process.listens_at());
+    std::fflush(stdout);
+
+    asio::signal_set signals(io, SIGINT, SIGTERM);
+    signals.async_wait([&](const asio::error_code& cancelled, int) {
+        if (cancelled) return;
+        // In this order: what clients have asked for needs the other nodes.
+        hand_over(**commands, *members, options.name, [&] {
+            (*commands)->stop();
+            (*clients)->stop(3s, [&] {
+                members->leave();
+                process.stop(5s);
+            });
+        });
+    });
+    process.on_failure([&](const std::string& why) {
+        tell(why);
+        signals.cancel();
+        (*commands)->stop();
+        (*clients)->stop(0s, {});
+    });
+    io.run();
+    book.update(members->all());
+    // With the clients that wait for an answer, who need the server.
+    commands->reset();
+    return process.failure().empty() ? 0 : 1;
+}
+
+}  // namespace kv

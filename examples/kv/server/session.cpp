@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: BSL-1.0
+#include "kv/server/session.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "kv/engines/engine.hpp"
+#include "kv/engines/operation.hpp"
+#include "kv/engines/reply.hpp"
+#include "kv/engines/transaction.hpp"
+#include "kv/server/request_reader.hpp"
+#include "kv/server/resp3.hpp"
+#include "kv/server/scan_command.hpp"
+
+namespace kv {
+
+namespace {
+
+constexpr std::size_t most_values =
+    most_answer / (std::size_t{2} << 20);    // that are asked for together
+constexpr std::size_t most_commands = 1024;  // that are read before the first is begun
+
+/// The first of the commands, so few that their replies fit even if each value is large.
+std::span<operation> first_of(std::span<operation> commands) {
+    std::size_t values = 0;
+    const auto end = std::ranges::find_if(commands, [&](const operation& o) {
+        if (o.what == action::get || o.what == action::get_all || o.what == action::members)
+            values += o.keys.size();
+        return values > most_values;
+    });
+    // One that asks for more goes alone.
+    return {commands.begin(), std::max(end, commands.begin() + 1)};
+}
+
+std::string unknown_subcommand(const words& command) {
+    std::string name = command.front();
+    std::ranges::transform(name, name.begin(), [](char c) {
+        return 'a' <= c && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    });
+    return "ERR unknown subcommand '" + command[1].substr(0, 128) + "'. Try " + name + " HELP.";
+}
+
+}  // namespace
+
+session::session(std::shared_ptr<service> shared)
+    : shared_(std::move(shared)), reader_(shared_->limits), id_(++shared_->sessions) {
+    set_trusted(shared_->password.empty());
+    ++shared_->clients;
+}
+
+void session::receive(std::string_view bytes) {
+    unread_ = bytes;
+    go_on();
+    if (unread_.empty() || is_over_) return;
+    kept_ = unread_;
+    unread_ = kept_;
+}
+
+void session::go_on() {
+    is_busy_ = false;
+    if (std::exchange(is_going_on_, true)) return;
+    while (!is_busy_) {
+        if (!is_over_ && replies_.size() < most_replies && work()) continue;
+        if (!replies_.empty()) {
+            is_busy_ = !send();
+            continue;
+        }
+        if (is_over_) break;
+        rest();
+        read();
+        break;
+    }
+    is_going_on_ = false;
+}
+
+/// A client that says nothing takes little memory.
+void session::rest() {
+    // An assignment of {} keeps the memory.
+    if (!kept_.empty()) std::string().swap(kept_);
+    if (replies_.capacity() > most_idle) std::string().swap(replies_);
+    if (waiting_.capacity() * sizeof(operation) > most_idle)
+        std::vector<operation>().swap(waiting_);
+}
+
+/// Does the next thing that is to be done. Returns: whether there was one.
+bool session::work() {
+    if (begun_ < waiting_.size()) {
+        execute_waiting();
+        return true;
+    }
+    if (next_ == nullptr) {
+        collect();
+        if (!waiting_.empty()) return true;
+        if (next_ == nullptr) return false;
+    }
+    request& r = *std::exchange(next_, nullptr);
+    is_over_ = r.is_last;
+    if (r.error.empty()) {
+        answer(r.command);
+    } else {
+        if (transaction_.is_open()) transaction_.abort();
+        append_error(replies_, r.error);
+    }
+    return true;
+}
+
+/// The session does nothing until the engine's handler calls go_on(). Returns the session for that handler to hold.
+std::shared_ptr<session> session::suspend() {
+    is_busy_ = true;
+    return shared_from_this();
+}
+
+void session::execute_waiting() {
+    auto done = [this, self = suspend(), first = begun_](std::string replies) {
+        if (protocol_ == resp::v2 && replies_.empty()) {
+            replies_ = std::move(replies);
+        } else if (protocol_ == resp::v2) {
+            replies_ += replies;
+        } else {
+            // The engine has taken the keys and values of these operations, but has left their actions.
+            std::string_view rest = replies;
+            for (std::size_t i = first; !rest.empty() && i < waiting_.size(); ++i)
+                translate_reply(replies_, protocol_, rest, waiting_[i].what == action::members);
+        }
+        go_on();
+    };
+    begun_ +=
+        shared_->commands->execute(first_of(std::span(waiting_).subspan(begun_)), std::move(done));
+}
+
+void session::execute_transaction() {
+    if (!transaction_.is_open()) return append_error(replies_, "ERR EXEC without MULTI");
+    auto plan = transaction_.close(shared_->time(), shared_->is_engine_atomic);
+    if (!plan.has_value()) return append_error(replies_, plan.error());
+    if (plan->operations.empty()) return append_results(plan->steps, {});
+    shared_->commands->execute(plan->operations, [self = suspend(), steps = std::move(plan->steps)](
+                                                     const std::string& replies) {
+        self->append_results(steps, replies);
+        self->go_on();
+    });
+}
+
+/// Replies to EXEC. The session's own commands touch no key, so they can run after the engine has replied.
+void session::append_results(std::span<const transaction_plan::step> steps,
+                             std::string_view replies) {
+    if (has_failed_whole(replies)) return translate_reply(replies_, protocol_, replies, false);
+    append_array(replies_, steps.size());
+    std::size_t own_bytes = 0;
+    for (const transaction_plan::step& step : steps) {
+        if (const auto* const what = std::get_if<action>(&step)) {
+            translate_reply(replies_, protocol_, replies, *what == action::members);
+        } else if (const auto* const error = std::get_if<std::string>(&step)) {
+            append_error(replies_, *error);
+        } else if (own_bytes > most_answer) {
+            append_error(replies_, too_large_answer);
+        } else {
+            const std::size_t before = replies_.size();
+            const words& command = std::get<words>(step);
+            find_own(command)->answer(*this, command);
+            own_bytes += replies_.size() - before;
+        }
+    }
+}
+
+void session::scan(const words& command) {
+    const auto asked = parse_scan(command);
+    if (!asked.has_value()) return append_error(replies_, asked.error());
+    shared_->commands->scan(
+        asked->cursor, asked->count,
+        [self = suspend(), step = *asked](std::expected<key_page, std::string> page) {
+            if (page.has_value())
+                append_page(self->replies_, step, *std::move(page));
+            else
+                append_error(self->replies_, page.error());
+            self->go_on();
+        });
+}
+
+void session::administer(const words& command) {
+    shared_->commands->administer(command, [self = suspend()](const std::string& reply) {
+        std::string_view rest = reply;
+        translate_reply(self->replies_, self->protocol_, rest, false);
+        self->go_on();
+    });
+}
+
+/// Reads commands on keys, until another request comes.
+void session::collect() {
+    waiting_.clear();
+    begun_ = 0;
+    const std::int64_t now = shared_->time();
+    while (waiting_.size() < most_commands && next_ == nullptr) {
+        request* const r = reader_.next(unread_);
+        if (r == nullptr) return;
+        ++shared_->requests;
+        const command_info* const info = r->error.empty() && is_trusted_ && !transaction_.is_open()
+                                             ? find_command(r->command.front())
+                                             : nullptr;
+        if (info == nullptr) {
+            next_ = r;
+            return;
+        }
+        auto o = parse_operation(*info, r->command, now);
+        if (o.has_value())
+            waiting_.push_back(*std::move(o));
+        else {
+            r->error = std::move(o.error());
+            next_ = r;
+        }
+    }
+}
+
+/// A command on keys comes here only in a transaction, or if the client has not given the password.
+void session::answer(words& command) {
+    const own_command* const own = find_own(command);
+    if (const auto refusal = find_refusal(own, command)) {
+        if (own != nullptr && own->name == "exec") {
+            transaction_ = {};
+            const std::string_view reason = *refusal;
+            return append_error(
+                replies_,
+                std::string(exec_abort).append(reason.substr(reason.starts_with("ERR ") ? 4 : 0)));
+        }
+        if (transaction_.is_open()) transaction_.abort();
+        return append_error(replies_, *refusal);
+    }
+    if (own != nullptr && (!transaction_.is_open() || own->mode == in_transaction::runs))
+        return own->answer(*this, command);
+    if (const auto queued = transaction_.queue(std::move(command)); queued.has_value())
+        replies_ += "+QUEUED\r\n";
+    else
+        append_error(replies_, queued.error());
+}
+
+/// Returns the error for a command that may neither run nor be queued.
+std::optional<std::string> session::find_refusal(const own_command* own,
+                                                 const words& command) const {
+    if (own == nullptr) {
+        const command_info* const info = find_command(command.front());
+        if (info == nullptr) return unknown_command(command);
+        if (!fits(info->arity, command.size())) return wrong_arity(info->name);
+    } else if (own->has_subcommands && command.size() > 1) {
+        return unknown_subcommand(command);
+    } else if (!fits(own->arity, command.size())) {
+        return wrong_arity(own->name);
+    }
+    if (!is_trusted_ && (own == nullptr || !own->is_for_strangers))
+        return "NOAUTH Authentication required.";
+    if (transaction_.is_open() && own != nullptr && own->mode == in_transaction::is_refused)
+        return "ERR Command not allowed inside a transaction";
+    return std::nullopt;
+}
+
+}  // namespace kv

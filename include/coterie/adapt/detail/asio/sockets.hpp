@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Sockets on one strand, and addresses as texts: "10.0.0.7:7101", "[::1]:7101", "db-3.example.com:7101".
+//
+// Asio opens and accepts sockets without close-on-exec, so a program that the process starts would keep its ports and
+// connections open. Every socket therefore comes from `open_socket`, `listen_at` or `accept_socket`.
+
+#include <fcntl.h>  // IWYU pragma: keep
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <expected>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/basic_datagram_socket.hpp>
+#include <boost/asio/basic_socket_acceptor.hpp>
+#include <boost/asio/basic_stream_socket.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/address.hpp>
+#include <boost/asio/ip/basic_resolver.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/ip/udp.hpp>
+#include <boost/asio/socket_base.hpp>
+#include <boost/asio/strand.hpp>
+#else
+#include <asio/basic_datagram_socket.hpp>
+#include <asio/basic_socket_acceptor.hpp>
+#include <asio/basic_stream_socket.hpp>
+#include <asio/io_context.hpp>
+#include <asio/ip/address.hpp>
+#include <asio/ip/basic_resolver.hpp>
+#include <asio/ip/tcp.hpp>
+#include <asio/ip/udp.hpp>
+#include <asio/socket_base.hpp>
+#include <asio/strand.hpp>
+#endif
+
+#include <coterie/adapt/detail/address_text.hpp>  // IWYU pragma: export
+#include <coterie/adapt/detail/asio/library.hpp>
+#include <coterie/adapt/detail/posix/broken_pipe.hpp>
+#include <coterie/core/callback.hpp>
+#include <coterie/core/detail/platform.hpp>
+
+namespace coterie::inline v0::adapt::detail {
+
+/// What a host's handlers run on, one at a time.
+using strand = asio::strand<asio::io_context::executor_type>;
+using udp_socket = asio::basic_datagram_socket<asio::ip::udp, strand>;
+using tcp_socket = asio::basic_stream_socket<asio::ip::tcp, strand>;
+using tcp_acceptor = asio::basic_socket_acceptor<asio::ip::tcp, strand>;
+using asio::ip::udp;
+
+/// An IP address and a port, from a text that needs no look-up.
+inline std::optional<udp::endpoint> parse_endpoint(std::string_view text) {
+    const std::optional<host_and_port> parts = split_address(text);
+    if (!parts.has_value()) return std::nullopt;
+    asio_error_code error;
+    const asio::ip::address address = asio::ip::make_address(parts->host, error);
+    if (error) return std::nullopt;
+    return udp::endpoint(address, parts->port);
+}
+
+/// The text of an address.
+inline std::string endpoint_text(const udp::endpoint& at) {
+    const std::string host = at.address().to_string();
+    return (at.address().is_v6() ? '[' + host + ']' : host) + ':' + std::to_string(at.port());
+}
+
+/// Gives a closed socket the descriptor that a system call has just returned, or returns the error of that call.
+template <class Socket>
+asio_error_code adopt(Socket& socket, const typename Socket::protocol_type& protocol, int fd) {
+    if (fd < 0) return {errno, asio::error::get_system_category()};
+#if !COTERIE_DETAIL_LINUX
+    ::fcntl(fd, F_SETFD, FD_CLOEXEC);
+#endif
+    never_signal_broken_pipe(fd);
+    asio_error_code error;
+    socket.assign(protocol, fd, error);
+    if (error) ::close(fd);
+    return error;
+}
+
+/// Opens a closed socket or acceptor with close-on-exec.
+template <class Socket>
+asio_error_code open_socket(Socket& socket, const typename Socket::protocol_type& protocol) {
+#if COTERIE_DETAIL_LINUX
+    const int type = protocol.type() | SOCK_CLOEXEC;
+#else
+    const int type = protocol.type();
+#endif
+    return adopt(socket, protocol, ::socket(protocol.family(), type, protocol.protocol()));
+}
+
+/// Opens an acceptor for `accept_socket`, binds it and listens.
+template <class Acceptor>
+asio_error_code listen_at(Acceptor& acceptor, const asio::ip::tcp::endpoint& at) {
+    asio_error_code error = open_socket(acceptor, at.protocol());
+    if (!error) acceptor.set_option(asio::socket_base::reuse_address(true), error);
+    if (!error) acceptor.non_blocking(true, error);
+    if (!error) acceptor.bind(at, error);
+    if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
+    return error;
+}
+
+/// Accepts a connection with close-on-exec, once the acceptor is readable. If the peer has given up meanwhile, the
+/// socket stays closed and there is no error.
+template <class Acceptor, class Socket>
+asio_error_code accept_socket(Acceptor& acceptor, Socket& socket) {
+    asio::ip::tcp::endpoint peer;
+    auto size = static_cast<socklen_t>(peer.capacity());
+#if COTERIE_DETAIL_LINUX
+    const int fd = ::accept4(acceptor.native_handle(), peer.data(), &size, SOCK_CLOEXEC);
+#else
+    const int fd = ::accept(acceptor.native_handle(), peer.data(), &size);
+#endif
+    if (fd < 0 && (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED || errno == EPROTO))
+        return {};
+    return adopt(socket, peer.protocol(), fd);
+}
+
+/// Both sockets of a host, on one port.
+struct bound_sockets {
+    tcp_acceptor acceptor;
+    udp_socket datagrams;
+};
+
+/// Binds both. Port 0 stands for one that is free for both.
+inline std::expected<bound_sockets, asio_error_code> bind(const strand& on,
+                                                          const udp::endpoint& at) {
+    constexpr int tries = 16;
+    asio_error_code error;
+    for (int i = 0; i < tries; ++i) {
+        bound_sockets bound{tcp_acceptor(on), udp_socket(on)};
+        error = listen_at(bound.acceptor, {at.address(), at.port()});
+        if (error) break;
+        const udp::endpoint chosen(at.address(), bound.acceptor.local_endpoint(error).port());
+        if (!error) error = open_socket(bound.datagrams, chosen.protocol());
+        if (!error) bound.datagrams.bind(chosen, error);
+        if (!error) return bound;
+        if (at.port() != 0) break;
+    }
+    return std::unexpected(error);
+}
+
+/// Finds out what an address stands for. The callbacks are not called after its end.
+class address_resolver {
+public:
+    using found = callback<void(const std::vector<udp::endpoint>&)>;
+
+    explicit address_resolver(const strand& on) : resolver_(on) {}
+    address_resolver(const address_resolver&) = delete;
+    address_resolver& operator=(const address_resolver&) = delete;
+    ~address_resolver() { *is_over_ = true; }
+
+    /// Calls `done` with the endpoints, of which there may be none: at once where no look-up is needed, else later.
+    /// While an address is looked up, it has none for others who ask: so a slow resolver gets no queue without end.
+    void resolve(std::string_view address, found done) {
+        if (const auto known = parse_endpoint(address); known.has_value()) return done({*known});
+        const std::optional<host_and_port> parts = split_address(address);
+        std::string text(address);
+        if (!parts.has_value() || !under_way_.insert(text).second) return done({});
+        resolver_.async_resolve(
+            parts->host, std::to_string(parts->port),
+            [this, is_over = is_over_, text = std::move(text), done = std::move(done)](
+                asio_error_code error, const udp::resolver::results_type& results) mutable {
+                if (*is_over) return;
+                under_way_.erase(text);
+                std::vector<udp::endpoint> endpoints;
+                if (!error)
+                    for (const auto& entry : results) endpoints.push_back(entry.endpoint());
+                done(endpoints);
+            });
+    }
+
+    /// Gives up what is under way.
+    void cancel() { resolver_.cancel(); }
+    /// Whether the system looks something up. The end of the io_context waits for that.
+    [[nodiscard]] bool is_busy() const noexcept { return !under_way_.empty(); }
+
+private:
+    asio::ip::basic_resolver<udp, strand> resolver_;
+    std::set<std::string> under_way_;
+    std::shared_ptr<bool> is_over_ = std::make_shared<bool>(false);
+};
+
+}  // namespace coterie::inline v0::adapt::detail

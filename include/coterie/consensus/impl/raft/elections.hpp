@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How `basic_raft` (consensus/basic_raft.hpp) elects a leader, and how a leader hands over. consensus/raft.hpp includes
+// this header.
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <utility>
+
+#include <coterie/consensus/basic_raft.hpp>
+#include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/command_bytes.hpp>
+#include <coterie/consensus/entry_run.hpp>
+#include <coterie/consensus/peer_progress.hpp>
+#include <coterie/consensus/quorum_config.hpp>
+#include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/raft_message.hpp>
+#include <coterie/consensus/raft_mistake.hpp>
+#include <coterie/core/assert.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/protocol.hpp>
+
+namespace coterie::inline v0::consensus {
+
+// Also who votes no longer by an entry that may not be committed: it can be the only one that has that entry, and that
+// the others may elect.
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::may_campaign() const noexcept {
+    const bool is_voter =
+        members_.counts(identity_.name) || counted_members().counts(identity_.name);
+    return is_voter && !has_lost_disk() && last_index() >= lost_until_ && !arriving_.is_ready &&
+           term_ < max_index;
+}
+
+// Nobody else can lead. The others are gone by a committed entry: else one of them may still lead, and read by its
+// lease.
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::is_alone() const noexcept {
+    return may_campaign() && self_ != nobody && peers_.size() == 1 &&
+           members_.members().size() == 1 && options_.steps_down_when_removed;
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::campaign(steady_time now, output& out) -> result<void> {
+    wake(now, out);
+    if (role_ == raft_role::leader) return {};
+    if (!may_campaign()) return std::unexpected(raft_errc::unknown_member);
+    if (now < promised_until_ && has_promised(identity_.name, now))
+        return std::unexpected(raft_errc::leader_is_there);
+    begin_election(options_.pre_vote ? raft_role::pre_candidate : raft_role::candidate, false, now,
+                   out);
+    return {};
+}
+
+// With `is_handed_over` the leader has asked for it: then nobody keeps its promise to that leader.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::begin_election(raft_role as, bool is_handed_over, steady_time now,
+                                         output& out) {
+    const bool is_real = as == raft_role::candidate;
+    COTERIE_ASSERT(role_ != raft_role::leader && term_ < max_index);
+    ++elections_;
+    role_ = as;
+    granted_ = refused_ = {};
+    extra_votes_ = 0;
+    set_leader({}, out);
+    wait_for_leader(now);
+    if (is_real) {
+        fail_reads(out);
+        term_ = std::min(term_ + 1 + std::exchange(skipped_terms_, 0), max_index);
+        verified_ = 0;
+        vote_ = identity_.name;
+        save_ballot(out);
+    }
+    // A node that starts again must not win by votes for a log that it has lost.
+    const bool waits = is_real && !M::has(raft_mistake::campaign_not_durable);
+    for (std::size_t i = 0; i < peers_.size(); ++i) {
+        if (i == self_ || peers_[i].is_learner) continue;
+        message& m = send(peers_[i].name, is_real ? raft_kind::vote : raft_kind::pre_vote, out,
+                          waits ? ballot_token_ : 0);
+        if (!is_real) ++m.term;
+        m.index = last_index();
+        m.log_term = term_of(last_index());
+        m.yes = is_handed_over;
+    }
+    if (!is_real || M::has(raft_mistake::own_vote_not_durable)) count_vote(self_, true, now, out);
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::take_vote_request(const std::string& from, const message& m,
+                                            steady_time now, output& out) -> result<void> {
+    const bool is_real = m.kind == raft_kind::vote;
+    // The term of the request does not matter: a node can learn that term from any response.
+    const bool is_bound = !(is_real && m.yes) && has_promised(from, now);
+    if (is_bound && m.term > term_) return {};
+    // A candidate that asks again after it has led has lost its memory of that.
+    const bool is_free =
+        (is_real ? leader_.empty() && (vote_.empty() || vote_ == from) : m.term > term_) ||
+        M::has(raft_mistake::vote_not_checked);
+    const std::uint64_t log_term = term_of(last_index());
+    bool is_complete = m.log_term > log_term || (m.log_term == log_term && m.index >= last_index());
+    if (M::has(raft_mistake::vote_ignores_log)) is_complete = true;
+    if (M::has(raft_mistake::vote_compares_length)) is_complete = m.index >= last_index();
+    const bool yes =
+        is_free && !is_bound && is_complete && m.index >= lost_until_ && !has_lost_disk();
+    // A new cluster draws its id with its first entry, if it knows that all voters can read it.
+    if (yes && m.index == 0 && disk_ != 0) introduce(from, now, out);
+    if (yes && is_real) {
+        COTERIE_ASSERT(is_mutant || (m.term == term_ && role_ != raft_role::leader &&
+                                     role_ != raft_role::candidate));
+        if (vote_ != from) {
+            vote_ = from;
+            save_ballot(out);
+        }
+        wait_for_leader(now);
+    }
+    const persist_token after =
+        is_real && !M::has(raft_mistake::vote_not_durable) ? ballot_written() : 0;
+    message& answer = answer_vote(from, m, after, out);
+    if (yes) {
+        answer.yes = true;
+        answer.term = m.term;
+    }
+    return {};
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::answer_vote(const std::string& to, const message& asked,
+                                      persist_token after, output& out) -> message& {
+    const bool is_real = asked.kind == raft_kind::vote;
+    message& answer =
+        send(to, is_real ? raft_kind::vote_answer : raft_kind::pre_vote_answer, out, after);
+    answer.number = asked.disk;
+    return answer;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::count_vote(std::size_t peer, bool yes, steady_time now, output& out) {
+    if (peer == nobody) return;
+    const auto node = static_cast<unsigned>(peer);
+    if ((yes ? refused_ : granted_).contains(node)) return;
+    if (M::has(raft_mistake::votes_counted_twice) && granted_.contains(node)) ++extra_votes_;
+    (yes ? granted_ : refused_).insert(node);
+    judge_election(now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::judge_election(steady_time now, output& out) {
+    const quorum_config& quorums =
+        M::has(raft_mistake::joint_elects_by_new) ? new_quorums_ : quorums_;
+    vote_result standing = quorums.votes(granted_, refused_);
+    if (extra_votes_ > 0 && granted_.size() + extra_votes_ > quorums.voters().size() / 2)
+        standing = vote_result::won;
+    // Where nobody has an entry, nobody could tell a voter that has lost its disk from one that is new.
+    if (last_index() == 0 && disk_ != 0 && !M::has(raft_mistake::first_leader_by_majority) &&
+        standing == vote_result::won && !quorums.voters().is_subset_of(granted_))
+        standing = refused_.empty() ? vote_result::pending : vote_result::lost;
+    if (standing == vote_result::lost) return follow(term_, {}, now, out);
+    if (standing != vote_result::won) return;
+    if (role_ == raft_role::candidate) return lead(now, out);
+    if (M::has(raft_mistake::pre_vote_is_vote)) {
+        ++term_;
+        return lead(now, out);
+    }
+    begin_election(raft_role::candidate, false, now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::lead(steady_time now, output& out) {
+    COTERIE_ASSERT(is_mutant || (role_ == raft_role::candidate && vote_ == identity_.name));
+    role_ = raft_role::leader;
+    set_leader(identity_.name, out);
+    first_of_term_ = log_.next();
+    // No change begins before the first entry of this term is committed and applied. An earlier leader may hold a
+    // change that this log lacks, and the majorities of the two changes need not intersect. Once this entry is
+    // committed, a node with that other change cannot be elected. In a new cluster it is the first configuration.
+    pending_change_ = M::has(raft_mistake::change_before_commit) ? 0 : first_of_term_;
+    heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
+    quorum_at_ = now;
+    led_from_ = steady_time::min();
+    proving_ = {};
+    handed_over_at_ = 0;
+    offered_in_ = 0;
+    is_state_wanted_ = false;
+    waiting_bytes_ = detail::bytes_between(log_, std::max(commit_ + 1, log_.first()), log_.next());
+    for (std::size_t i = 0; i < peers_.size(); ++i) begin_progress(i, now);
+    if (self_ != nobody) {
+        acknowledge(self_, durable_);
+        peers_[self_].disk = disk_;
+    }
+    if (last_index() == 0 && disk_ != 0) {
+        cluster_id_ = 0;  // Another cluster may have reached this node while it was empty.
+        if (may_draw_cluster_id(0)) draw_cluster_id(now, out);
+        (void)append_members(members_with_disks(), now, out);
+    } else {
+        (void)append_own([this](entry_run<C>& log) { log.push_nothing(term_); }, now, out);
+    }
+}
+
+// Nothing is known of what it has.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::begin_progress(std::size_t peer, steady_time now) {
+    peer_progress& p = peers_[peer];
+    p = {.name = std::move(p.name),
+         .disk = p.disk,
+         .is_learner = p.is_learner,
+         .next = log_.next(),
+         .window = std::move(p.window),
+         .heard_at = now,
+         .reads_version_2 = p.reads_version_2};
+    p.window.clear();
+    acknowledged_[peer] = 0;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::forget_leader() noexcept {
+    if (options_.leases || role_ != raft_role::follower) return;
+    leader_.clear();
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, output& out)
+    -> result<void> {
+    wake(now, out);
+    if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
+    const std::size_t peer = find(node);
+    if (peer == nobody || peers_[peer].is_learner)
+        return std::unexpected(raft_errc::unknown_member);
+    if (peer == self_) return {};
+    successor_ = node;
+    transfer_ends_at_ = saturating_add(now, options_.election_timeout);
+    if (!hand_over_to(peer, out)) (void)send_append(peer, true, now, out);
+    return {};
+}
+
+// Once it has all entries. From then on others may elect it at any time, even if this leader goes on, so there is no
+// lease until a later entry is committed. A node of ec43dc4 obeys whatever its log is, so then there is none in this term.
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::hand_over_to(std::size_t peer, output& out) {
+    if (peers_[peer].name != successor_ || peers_[peer].match != last_index()) return false;
+    const bool checks_log = cluster_id_ != 0 || peers_[peer].reads_version_2;
+    handed_over_at_ = std::max(handed_over_at_, checks_log ? last_index() : max_index);
+    message& m = send(successor_, raft_kind::campaign_now, out);
+    m.index = last_index();
+    m.log_term = term_of(last_index());
+    return true;
+}
+
+}  // namespace coterie::inline v0::consensus

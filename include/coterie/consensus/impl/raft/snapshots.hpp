@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How `basic_raft` (consensus/basic_raft.hpp) replaces entries by a state, and sends the state to followers that need
+// it. consensus/raft.hpp includes this header.
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/consensus/basic_raft.hpp>
+#include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/command_bytes.hpp>
+#include <coterie/consensus/entry_run.hpp>
+#include <coterie/consensus/peer_progress.hpp>
+#include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/raft_message.hpp>
+#include <coterie/consensus/raft_mistake.hpp>
+#include <coterie/core/assert.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/crc32c.hpp>
+#include <coterie/core/protocol.hpp>
+#include <coterie/core/wire.hpp>
+
+namespace coterie::inline v0::consensus {
+
+// --- on this node's disk ---------------------------------------------------------------------------
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_time now,
+                                        output& out) {
+    compact(snapshot_of_applied(std::move(state)), false, now, out);
+}
+
+template <replicable C, class E, class M>
+raft_snapshot basic_raft<C, E, M>::snapshot_of_applied(std::vector<std::byte> state) const {
+    raft_snapshot s{.disk = disk_,
+                    .term = term_,
+                    .vote = vote_,
+                    .index = applied_,
+                    .log_term = term_of(applied_),
+                    .members = members_,
+                    .state = {},
+                    .cluster_id = cluster_id_,
+                    .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_};
+    s.state = std::move(state);
+    return s;
+}
+
+// The state of `s` may be that of an earlier entry. The term and the vote are always today's.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::compact(raft_snapshot s, bool keeps_for_all, steady_time now,
+                                  output& out) {
+    const persist_token covers = positions_.cover(s.index);
+    if (covers == 0) return;  // there is nothing that it would take the place of
+    const std::uint64_t first = first_kept(s, keeps_for_all, now);
+    out.snapshot = {.covers = covers, .snapshot = snapshot_of_applied(std::move(s.state))};
+    out.snapshot->snapshot.index = s.index;
+    out.snapshot->snapshot.log_term = s.log_term;
+    if (M::has(raft_mistake::snapshot_without_members)) s.members = {};
+    out.snapshot->snapshot.members = std::move(s.members);
+    base_term_ = term_of(first - 1);
+    log_.drop_before(first);
+    for (peer_progress& p : peers_) {
+        if (p.state == progress_state::snapshot || p.match + 1 < first) continue;
+        // It has caught up once it needs nothing that is kept for its sake.
+        if (p.match >= s.index || p.match + 1 > first) {
+            p.catch_up_from = 0;
+            p.backoff = {};
+        }
+    }
+    // A node that leads no longer keeps a state that it was sending: it may lead again, and a large one takes time to
+    // make.
+    if (role_ != raft_role::leader && leaving_.index + 1 < first) leaving_ = {};
+}
+
+// A follower that finds the entries after its snapshot gone needs another snapshot, and under steady writes it would
+// never catch up.
+template <replicable C, class E, class M>
+std::uint64_t basic_raft<C, E, M>::first_kept(const raft_snapshot& s, bool keeps_for_all,
+                                              steady_time now) const {
+    const std::uint64_t kept = std::min(options_.kept_entries, s.index);
+    std::uint64_t first = std::max(s.index - kept + 1, log_.first());
+    std::size_t bytes = detail::bytes_between(log_, first, s.index + 1);
+    for (; bytes > options_.max_in_flight_bytes; ++first)
+        bytes -= detail::bytes_between(log_, first, first + 1);
+    if (role_ != raft_role::leader) return first;
+    const std::size_t most = std::max(options_.max_catch_up_bytes, s.state.size());
+    for (const peer_progress& p : peers_) {
+        if (!keeps_for_all && (p.catch_up_from == 0 || !is_responding(p, now))) continue;
+        const std::uint64_t needed = std::max(p.catch_up_from, p.match + 1);
+        if (log_.first() <= needed && needed < first &&
+            detail::bytes_between(log_, needed, s.index + 1) <= most)
+            first = needed;
+    }
+    return first;
+}
+
+// --- to a follower ---------------------------------------------------------------------------------
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::begin_snapshot(std::size_t peer, steady_time now, output& out) {
+    peer_progress& p = peers_[peer];
+    if (!p.was_heard) return;  // who is not there needs none
+    // It has lost the race with the log after its last snapshot.
+    if (p.state != progress_state::snapshot && p.catch_up_from != 0)
+        fail_snapshot(peer, options_.heartbeat_interval, now, out);
+    p.state = progress_state::snapshot;
+    p.transfer = {};
+    p.window.clear();
+    if (!p.backoff.is_over(now)) return;
+    if (leaving_.index != 0 && leaving_.index + 1 >= log_.first()) {
+        send_parts(peer, now, out);
+    } else if (!std::exchange(is_state_wanted_, true)) {
+        tell({.what = raft_event::kind::snapshot_wanted}, out);
+    }
+}
+
+// The follower has responded to a heartbeat.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::continue_snapshot(std::size_t peer, steady_time now, output& out) {
+    peer_progress& p = peers_[peer];
+    if (p.transfer.next() == 0) return begin_snapshot(peer, now, out);
+    if (p.transfer.begin_probe(now, options_)) (void)send_part(p, 0, out);
+}
+
+// The follower has acknowledged more entries than before.
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::end_snapshot(std::size_t peer, steady_time now, output& out) {
+    peer_progress& p = peers_[peer];
+    if (p.match + 1 < log_.first()) {
+        if (p.catch_up_from != 0 && p.match + 1 >= p.catch_up_from)
+            fail_snapshot(peer, options_.heartbeat_interval, now, out);
+        return;
+    }
+    p.replicate();
+    if (std::none_of(peers_.begin(), peers_.end(), [](const peer_progress& other) {
+            return other.state == progress_state::snapshot;
+        }))
+        leaving_ = {};
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::fail_snapshot(std::size_t peer, nanoseconds least_wait, steady_time now,
+                                        output& out) {
+    peer_progress& p = peers_[peer];
+    p.transfer = {};
+    p.catch_up_from = 0;
+    if (p.backoff.fail(now, least_wait, options_))
+        tell({.what = raft_event::kind::snapshot_failed, .node = p.name}, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::decline_snapshot(nanoseconds least_wait, steady_time now, output& out) {
+    is_state_wanted_ = false;
+    if (role_ != raft_role::leader) return;
+    for (std::size_t i = 0; i < peers_.size(); ++i) {
+        const peer_progress& p = peers_[i];
+        if (p.state == progress_state::snapshot && p.transfer.next() == 0 && p.backoff.is_over(now))
+            fail_snapshot(i, least_wait, now, out);
+    }
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::send_snapshot(std::span<const std::byte> state, steady_time now,
+                                        output& out) -> result<void> {
+    is_state_wanted_ = false;
+    if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
+    if (state.size() > options_.max_snapshot_bytes) {
+        ++too_large_snapshots_;
+        decline_snapshot(4 * options_.election_timeout, now, out);
+        return std::unexpected(raft_errc::too_large);
+    }
+    leaving_ = {.index = applied_, .log_term = term_of(applied_), .bytes = {}};
+    writer w(leaving_.bytes);
+    codec<configuration>::encode(
+        w, M::has(raft_mistake::snapshot_without_members) ? configuration() : members_);
+    w.raw(state);
+    leaving_.sum = crc32c(leaving_.bytes);
+    for (std::size_t i = 0; i < peers_.size(); ++i) {
+        if (peers_[i].state != progress_state::snapshot) continue;
+        peers_[i].transfer = {};
+        if (peers_[i].backoff.is_over(now)) send_parts(i, now, out);
+    }
+    return {};
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::send_parts(std::size_t peer, steady_time now, output& out) {
+    peer_progress& p = peers_[peer];
+    p.catch_up_from = leaving_.index + 1;
+    while (p.transfer.next() < leaving_.bytes.size() && p.transfer.has_room(options_))
+        p.transfer.sent(send_part(p, options_.snapshot_part_bytes, out), now);
+}
+
+// Returns: the size of the part.
+template <replicable C, class E, class M>
+std::size_t basic_raft<C, E, M>::send_part(peer_progress& p, std::size_t most, output& out) {
+    p.part_at = p.transfer.next();
+    p.part_round = round_;
+    message& m = send(p.name, raft_kind::snapshot, out);
+    m.index = leaving_.index;
+    m.log_term = leaving_.log_term;
+    m.offset = p.part_at;
+    m.size = leaving_.bytes.size();
+    m.sum = leaving_.sum;
+    const auto rest = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(m.offset));
+    const auto part = rest.first(std::min(rest.size(), most));
+    m.part.assign(part.begin(), part.end());
+    return part.size();
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::take_snapshot_answer(std::size_t peer, const message& m, steady_time now,
+                                               output& out) -> result<void> {
+    peer_progress& p = peers_[peer];
+    if (p.state != progress_state::snapshot || p.transfer.next() == 0 ||
+        m.index != leaving_.index || m.sum != leaving_.sum || m.offset >= leaving_.bytes.size())
+        return {};
+    if (m.offset > p.transfer.acknowledged()) p.moved_at = now;
+    const bool has_sent_all = p.transfer.next() == leaving_.bytes.size();
+    // A follower that cannot load a state drops it, and then asks for its first byte.
+    if (p.transfer.take_response(m.offset, now, options_) && m.offset == 0 && has_sent_all)
+        fail_snapshot(peer, options_.heartbeat_interval, now, out);
+    else
+        send_parts(peer, now, out);
+    return {};
+}
+
+// --- from a leader ---------------------------------------------------------------------------------
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::check_part(const message& m) const -> result<void> {
+    if (m.index <= commit_) return {};
+    if (m.size > options_.max_snapshot_bytes + max_members_bytes)
+        return std::unexpected(raft_errc::too_large);
+    // Entries have to follow. Nobody who counts gets there.
+    if (m.index > max_index / 2 || m.offset > m.size || m.part.size() > m.size - m.offset)
+        return std::unexpected(raft_errc::contradiction);
+    return {};
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& m,
+                                        steady_time /*now*/, output& out) -> result<void> {
+    if (m.index <= commit_ && !M::has(raft_mistake::old_snapshot_installed)) {
+        answer_append(from, commit_, out);
+        return {};
+    }
+    if (m.index <= last_index() && term_of(m.index) == m.log_term) {
+        set_commit(m.index, out);
+        answer_append(from, m.index, out);
+        return {};
+    }
+    arriving_snapshot& a = arriving_;
+    if (a.is_ready || a.is_installed) return {};  // the application is loading it
+    const bool is_same =
+        a.index == m.index && a.log_term == m.log_term && a.size == m.size && a.sum == m.sum;
+    if (!is_same && !(M::has(raft_mistake::parts_mixed) && a.index != 0))
+        a = {.index = m.index,
+             .log_term = m.log_term,
+             .size = m.size,
+             .sum = m.sum,
+             .bytes = {},
+             .members = {}};
+    if (m.offset == a.bytes.size()) a.bytes.insert(a.bytes.end(), m.part.begin(), m.part.end());
+    if (a.bytes.size() < m.size) {
+        message& answer = send(from, raft_kind::snapshot_answer, out);
+        answer.index = m.index;
+        answer.offset = a.bytes.size();
+        answer.sum = m.sum;
+        return {};
+    }
+    reader r(std::span(a.bytes).first(std::min(a.bytes.size(), max_members_bytes)));
+    auto members = codec<configuration>::decode(r);
+    const bool is_whole = crc32c(a.bytes) == m.sum || M::has(raft_mistake::parts_mixed);
+    if (!is_whole || !members.has_value()) {
+        // Its last part is no worse than the others: the leader will send all again.
+        ++refused_messages_;
+        a = {};
+        return {};
+    }
+    a.members = *std::move(members);
+    a.state_at = r.offset();
+    a.is_ready = true;
+    tell({.what = raft_event::kind::snapshot_ready, .index = a.index}, out);
+    return {};
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
+    arriving_snapshot a = std::exchange(arriving_, {});
+    if (!a.is_ready) return;
+    // Meanwhile the log may have got there. Then what comes after stays: others may count on it.
+    const bool is_known =
+        a.index <= commit_ || (a.index <= last_index() && term_of(a.index) == a.log_term);
+    if (is_known && !M::has(raft_mistake::old_snapshot_installed)) {
+        set_commit(a.index, out);
+        if (applied_ < a.index) set_applied(a.index, now, out);
+        return;
+    }
+    if (M::has(raft_mistake::snapshot_keeps_log) && a.index <= last_index())
+        log_.drop_before(a.index + 1);
+    else
+        log_.begin_at(a.index + 1);
+    COTERIE_ASSERT(is_mutant || role_ != raft_role::leader);
+    leaving_ = {};
+    base_term_ = a.log_term;
+    commit_ = applied_ = a.index;
+    waiting_bytes_ = 0;
+    durable_ = 0;
+    for (write& w : writes_) w.last = 0;
+    ++last_token_;
+    add_write();
+    positions_.clear();
+    ++snapshots_installed_;
+    a.bytes.erase(a.bytes.begin(), a.bytes.begin() + static_cast<std::ptrdiff_t>(a.state_at));
+    members_ = std::move(a.members);
+    out.snapshot = {.covers = last_token_, .snapshot = snapshot_of_applied(std::move(a.bytes))};
+    use_members(now);
+    tell({.what = raft_event::kind::members_changed, .index = a.index}, out);
+    if (!leader_.empty() && leader_ != identity_.name) answer_append(leader_, a.index, out);
+    release_reads(out);
+}
+
+}  // namespace coterie::inline v0::consensus

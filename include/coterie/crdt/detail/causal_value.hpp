@@ -1,0 +1,396 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// What the replicated values over a dot store have in common: they merge, compare and tell their differences
+// in the same way, and can be values of an or_map. For the library's own headers.
+
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include <coterie/causality/dot.hpp>
+#include <coterie/causality/retired_replicas.hpp>
+#include <coterie/core/assert.hpp>
+#include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/change_function.hpp>
+#include <coterie/crdt/detail/dot_store.hpp>
+#include <coterie/crdt/detail/undo_log.hpp>
+#include <coterie/crdt/error.hpp>
+#include <coterie/crdt/lattice.hpp>
+
+namespace coterie::inline v0::crdt::detail {
+
+/// The base of a replicated value `Derived` over a store.
+template <class Derived, class Store, replica_name Replica>
+class causal_value {
+public:
+    using replica_type = Replica;
+    using store_type = Store;
+    using context_type = causal_context<Replica>;
+    static constexpr bool is_lendable = true;
+
+    causal_value() = default;
+    causal_value(const causal_value& other) : state_(other.state_) {}
+    /// What is lent stays with whom it is lent to: that is copied.
+    causal_value(causal_value&& other) noexcept
+        : state_(other.loan_.is_lent() ? state_type(other.state_) : std::move(other.state_)) {}
+    causal_value& operator=(const causal_value& other) {
+        if (this != &other) assign(state_type(other.state_));
+        return *this;
+    }
+    causal_value& operator=(causal_value&& other) noexcept {
+        if (other.loan_.is_lent()) return *this = other;
+        if (this != &other) assign(std::move(other.state_));
+        return *this;
+    }
+    ~causal_value() = default;
+
+    /// Brings all changes of another state into this one.
+    ///
+    /// If a copy of an element throws, a part of the other state was merged, or nothing: merge again.
+    void merge(const Derived& other) {
+        if (&other.state_ == &state_) return;
+        if (loan_.is_lent()) return merge_lent(other);
+        COTERIE_ASSERT(!other.is_away());
+        state_.merge(other.state_);
+    }
+
+    /// Merges a state where some replicas have retired, and one or both sides may have forgotten them.
+    ///
+    /// Complexity: that of merge, and linear in the retired replicas. See causality/retired_replicas.hpp.
+    void merge(const Derived& other, const causality::retired_replicas<Replica>& retired) {
+        context_type theirs = other.state_.context;
+        if (!keep_whole()) return;
+        retired.restore_in(state_.context, theirs);
+        if (&other.state_ != &state_) state_.merge(other.state_.store(), theirs);
+        forget(retired);
+    }
+
+    /// Returns whether this member agrees that a replica retires.
+    ///
+    /// That is so if exactly `last` events of the replica are known here, and none of them is alive. Complexity:
+    /// linear.
+    [[nodiscard]] bool is_done_with(const Replica& r, std::uint64_t last) const {
+        bool is_done = state_.context.has_just(r, last);
+        state_.store().for_each_dot(
+            [&](const dot<Replica>& d) { is_done = is_done && !(d.replica == r); });
+        return is_done;
+    }
+
+    /// Forgets retired replicas. Requires: every member is done with them.
+    ///
+    /// From then on, merge states with `merge(other, retired)`, and compare only states that have both forgotten
+    /// them.
+    void forget(const causality::retired_replicas<Replica>& retired) {
+        if (keep_whole()) retired.forget_in(state_.context);
+    }
+
+    /// Returns the smallest state that brings `other` up to date with this one.
+    [[nodiscard]] Derived delta_since(const Derived& other) const {
+        Derived delta;
+        // The difference to the value of another key would be a remove of all of that value. The whole state is a
+        // valid delta too, and the merge recognises it as foreign.
+        delta.state_ = other.is_foreign(state_.store()) ? state_ : state_.since(other.state_);
+        return delta;
+    }
+
+    /// Returns a dot that means different things in the two states, if there is one.
+    ///
+    /// Then a replica id is used twice, or by a replica that lost its state. A merge would lose one of the two
+    /// elements. Only elements that are alive in both states are compared. Complexity: that of a merge; for maps and
+    /// rw_set also that of a sort.
+    [[nodiscard]] std::optional<dot<Replica>> find_reused_dot(const Derived& other) const {
+        return state_.store().find_conflict(other.state_.store());
+    }
+
+    /// Returns all events that this state knows.
+    [[nodiscard]] const context_type& context() const noexcept { return state_.context; }
+
+    /// Returns whether `b` has all changes of `a`.
+    friend bool operator<=(const Derived& a, const Derived& b) { return a.state_ <= b.state_; }
+    friend bool operator==(const Derived& a, const Derived& b) { return a.state_ == b.state_; }
+
+protected:
+    friend struct causal_access;
+
+    using state_type = causal_state<Store, Replica>;
+    using log_type = undo_log<Store, Replica>;
+
+    /// Where to note what is done, or null: whoever lent this value may have to undo it.
+    [[nodiscard]] log_type* log() const noexcept { return loan_.log(); }
+
+    /// Whether a part of the state is lent: then nothing else is done with it.
+    [[nodiscard]] bool is_away() const noexcept { return loan_.is_away(); }
+    [[nodiscard]] loan_state<log_type>& loan() noexcept { return loan_; }
+
+    /// Removes events, also those that have not arrived yet.
+    void remove_events(const context_type& events) {
+        auto* const log = loan_.log();
+        if (log == nullptr) return state_.merge(Store(), events);
+        // In a map, an event that has not arrived may belong to any key. The additions of an element are single
+        // events, so a longer range is the context of a whole map.
+        if (log->writer() != nullptr && !state_.context.includes(events)) {
+            events.for_each_range([log](const dot_range<Replica>& r) {
+                if (r.first != r.last) log->refuse(crdt_errc::foreign_value);
+            });
+        }
+        merge_logged(Store(), events);
+    }
+
+    /// Takes a new event into the context.
+    void know(const dot<Replica>& event) {
+        if (auto* const log = loan_.log()) log->note(event);
+        state_.context.insert(event);
+    }
+    /// Takes new events into the context.
+    void know(const dot_range<Replica>& events) {
+        if (auto* const log = loan_.log()) {
+            context_type news;
+            news.insert_range(events);
+            log->note(news);
+        }
+        state_.context.insert_range(events);
+    }
+
+    /// Empties the store.
+    void take_all() {
+        if (auto* const log = loan_.log()) log->keep_all(std::move(state_.store()));
+        state_.store().clear();
+    }
+
+    /// The name of the next event of `r`.
+    [[nodiscard]] std::expected<dot<Replica>, crdt_errc> next_event(const Replica& r) const {
+        const auto event = state_.context.next(r);
+        if (!event.has_value()) return std::unexpected(crdt_errc::dots_exhausted);
+        return *event;
+    }
+
+    /// The context of all dots of a store, or of a part of one.
+    template <class Part>
+    [[nodiscard]] static context_type dots_of(const Part& store) {
+        context_type context;
+        if (store.rows_up_to(5) < 5) {
+            store.for_each_dot([&context](const dot<Replica>& d) { context.insert(d); });
+        } else {
+            std::vector<dot<Replica>> dots;
+            store.for_each_dot([&dots](const dot<Replica>& d) { dots.push_back(d); });
+            context.insert_all(std::move(dots));
+        }
+        return context;
+    }
+
+    state_type state_;
+
+private:
+    void assign(state_type&& state) {
+        if (loan_.refuses_change()) return;
+        if (auto* const log = loan_.log()) log->keep_whole(std::move(state_));
+        state_ = std::move(state);
+    }
+
+    /// Prepares for a change of any kind. Returns: whether it may be made.
+    [[nodiscard]] bool keep_whole() {
+        if (loan_.refuses_change()) return false;
+        if (auto* const log = loan_.log()) log->keep_whole(state_type(state_));
+        return true;
+    }
+
+    /// Whether this is the lent value of a key, and `rows` cannot have come from a copy of it.
+    ///
+    /// A row of a copy is one that the key had during the update, or a new event of the writer. Any other row may
+    /// stand under another key, here or at a peer, and an event under two keys is lost from both.
+    [[nodiscard]] bool is_foreign(const Store& rows) const {
+        const auto* const log = loan_.log();
+        if (log == nullptr || log->writer() == nullptr || log->has_whole()) return false;
+        context_type events = dots_of(rows);
+        const context_type fresh = events.without(state_.context);
+        bool is_of_others = false;
+        fresh.for_each_range([&](const dot_range<Replica>& r) {
+            is_of_others = is_of_others || !(r.replica == *log->writer());
+        });
+        events = events.without(fresh).without(alive_of(events));
+        return is_of_others || (!events.empty() && !log->effects().includes(events));
+    }
+
+    [[nodiscard]] context_type alive_of(const context_type& events) const {
+        std::vector<dot<Replica>> dots;
+        state_.store().collect_alive(events, dots);
+        context_type alive;
+        alive.insert_all(std::move(dots));
+        return alive;
+    }
+
+    void merge_lent(const Derived& other) {
+        if (loan_.refuses_change()) return;
+        auto* const log = loan_.log();
+        if (other.is_away()) return log->refuse(crdt_errc::update_in_progress);
+        const Store& rows = other.state_.store();
+        const context_type& theirs = other.state_.context;
+        if (log->has_whole()) return state_.merge(rows, theirs);
+        if constexpr (requires { state_.store().prepare_to_find_events(); })
+            state_.store().prepare_to_find_events();
+        if (is_foreign(rows)) return log->refuse(crdt_errc::foreign_value);
+        context_type events = dots_of(rows);
+        const context_type shared = alive_of(events);
+        if (!(state_.store().select(shared) == rows.since(theirs.without(shared))))
+            return log->refuse(crdt_errc::reused_dot);
+        if (log->writer() == nullptr) return merge_logged(rows, theirs);
+        // The context of a value in a map is that of a whole map. Only the events of this key are taken from it:
+        // those that are alive in either, and those that the writer has made on a copy.
+        events.merge(alive_of(theirs));
+        theirs.without(state_.context).for_each_range([&](const dot_range<Replica>& r) {
+            if (r.replica == *log->writer()) events.insert_range(r);
+        });
+        merge_logged(rows, events);
+    }
+
+    void merge_logged(const Store& rows, const context_type& events) {
+        loan_.log()->keep(state_.lost_to(rows, events));
+        loan_.log()->note(events.without(state_.context));
+        state_.merge(rows, events);
+    }
+
+    loan_state<log_type> loan_;
+};
+
+/// For or_map and the codec: the parts of a replicated value.
+struct causal_access {
+    template <class Value>
+    static auto& state(Value& value) noexcept {
+        return value.state_;
+    }
+    template <class Value>
+    using log_of = Value::log_type;
+    template <class Value>
+    static void set_log(Value& value, log_of<Value>* log) noexcept {
+        value.loan_.set_log(log);
+    }
+};
+
+/// A replicated value that is lent to a function, to be changed all or not at all. Unless `keep` is called, the end
+/// of the lending undoes what was done to it, also where the function throws.
+template <class Value>
+class lending {
+public:
+    /// `writer` is the replica that updates a key, if the value is one of a map.
+    explicit lending(Value& value, const Value::replica_type* writer = nullptr)
+        : value_(&value), log_(writer) {
+        (void)causal_access::state(value).store();  // An undo must not have to copy a shared store.
+        causal_access::set_log(value, &log_);
+    }
+    lending(const lending&) = delete;
+    lending& operator=(const lending&) = delete;
+    ~lending() {
+        causal_access::set_log(*value_, nullptr);
+        if (!is_kept_) log_.undo(causal_access::state(*value_));
+    }
+
+    /// Calls `f(value)`, and merges a value that it returns. Returns: the delta of all of that, or an error.
+    template <class F>
+    std::expected<Value, crdt_errc> call(F& f) {
+        std::optional<Value> returned;
+        const auto error =
+            call_change(f, *value_, [&](Value&& x) { returned.emplace(std::move(x)); });
+        if (error.has_value()) return std::unexpected(*error);
+        return finish(returned);
+    }
+
+    /// What was done stays.
+    void keep() noexcept { is_kept_ = true; }
+
+    /// What was done.
+    [[nodiscard]] auto& log() noexcept { return log_; }
+
+private:
+    std::expected<Value, crdt_errc> finish(const std::optional<Value>& returned) {
+        auto& state = causal_access::state(*value_);
+        if (log_.has_whole()) {
+            // A replica only grows, so an assignment counts as a merge.
+            Value assigned;
+            causal_access::state(assigned) = std::move(state);
+            log_.undo(state);
+            value_->merge(assigned);
+        }
+        Value delta;
+        causal_access::state(delta) = log_.delta_of(state);
+        if (returned.has_value() && !(*returned == delta)) {
+            value_->merge(*returned);
+            causal_access::state(delta) = log_.delta_of(state);
+        }
+        if (const auto cause = log_.refusal()) return std::unexpected(*cause);
+        return delta;
+    }
+
+    Value* value_;
+    causal_access::log_of<Value> log_;
+    bool is_kept_ = false;
+};
+
+/// Whether a store has a codec, because its parts have.
+template <class Store>
+inline constexpr bool is_store_encodable = requires(const Store& s, writer& w) { s.encode(w); };
+template <class V, replica_name Replica, template <class, class> class Rows>
+inline constexpr bool is_store_encodable<dot_values<V, Replica, Rows>> =
+    encodable_with_default<V> && encodable<Replica>;
+template <class Store>
+    requires requires { typename Store::inner_type; }
+inline constexpr bool is_store_encodable<Store> =
+    encodable_with_default<std::remove_const_t<typename Store::entry::first_type>> &&
+    is_store_encodable<typename Store::inner_type>;
+
+/// A replicated value over a dot store.
+template <class V>
+concept causal = requires(V& v) {
+    typename V::store_type;
+    causal_access::state(v);
+};
+
+/// Writes the context, then the store.
+template <causal Value>
+void encode_causal(writer& w, const Value& value) {
+    const auto& state = causal_access::state(value);
+    encode_to(w, state.context);
+    state.store().encode(w);
+}
+
+/// Reads the context, then the store, whose dots must all be in it, each once. `how` goes to the store's decoder.
+template <causal Value, class... How>
+std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
+    std::expected<Value, decode_error> value;
+    auto& state = causal_access::state(*value);
+    state.context = r.value<typename Value::context_type>();
+    if constexpr (requires { state.store().decode_here(r, state.context); }) {
+        if (r.ok()) state.store().decode_here(r, state.context);
+    } else if (r.ok()) {
+        state.store() = Value::store_type::decode(r, state.context, how...);
+    }
+    if constexpr (requires { state.store().has_dot_twice(); }) {
+        if (r.ok() &&
+            r.count_memory(state.store().rows(),
+                           sizeof(causality::dot<typename Value::replica_type>)) &&
+            state.store().has_dot_twice())
+            r.fail(decode_errc::invalid_value);
+    }
+    if (!r.ok()) value = std::unexpected(r.error());
+    return value;
+}
+
+}  // namespace coterie::inline v0::crdt::detail
+
+namespace coterie::inline v0 {
+
+/// The context, then the store, whose dots must all be in it, each once.
+template <crdt::detail::causal Value>
+    requires(encodable<typename Value::context_type> &&
+             crdt::detail::is_store_encodable<typename Value::store_type>)
+struct codec<Value> {
+    static void encode(writer& w, const Value& value) { crdt::detail::encode_causal(w, value); }
+    static std::expected<Value, decode_error> decode(reader& r) {
+        return crdt::detail::decode_causal<Value>(r);
+    }
+};
+
+}  // namespace coterie::inline v0

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Counters as values of a map. What a replica has counted is its share, and stands under the dot of its last
+// update; the value is the sum of the shares. A remove takes away the shares that it has seen, and what a replica
+// counts afterwards is a new share under a new dot: no old count hides it. So there is one share a replica, however
+// often it counts. For the library's own headers.
+//
+// 6e15778 kept the whole counter under the dot of each update, and joined these counters. They cannot become shares:
+// if B and C both saw A count 3, each of their counters has that 3, and a sum would have it twice. So a share can
+// carry such a counter. The value is the join of the carried counters plus the sum of the shares. An old entry is
+// converted without a look at any other, so all replicas have the same under its dot, whenever they read it.
+// Source: Almeida, Shoker and Baquero, "Delta State Replicated Data Types", arXiv:1603.01529, section 7.4.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <type_traits>
+#include <utility>
+
+#include <coterie/crdt/detail/copy_on_write.hpp>
+#include <coterie/crdt/detail/dot_store.hpp>
+#include <coterie/crdt/detail/exact_sum.hpp>
+#include <coterie/crdt/g_counter.hpp>
+#include <coterie/crdt/pn_counter.hpp>
+
+namespace coterie::inline v0::crdt::detail {
+
+/// The tables of a counter. A counter that may be written through them loses the bound of its value.
+struct counter_access {
+    template <class Counter>
+    static auto tables(Counter& c) {
+        if constexpr (requires { c.counts_; }) {
+            if constexpr (!std::is_const_v<Counter>) c.bound_ = Counter::no_bound;
+            return std::array{&c.counts_};
+        } else {
+            return std::array{tables(c.up_)[0], tables(c.down_)[0]};
+        }
+    }
+};
+
+template <class Value>
+inline constexpr std::size_t counts_of = 0;
+template <class Replica>
+inline constexpr std::size_t counts_of<g_counter<Replica>> = 1;
+template <class Replica>
+inline constexpr std::size_t counts_of<pn_counter<Replica>> = 2;
+
+/// A counter whose counts can be told apart by replica.
+template <class Value>
+concept shareable = counts_of<Value> != 0;
+
+/// What one replica has counted: up, or up and down.
+template <shareable Value>
+struct count_share {
+    std::array<std::uint64_t, counts_of<Value>> counts{};
+    /// What was counted under 6e15778: one counter that is not empty, or none. An optional would make every share
+    /// much larger.
+    copy_on_write<Value> carried;
+
+    /// Sets the carried counter. Requires: there is none.
+    void carry(Value counter) {
+        if (!(counter == Value())) carried = copy_on_write<Value>(std::move(counter));
+    }
+
+    /// Returns whether it carries counts of another replica than `r`.
+    [[nodiscard]] bool carries_others(const typename Value::replica_type& r) const {
+        if (!carried.has_value()) return false;
+        for (const auto* const table : counter_access::tables(carried.read())) {
+            if (table->size() > (table->at(r) == 0 ? 0U : 1U)) return true;
+        }
+        return false;
+    }
+
+    friend bool operator==(const count_share&, const count_share&) = default;
+};
+
+/// The shares of a counter.
+template <shareable Value, replica_name Replica>
+using count_shares = dot_values<count_share<Value>, Replica>;
+
+/// The join of the counters that some shares carry.
+template <shareable Value, replica_name Replica>
+[[nodiscard]] Value carried_by(const count_shares<Value, Replica>& shares) {
+    Value all;
+    for (const auto& e : shares.entries()) {
+        if (e.value.carried.has_value()) all.merge(e.value.carried.read());
+    }
+    return all;
+}
+
+/// The counter of some shares. A replica may have two: an old one of which the remove has not arrived yet.
+template <shareable Value, replica_name Replica>
+[[nodiscard, gnu::flatten]] Value counter_of_shares(const count_shares<Value, Replica>& shares) {
+    Value counter = carried_by<Value, Replica>(shares);
+    const auto tables = counter_access::tables(counter);
+    const auto& entries = shares.entries();
+    for (auto e = entries.begin(); e != entries.end();) {
+        const Replica& r = e->at.replica;
+        std::array<exact_sum, counts_of<Value>> sums;
+        for (; e != entries.end() && e->at.replica == r; ++e) {
+            for (std::size_t i = 0; i < sums.size(); ++i) sums[i].add(e->value.counts[i]);
+        }
+        for (std::size_t i = 0; i < sums.size(); ++i) {
+            if (sums[i].saturated() == 0) continue;
+            if (tables[i]->empty() || tables[i]->replicas().back() < r) {
+                tables[i]->append(r, sums[i].saturated());
+            } else {
+                sums[i].add(tables[i]->at(r));
+                tables[i]->raise(r, sums[i].saturated());
+            }
+        }
+    }
+    return counter;
+}
+
+/// The shares that an update by `r` replaces: its own. One that carries counts of others stays, so that a remove that
+/// does not know of the update takes those counts away.
+template <shareable Value, replica_name Replica>
+[[nodiscard, gnu::flatten]] count_shares<Value, Replica> shares_replaced_by(
+    const count_shares<Value, Replica>& shares, const Replica& r) {
+    count_shares<Value, Replica> own;
+    for (const auto& e : shares.entries()) {
+        if (e.at.replica == r && !e.value.carries_others(r)) own.insert(e.at, e.value);
+    }
+    return own;
+}
+
+/// Makes an empty share the one that takes the place of `replaced`, after an update by `r` has made `after` of the
+/// counter of some shares. Counts under whatever name are the updating replica's. Returns: whether it fits.
+template <shareable Value, replica_name Replica>
+[[nodiscard, gnu::flatten]] bool share_after(const count_shares<Value, Replica>& shares,
+                                             const count_shares<Value, Replica>& replaced,
+                                             const Replica& r, const Value& after,
+                                             count_share<Value>& share) {
+    const Value carried = carried_by<Value, Replica>(shares);
+    const auto tables = counter_access::tables(after);
+    const auto old_tables = counter_access::tables(carried);
+    for (std::size_t i = 0; i < tables.size(); ++i) {
+        const bool carries = !old_tables[i]->empty();
+        exact_sum own;
+        auto e = shares.entries().begin();
+        for (std::size_t k = 0; k < tables[i]->size(); ++k) {
+            const Replica& name = tables[i]->replicas()[k];
+            const std::uint64_t is = tables[i]->counters()[k];
+            exact_sum was;
+            if (carries) was.add(old_tables[i]->at(name));
+            for (; e != shares.entries().end() && !(name < e->at.replica); ++e) {
+                if (e->at.replica == name) was.add(e->value.counts[i]);
+            }
+            if (is > was.saturated()) own.add(is - was.saturated());
+        }
+        for (const auto& old : replaced.entries()) own.add(old.value.counts[i]);
+        share.counts[i] = own.saturated();
+        if (const std::uint64_t old = carries ? old_tables[i]->at(r) : 0) {
+            own.add(old);
+            if (!share.carried.has_value()) share.carried = copy_on_write<Value>(Value());
+            counter_access::tables(share.carried.edit())[i]->raise(r, old);
+        }
+        if (!own.fits()) return false;
+    }
+    return true;
+}
+
+}  // namespace coterie::inline v0::crdt::detail

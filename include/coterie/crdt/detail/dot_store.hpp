@@ -1,0 +1,552 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// What registers, flags and maps are made of: values that stand under the dots of the events that wrote them.
+// A store says what is alive; beside it a causal context says what was seen; and what was seen and is not
+// alive was removed. Stores nest: the stores of a map's values share the map's one context, so that to remove
+// a key is to remove the dots in its value. For the library's own headers.
+//
+// A store S: `merge(mine, other, theirs)` joins by the two contexts; `is_empty()`; `for_each_dot(f)`;
+// `since(context)` is what of it a context has not seen, and `select(events)` what it has seen; `keeps_all_of(other, mine)` says whether it has
+// everything alive that `other` has alive and `mine` has seen; `find_conflict(other)` finds a dot that both have
+// alive and that says different things. To undo: `lost_to(other, theirs)`, `put_back(rows, events)`, `absorb(rows)`.
+// For small deltas: `collect_alive(events, dots)` finds what is alive of some events, `remove_lost(dots, other, f)`
+// removes those that `other` has not; where `finds_events()`, neither goes through all. For a delta of a few events:
+// `merge_delta(other, known)` joins it event by event; it declines, and changes nothing, unless all that both know is
+// alive where `other` points to.
+// Source: Almeida, Shoker and Baquero, "Delta State Replicated Data Types", arXiv:1603.01529, section 7.
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include <coterie/causality/causal_context.hpp>  // IWYU pragma: export
+#include <coterie/causality/dot.hpp>
+#include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/small_vector.hpp>
+#include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/copy_on_write.hpp>
+#include <coterie/crdt/detail/sorted_rows.hpp>
+
+namespace coterie::inline v0::crdt::detail {
+
+using causality::causal_context;
+using causality::dot;
+using causality::dot_range;
+using causality::replica_name;
+
+/// A function of a dot that somebody else has, or none. What takes one is compiled once, and not for each function.
+template <replica_name Replica>
+class dot_function {
+public:
+    dot_function() = default;
+    template <class F>
+    explicit dot_function(const F& f) noexcept
+        : f_(&f),
+          call_([](const void* g, const dot<Replica>& d) { (*static_cast<const F*>(g))(d); }) {}
+
+    void operator()(const dot<Replica>& d) const {
+        if (call_ != nullptr) call_(f_, d);
+    }
+
+private:
+    const void* f_ = nullptr;
+    void (*call_)(const void*, const dot<Replica>&) = nullptr;
+};
+
+/// Those of the few events of a delta that a replica has seen already.
+template <replica_name Replica>
+class known_events {
+public:
+    /// Finds them. Returns: false if `theirs` has more than a few events.
+    [[nodiscard]] bool find(const causal_context<Replica>& mine,
+                            const causal_context<Replica>& theirs) {
+        std::uint64_t count = 0;
+        for (const std::uint64_t n : theirs.contiguous().counters()) {
+            count += n;
+            if (count > most) return false;
+        }
+        for (const dot_range<Replica>& r : theirs.cloud()) {
+            count += r.last - r.first + 1;
+            if (count > most) return false;
+        }
+        theirs.for_each_range([&](const dot_range<Replica>& r) {
+            for (dot<Replica> d{r.replica, r.first}; d.counter <= r.last; ++d.counter) {
+                if (mine.contains(d)) dots_.push_back(d);
+            }
+        });
+        return true;
+    }
+
+    [[nodiscard]] auto begin() const noexcept { return dots_.begin(); }
+    [[nodiscard]] auto end() const noexcept { return dots_.end(); }
+    [[nodiscard]] bool contains(const dot<Replica>& d) const {
+        for (const dot<Replica>& known : dots_) {
+            if (known == d) return true;
+        }
+        return false;
+    }
+    template <class Store>
+    [[nodiscard]] bool are_alive_in(const Store& store) const {
+        for (const dot<Replica>& d : dots_) {
+            if (!store.is_alive(d)) return false;
+        }
+        return true;
+    }
+
+private:
+    static constexpr std::size_t most = 4;
+
+    coterie::detail::small_vector<dot<Replica>, most> dots_;
+};
+
+/// A store that may be large. A map shares it with the values that `find` returns.
+template <class Store>
+concept shared_by_maps = requires { requires Store::is_shared_by_maps; };
+
+/// Appends the dots of the rows whose events are in a set. The rows lie in the order of their dots; `from(dot)` is the
+/// first one that is not before a dot. Complexity: a search for each range, or linear.
+template <class Rows, class From, replica_name Replica>
+void collect_rows(const Rows& rows, From&& from, const causal_context<Replica>& events,
+                  std::vector<dot<Replica>>& dots) {
+    if (events.contiguous().size() + events.cloud().size() > rows.size()) {
+        for (const auto& x : rows) {
+            if (events.contains(x.at)) dots.push_back(x.at);
+        }
+        return;
+    }
+    events.for_each_range([&](const dot_range<Replica>& r) {
+        for (auto x = from(dot<Replica>{r.replica, r.first});
+             x != rows.end() && x->at.replica == r.replica && x->at.counter <= r.last; ++x) {
+            dots.push_back(x->at);
+        }
+    });
+}
+
+/// Rows sorted by a key, each key once, in one array: for where there are few. Its functions are those of sorted_rows,
+/// which is for many.
+template <class Row, class KeyOf>
+class few_rows : public coterie::detail::small_vector<Row, 1> {
+    using array = coterie::detail::small_vector<Row, 1>;
+
+public:
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
+    constexpr few_rows() noexcept {}
+
+    template <class Key>
+    [[nodiscard]] auto lower_bound(const Key& key) const {
+        return std::lower_bound(this->begin(), this->end(), key,
+                                [](const Row& x, const Key& k) { return KeyOf()(x) < k; });
+    }
+    template <class Key>
+    [[nodiscard]] const Row* find(const Key& key) const {
+        if (this->size() == 1) return KeyOf()(this->back()) == key ? this->begin() : nullptr;
+        const auto at = lower_bound(key);
+        return at != this->end() && KeyOf()(*at) == key ? &*at : nullptr;
+    }
+    void insert(Row&& x) {
+        if (this->empty()) return append(std::move(x));
+        const Row* const at = lower_bound(KeyOf()(x));
+        array::insert(at, std::move(x));
+    }
+    template <class Key>
+    bool erase(const Key& key) {
+        const Row* const at = find(key);
+        if (at != nullptr) array::erase(at);
+        return at != nullptr;
+    }
+    void append(Row&& x) { this->push_back(std::move(x)); }
+
+    template <class Predicate>
+    void erase_if(Predicate&& is_out) {
+        erase_rows(static_cast<array&>(*this), is_out);
+    }
+
+    /// Adds the rows of which the key is not there, by moving.
+    void join(few_rows&& more) {
+        if (this->empty()) {
+            *this = std::move(more);
+            return;
+        }
+        more.erase_if([this](const Row& x) { return find(KeyOf()(x)) != nullptr; });
+        if (more.size() == 1) {
+            insert(std::move(more.back()));
+        } else if (!more.empty()) {
+            few_rows all;
+            all.reserve(this->size() + more.size());
+            auto own = this->begin();
+            for (Row& x : more) {
+                for (; own != this->end() && KeyOf()(*own) < KeyOf()(x); ++own) {
+                    all.push_back(std::move(*own));
+                }
+                all.push_back(std::move(x));
+            }
+            for (; own != this->end(); ++own) all.push_back(std::move(*own));
+            *this = std::move(all);
+        }
+    }
+};
+
+/// Values, each under its dot: one or a few of each replica. A regular type. `Rows` is few_rows or sorted_rows.
+template <class V, replica_name Replica, template <class, class> class Rows = few_rows>
+class dot_values {
+public:
+    struct entry {
+        dot<Replica> at;
+        V value;
+        friend bool operator==(const entry&, const entry&) = default;
+    };
+
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
+    constexpr dot_values() noexcept {}
+
+    /// The values, in the order of their dots.
+    [[nodiscard]] const auto& entries() const noexcept { return entries_; }
+    [[nodiscard]] bool is_empty() const noexcept { return entries_.empty(); }
+    /// Values in all, but no more than `most`.
+    [[nodiscard]] std::size_t rows_up_to(std::size_t most) const noexcept {
+        return std::min(entries_.size(), most);
+    }
+
+    template <class F>
+    void for_each_dot(F&& f) const {
+        for (const entry& e : entries_) f(e.at);
+    }
+
+    [[nodiscard]] const V* find(const dot<Replica>& d) const {
+        const entry* const e = entries_.find(d);
+        return e == nullptr ? nullptr : &e->value;
+    }
+    [[nodiscard]] bool is_alive(const dot<Replica>& d) const { return find(d) != nullptr; }
+    /// Requires: there is exactly one value.
+    [[nodiscard]] V& only_value() { return entries_.back().value; }
+
+    /// Adds a value. Requires: the dot is not there.
+    void insert(const dot<Replica>& d, V value) { entries_.insert(entry{d, std::move(value)}); }
+
+    void clear() noexcept { entries_.clear(); }
+
+    /// What is to be added is copied first; then nothing is but moved.
+    void merge(const causal_context<Replica>& mine, const dot_values& other,
+               const causal_context<Replica>& theirs) {
+        if (std::equal(entries_.begin(), entries_.end(), other.entries_.begin(),
+                       other.entries_.end(),
+                       [](const entry& a, const entry& b) { return a.at == b.at; })) {
+            return;
+        }
+        dot_values news = other.since(mine);
+        entries_.erase_if(
+            [&](const entry& e) { return theirs.contains(e.at) && !other.is_alive(e.at); });
+        absorb(std::move(news));
+    }
+
+    bool merge_delta(const dot_values& other, const known_events<Replica>& known) {
+        if (!known.are_alive_in(*this)) return false;
+        for (const dot<Replica>& d : known) {
+            if (!other.is_alive(d)) entries_.erase(d);
+        }
+        for (const entry& e : other.entries_) {
+            if (!known.contains(e.at)) entries_.insert(entry(e));
+        }
+        return true;
+    }
+
+    /// Adds the entries of which the dot is not there, by moving.
+    void absorb(dot_values&& more) { entries_.join(std::move(more.entries_)); }
+
+    /// A small part of it is found without going through all.
+    static void prepare_to_find_events() noexcept {}
+    [[nodiscard]] static bool finds_events() noexcept { return true; }
+
+    /// Appends those of some events that are alive, in order.
+    void collect_alive(const causal_context<Replica>& events,
+                       std::vector<dot<Replica>>& alive) const {
+        collect_rows(
+            entries_, [this](const dot<Replica>& d) { return entries_.lower_bound(d); }, events,
+            alive);
+    }
+
+    /// Removes those of some entries that `other` has not, and calls `f(dot)` for each of them. Requires: they are in
+    /// order.
+    void remove_lost(std::span<const dot<Replica>> seen, const dot_values& other,
+                     const dot_function<Replica>& f) {
+        if (seen.size() < entries_.size() / 16) {
+            for (const dot<Replica>& d : seen) {
+                if (!other.is_alive(d) && entries_.erase(d)) f(d);
+            }
+            return;
+        }
+        auto next = seen.begin();
+        entries_.erase_if([&](const entry& e) {
+            while (next != seen.end() && *next < e.at) ++next;
+            if (next == seen.end() || !(*next == e.at) || other.is_alive(e.at)) return false;
+            f(*next);
+            return true;
+        });
+    }
+
+    /// Removes all entries whose events are in a set.
+    void erase_all(const causal_context<Replica>& events) {
+        if (events.empty()) return;
+        entries_.erase_if([&](const entry& e) { return events.contains(e.at); });
+    }
+
+    /// What was taken out of a store, to be put back.
+    using taken_type = dot_values;
+    /// All of a store, as what was taken out.
+    static taken_type all_of(dot_values&& store) { return std::move(store); }
+    /// Puts back what was taken out, and removes all of `events`.
+    void put_back(taken_type&& taken, const causal_context<Replica>& events) {
+        erase_all(events);
+        taken.erase_all(events);
+        absorb(std::move(taken));
+    }
+
+    /// Copies of what a merge with `other` would remove.
+    [[nodiscard]] taken_type lost_to(const dot_values& other,
+                                     const causal_context<Replica>& theirs) const {
+        dot_values lost;
+        for (const entry& e : entries_) {
+            if (theirs.contains(e.at) && !other.is_alive(e.at)) lost.entries_.append(entry(e));
+        }
+        return lost;
+    }
+    /// The same, where just `seen` of what is alive here was seen there. Requires: they are in order.
+    [[nodiscard]] taken_type lost_among(std::span<const dot<Replica>> seen,
+                                        const dot_values& other) const {
+        dot_values lost;
+        for (const dot<Replica>& d : seen) {
+            if (!other.is_alive(d)) lost.entries_.append(entry(*entries_.find(d)));
+        }
+        return lost;
+    }
+
+    [[nodiscard]] dot_values since(const causal_context<Replica>& context) const {
+        dot_values rest;
+        for (const entry& e : entries_) {
+            if (!context.contains(e.at)) rest.entries_.append(entry(e));
+        }
+        return rest;
+    }
+
+    [[nodiscard]] dot_values select(const causal_context<Replica>& events) const {
+        std::vector<dot<Replica>> alive;
+        collect_alive(events, alive);
+        return lost_among(alive, dot_values());
+    }
+
+    [[nodiscard]] bool keeps_all_of(const dot_values& other,
+                                    const causal_context<Replica>& mine) const {
+        return std::ranges::all_of(
+            other.entries_, [&](const entry& e) { return !mine.contains(e.at) || is_alive(e.at); });
+    }
+
+    /// A dot that is in both and has different values.
+    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const dot_values& other) const {
+        for (const entry& e : other.entries_) {
+            const V* const own = find(e.at);
+            if (own != nullptr && !(*own == e.value)) return e.at;
+        }
+        return std::nullopt;
+    }
+
+    friend bool operator==(const dot_values&, const dot_values&) = default;
+
+    void encode(writer& w) const
+        requires encodable<Replica> && encodable<V>
+    {
+        w.varint(entries_.size());
+        for (const entry& e : entries_) {
+            encode_to(w, e.at.replica);
+            w.varint(e.at.counter);
+            encode_to(w, e.value);
+        }
+    }
+    /// Errors: invalid_value where dots are not in order, or not in the context.
+    static dot_values decode(reader& r, const causal_context<Replica>& context)
+        requires encodable<Replica> && encodable<V>
+    {
+        return decode(r, context, [](reader& from, const Replica&) { return from.value<V>(); });
+    }
+    /// The same, where `read_value(r, replica)` reads the value under a dot of a replica.
+    template <class Read>
+    static dot_values decode(reader& r, const causal_context<Replica>& context,
+                             const Read& read_value) {
+        dot_values values;
+        const std::size_t size = r.count();
+        bool is_inline = false;
+        if constexpr (requires { values.entries_.capacity(); })
+            is_inline = size <= values.entries_.capacity();
+        if (!is_inline) values.entries_.reserve(r.reservable(size, sizeof(entry)));
+        for (std::size_t i = 0; i < size && r.ok(); ++i) {
+            auto replica = r.value<Replica>();
+            const dot<Replica> d{std::move(replica), r.varint()};
+            if (r.ok() && (!context.contains(d) || (i > 0 && !(values.entries_.back().at < d)))) {
+                r.fail(decode_errc::invalid_value);
+            }
+            values.entries_.append({d, read_value(r, d.replica)});
+        }
+        return values;
+    }
+
+private:
+    struct dot_of {
+        const dot<Replica>& operator()(const entry& e) const noexcept { return e.at; }
+    };
+
+    Rows<entry, dot_of> entries_;
+};
+
+/// A store and its context: the state of a replicated value.
+template <class Store, replica_name Replica>
+class causal_state {
+public:
+    using context_type = causal_context<Replica>;
+
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
+    constexpr causal_state() noexcept {}
+    causal_state(Store&& rows, context_type&& seen) noexcept
+        : context(std::move(seen)), own_(std::move(rows)) {}
+
+    [[nodiscard]] const Store& store() const noexcept {
+        if constexpr (shared_by_maps<Store>) {
+            if (shared_.has_value()) return shared_.read();
+        }
+        return own_;
+    }
+    /// The store to be changed. One that is shared is copied first.
+    [[nodiscard]] Store& store() {
+        if constexpr (shared_by_maps<Store>) {
+            if (shared_.has_value()) [[unlikely]]
+                unshare();
+        }
+        return own_;
+    }
+    /// Reads the store of a map's value, until either changes. Requires: the store is empty.
+    void share(const copy_on_write<Store>& rows) noexcept { shared_ = rows.share(); }
+
+    context_type context;
+
+    void merge(const causal_state& other) { merge(other.store(), other.context); }
+    /// Where a copy throws, nothing is added, and some of what `other` has removed may be gone.
+    void merge(const Store& other, const context_type& theirs) {
+        (void)store();  // The copy of a shared store may throw, and there is nothing to undo then.
+        half_merged work{*this, theirs};
+        join(other, theirs);
+        work.is_complete = true;
+        context.merge(theirs);
+    }
+
+    /// Copies of what a merge with `other` would remove.
+    [[nodiscard]] Store::taken_type lost_to(const Store& other, const context_type& theirs) {
+        if constexpr (looks_for_events) {
+            if (is_small(other, theirs)) {
+                store().prepare_to_find_events();
+                return store().lost_among(alive_in(theirs), other);
+            }
+        }
+        return store().lost_to(other, theirs);
+    }
+
+    /// What brings `other` up to date: what it has not seen, and what it has alive that was removed here.
+    [[nodiscard]] causal_state since(const causal_state& other) const {
+        causal_state delta{store().since(other.context), context.without(other.context)};
+        delta.context.insert_all(gone_from(other));
+        return delta;
+    }
+
+    friend bool operator<=(const causal_state& a, const causal_state& b) {
+        if (!b.context.includes(a.context)) return false;
+        if (b.store().finds_events() && b.is_small(a)) return a.gone_from(b).empty();
+        return a.store().keeps_all_of(b.store(), a.context);
+    }
+    friend bool operator==(const causal_state& a, const causal_state& b) {
+        return a.store() == b.store() && a.context == b.context;
+    }
+
+private:
+    /// Whether the store has another way for a small delta. A table of columns looks for no more than it needs by itself.
+    static constexpr bool looks_for_events = requires(Store& s) { s.prepare_to_find_events(); };
+
+    /// Whether it pays to look for what `other` tells, rather than to go through all that is here.
+    [[nodiscard]] bool is_small(const Store& other, const context_type& theirs) const {
+        constexpr std::size_t times = 16, any = static_cast<std::size_t>(-1);
+        const std::size_t size =
+            theirs.contiguous().size() + theirs.cloud().size() + other.rows_up_to(any);
+        return size < store().rows_up_to(times * size + times) / times;
+    }
+    [[nodiscard]] bool is_small(const causal_state& other) const {
+        return is_small(other.store(), other.context);
+    }
+
+    [[gnu::noinline]] void unshare() {
+        own_ = std::move(shared_.edit());
+        shared_ = {};
+    }
+
+    void join(const Store& other, const context_type& theirs) {
+        if constexpr (looks_for_events) {
+            // The index also answers the questions that anti-entropy asks of each delta.
+            if (!store().finds_events() && is_small(other, theirs))
+                store().prepare_to_find_events();
+        }
+        known_events<Replica> known;
+        if (known.find(context, theirs) && store().merge_delta(other, known)) return;
+        if constexpr (looks_for_events) {
+            if (store().finds_events() && is_small(other, theirs)) {
+                const auto seen = alive_in(theirs);
+                Store news = other.since(context);
+                store().remove_lost(seen, other, {});
+                store().absorb(std::move(news));
+                return;
+            }
+        }
+        store().merge(context, other, theirs);
+    }
+
+    /// What is alive here of some events.
+    [[nodiscard]] std::vector<dot<Replica>> alive_in(const context_type& events) const {
+        std::vector<dot<Replica>> alive;
+        store().collect_alive(events, alive);
+        return alive;
+    }
+
+    /// What `other` has alive that was removed here.
+    [[nodiscard]] std::vector<dot<Replica>> gone_from(const causal_state& other) const {
+        std::vector<dot<Replica>> known = other.alive_in(context);
+        if constexpr (requires(const dot<Replica>& d) { store().is_alive(d); }) {
+            std::erase_if(known, [&](const dot<Replica>& d) { return store().is_alive(d); });
+        } else {
+            std::vector<dot<Replica>> alive;
+            if (!known.empty())
+                store().for_each_dot([&](const dot<Replica>& d) { alive.push_back(d); });
+            std::sort(alive.begin(), alive.end());
+            std::erase_if(known, [&alive](const dot<Replica>& d) {
+                return std::binary_search(alive.begin(), alive.end(), d);
+            });
+        }
+        return known;
+    }
+
+    /// Removes what an incomplete merge has added: the context does not know it.
+    struct half_merged {
+        half_merged(causal_state& s, const context_type& c) noexcept : state(s), theirs(c) {}
+        half_merged(const half_merged&) = delete;
+        half_merged& operator=(const half_merged&) = delete;
+        ~half_merged() {
+            if (!is_complete) state.store().put_back({}, theirs.without(state.context));
+        }
+        causal_state& state;
+        const context_type& theirs;
+        bool is_complete = false;
+    };
+
+    Store own_;
+    copy_on_write<Store> shared_;  // stands for own_, where it has a value
+};
+
+}  // namespace coterie::inline v0::crdt::detail

@@ -1,0 +1,654 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Stores by key: what or_map and rw_set are made of. A small delta says of which events it knows, and not under which
+// keys they are; so a large store has an index from the one to the other. For the library's own headers.
+
+#include <algorithm>
+#include <concepts>
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/copy_on_write.hpp>
+#include <coterie/crdt/detail/dot_store.hpp>
+#include <coterie/crdt/detail/sorted_rows.hpp>
+
+namespace coterie::inline v0::crdt::detail {
+
+/// Under which key a dot is: the address of that key's entry. So it is one type for all stores of the same replicas, and
+/// compiled once.
+template <replica_name Replica>
+struct dot_under_key {
+    dot<Replica> at;
+    const void* under;
+};
+
+/// Sorts by key, and the dots of a key in their order. `is_before(a, b)` compares the keys of two entries.
+template <replica_name Replica>
+void sort_by_key(std::vector<dot_under_key<Replica>>& dots,
+                 bool (*is_before)(const void*, const void*)) {
+    std::sort(dots.begin(), dots.end(), [is_before](const auto& a, const auto& b) {
+        return a.under == b.under ? a.at < b.at : is_before(a.under, b.under);
+    });
+}
+
+/// Whether a dot is there twice.
+template <replica_name Replica>
+[[nodiscard]] bool is_any_twice(std::vector<dot<Replica>> dots) {
+    // Any order will do. That of the counters is quick.
+    std::sort(dots.begin(), dots.end(), [](const auto& a, const auto& b) {
+        return a.counter == b.counter ? a.replica < b.replica : a.counter < b.counter;
+    });
+    return std::adjacent_find(dots.begin(), dots.end()) != dots.end();
+}
+
+/// Finds the key that a dot is under, once it is built. A copy is not built.
+template <replica_name Replica>
+class dot_index {
+public:
+    dot_index() = default;
+    dot_index(const dot_index&) noexcept {}
+    dot_index(dot_index&& other) noexcept
+        : events_(std::move(other.events_)), is_built_(std::exchange(other.is_built_, false)) {}
+    dot_index& operator=(const dot_index& other) noexcept {
+        if (this != &other) forget();
+        return *this;
+    }
+    dot_index& operator=(dot_index&& other) noexcept {
+        events_ = std::move(other.events_);
+        is_built_ = std::exchange(other.is_built_, false);
+        return *this;
+    }
+    ~dot_index() = default;
+
+    [[nodiscard]] bool is_built() const noexcept { return is_built_; }
+    void forget() noexcept {
+        if (!is_built_) return;
+        events_.clear();
+        is_built_ = false;
+    }
+
+    void build(std::vector<dot_under_key<Replica>> all) {
+        std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.at < b.at; });
+        events_.clear();
+        for (auto& x : all) events_.append(std::move(x));
+        is_built_ = true;
+    }
+
+    /// The entry that a dot is under, or null.
+    [[nodiscard]] const void* find(const dot<Replica>& d) const {
+        const dot_under_key<Replica>* const x = events_.find(d);
+        return x == nullptr ? nullptr : x->under;
+    }
+    void insert(const dot<Replica>& d, const void* under) { events_.insert({d, under}); }
+    void erase(const dot<Replica>& d) { events_.erase(d); }
+    /// Erases those of some events that are under a key.
+    void erase(const causal_context<Replica>& events, const void* under) {
+        std::vector<dot<Replica>> out;
+        collect(events, out);
+        for (const dot<Replica>& d : out) {
+            if (find(d) == under) erase(d);
+        }
+    }
+    void collect(const causal_context<Replica>& events, std::vector<dot<Replica>>& alive) const {
+        collect_rows(
+            events_, [this](const dot<Replica>& d) { return events_.lower_bound(d); }, events,
+            alive);
+    }
+
+    /// A change to the index: where it does not come to its end, the index is forgotten.
+    struct change {
+        explicit change(dot_index& i) noexcept : index(i) {}
+        change(const change&) = delete;
+        change& operator=(const change&) = delete;
+        ~change() {
+            if (!is_complete) index.forget();
+        }
+        dot_index& index;
+        bool is_complete = false;
+    };
+
+private:
+    struct dot_of {
+        const dot<Replica>& operator()(const dot_under_key<Replica>& x) const noexcept {
+            return x.at;
+        }
+    };
+
+    sorted_rows<dot_under_key<Replica>, dot_of> events_;
+    bool is_built_ = false;
+};
+
+/// A store for each key. A regular type; keys with an empty store are not there.
+///
+/// Where a small delta is merged into a large store, an index tells under which key a dot is. It is made the first
+/// time that it is needed, and kept up to date from then on; it is not copied.
+template <class Key, class Store, replica_name Replica>
+class keyed_stores {
+public:
+    static constexpr bool is_shared_by_maps = true;
+
+    using inner_type = Store;
+    using entry =
+        std::pair<Key, std::conditional_t<shared_by_maps<Store>, copy_on_write<Store>, Store>>;
+    using row = boxed<entry>;
+    /// Stays true while others come and go.
+    using place = entry*;
+
+    [[nodiscard]] static const Store& read(const entry& e) noexcept {
+        if constexpr (shared_by_maps<Store>) {
+            return e.second.read();
+        } else {
+            return e.second;
+        }
+    }
+    /// The store of an entry, to be changed. One that is shared is copied first.
+    [[nodiscard]] static Store& edit(entry& e) {
+        if constexpr (shared_by_maps<Store>) {
+            return e.second.edit();
+        } else {
+            return e.second;
+        }
+    }
+
+    /// The rows, in the order of their keys.
+    [[nodiscard]] const auto& entries() const noexcept { return entries_; }
+    [[nodiscard]] bool is_empty() const noexcept { return entries_.empty(); }
+    /// Rows in all, but no more than `most`. Complexity: linear in that.
+    [[nodiscard]] std::size_t rows_up_to(std::size_t most) const noexcept {
+        if (entries_.size() >= most) return most;  // No store is empty.
+        std::size_t rows = 0;
+        entries_.for_each_while([&](const row& e) {
+            rows += read(*e).rows_up_to(most - rows);
+            return rows < most;
+        });
+        return rows;
+    }
+
+    [[nodiscard]] std::size_t rows() const noexcept {
+        return rows_up_to(static_cast<std::size_t>(-1));
+    }
+
+    template <class F>
+    void for_each_dot(F&& f) const {
+        for (const row& e : entries_) read(*e).for_each_dot(f);
+    }
+
+    [[nodiscard]] const entry* find_entry(const Key& key) const {
+        const row* const e = entries_.find(key);
+        return e == nullptr ? nullptr : &**e;
+    }
+    [[nodiscard]] place find_entry(const Key& key) {
+        row* const e = entries_.find(key);
+        return e == nullptr ? nullptr : &**e;
+    }
+    [[nodiscard]] const Store* find(const Key& key) const {
+        const entry* const e = find_entry(key);
+        return e == nullptr ? nullptr : &read(*e);
+    }
+
+    /// The place of a key. One that is not there gets an empty store: to be filled, or given to `settle`.
+    template <class K>
+    [[nodiscard]] place place_for(K&& key) {
+        if (row* const e = entries_.find(key)) return &**e;
+        row added = make_row(std::forward<K>(key), Store());
+        entry* const at = &*added;
+        entries_.insert(std::move(added));
+        return at;
+    }
+    /// Removes the key at a place, if its store is empty.
+    void settle(place at) {
+        if (read(*at).is_empty()) entries_.erase(at->first);
+    }
+    /// Tells that the store at a place is about to change: of `events`, just `alive` will be in it. Where this
+    /// throws, nothing is lost.
+    void prepare(place at, const causal_context<Replica>& events, const Store& alive) {
+        if (!index_.is_built()) return;
+        typename dot_index<Replica>::change change(index_);
+        index_.erase(events, at);
+        alive.for_each_dot([&](const dot<Replica>& d) { index_.insert(d, at); });
+        change.is_complete = true;
+    }
+
+    /// The place of a key whose store is about to change. At its end, also by an exception, it is settled.
+    class new_place {
+    public:
+        new_place(keyed_stores& stores, const Key& key)
+            : stores_(&stores), at_(stores.place_for(key)) {}
+        /// `found` is what find_entry has returned for the key.
+        new_place(keyed_stores& stores, const Key& key, place found)
+            : stores_(&stores), at_(found != nullptr ? found : stores.place_for(key)) {}
+        new_place(const new_place&) = delete;
+        new_place& operator=(const new_place&) = delete;
+        ~new_place() { stores_->settle(at_); }
+
+        /// As that of the stores.
+        void prepare(const causal_context<Replica>& events, const Store& alive) {
+            stores_->prepare(at_, events, alive);
+        }
+        [[nodiscard]] Store& store() const { return edit(*at_); }
+        [[nodiscard]] place get() const noexcept { return at_; }
+
+    private:
+        keyed_stores* stores_;
+        place at_;
+    };
+
+    /// Takes a key and its store out, if it is there.
+    [[nodiscard]] std::optional<row> take(const Key& key) {
+        if constexpr (shared_by_maps<Store>) {
+            if (row* const e = entries_.find(key)) unshare(**e);
+        }
+        std::optional<row> taken = entries_.take(key);
+        if (index_.is_built() && taken.has_value()) {
+            read(**taken).for_each_dot([&](const dot<Replica>& d) { index_.erase(d); });
+        }
+        return taken;
+    }
+
+    /// Sets the stores of some keys, by moving.
+    void replace(keyed_stores&& more) {
+        index_.forget();
+        entries_.join(std::move(more.entries_),
+                      [](row& own, row&& x) { own->second = std::move(x->second); });
+    }
+
+    /// Adds a store under a key that is not there. Requires: the store is not empty.
+    template <class S>
+    void add(Key key, S&& store) {
+        index_.forget();
+        entries_.insert(make_row(std::move(key), Store(std::forward<S>(store))));
+    }
+    /// Gives empty stores their first key. Returns: its store, to be filled.
+    [[nodiscard]] Store& start(const Key& key) {
+        row first = make_row(key, Store());
+        Store& store = edit(*first);
+        entries_.append(std::move(first));
+        return store;
+    }
+    /// As add, of the largest key so far.
+    void append(Key key, Store store) {
+        index_.forget();
+        entries_.append(make_row(std::move(key), std::move(store)));
+    }
+    /// Adds what `take` took from a store whose taken_type this is. Requires: the key is not there.
+    template <class From>
+    void add_taken(const From& /*from*/, std::optional<typename From::row>&& taken) {
+        if (!taken.has_value()) return;
+        add(std::move((*taken)->first), From::inner_type::all_of(std::move(From::edit(**taken))));
+    }
+
+    /// Copies all stores that are shared, so that they can be moved without an exception.
+    void unshare() {
+        if constexpr (shared_by_maps<Store>) entries_.for_each_mutable([](row& e) { unshare(*e); });
+    }
+
+    void clear() noexcept {
+        index_.forget();
+        entries_.clear();
+    }
+
+    /// Where a copy throws, a part of the other was merged, or nothing.
+    void merge(const causal_context<Replica>& mine, const keyed_stores& other,
+               const causal_context<Replica>& theirs) {
+        index_.forget();
+        sorted_rows<row, key_of> news;
+        auto at = other.entries_.begin();
+        const auto add_next = [&] {
+            Store added = read(**at).since(mine);
+            if (!added.is_empty()) news.append(make_row((*at)->first, std::move(added)));
+            ++at;
+        };
+        {
+            const Store none;
+            no_empty_store clean(*this);
+            bool is_any_empty = false;
+            entries_.for_each_mutable([&](row& e) {
+                const Store* beside = &none;
+                while (at != other.entries_.end()) {
+                    if ((*at)->first == e->first) {
+                        beside = &read(**at++);
+                        break;
+                    }
+                    if (e->first < (*at)->first) break;
+                    add_next();
+                }
+                edit(*e).merge(mine, *beside, theirs);
+                is_any_empty = is_any_empty || read(*e).is_empty();
+            });
+            clean.is_needed = is_any_empty;
+        }
+        while (at != other.entries_.end()) add_next();
+        entries_.join(std::move(news));
+    }
+
+    /// As in dot_store.hpp. It declines a delta that has not exactly one key.
+    bool merge_delta(const keyed_stores& other, const known_events<Replica>& known) {
+        if (other.entries_.size() != 1) return false;
+        const entry& theirs = *other.entries_.front();
+        const new_place own(*this, theirs.first);
+        typename dot_index<Replica>::change change(index_);
+        const bool is_merged = own.store().merge_delta(read(theirs), known);
+        if (is_merged && index_.is_built()) {
+            for (const dot<Replica>& d : known) index_.erase(d);
+            read(theirs).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, own.get()); });
+        }
+        change.is_complete = true;
+        return is_merged;
+    }
+
+    /// Adds the rows that are not there, by moving.
+    void absorb(keyed_stores&& more) {
+        if (entries_.empty()) {
+            *this = std::move(more);
+            return;
+        }
+        more.index_.forget();
+        typename dot_index<Replica>::change change(index_);
+        more.entries_.for_each_mutable([&](row& e) {
+            row* const own = entries_.find(e->first);
+            if (index_.is_built()) {
+                const entry* const under = own == nullptr ? &*e : &**own;
+                read(*e).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, under); });
+            }
+            if (own != nullptr) edit(**own).absorb(std::move(edit(*e)));
+        });
+        entries_.join(std::move(more.entries_));
+        change.is_complete = true;
+    }
+
+    /// Makes the index, if there is none.
+    void prepare_to_find_events() {
+        if (!index_.is_built()) build(index_);
+    }
+    /// Whether a small part of it is found without going through all.
+    [[nodiscard]] bool finds_events() const noexcept { return index_.is_built(); }
+
+    /// Appends those of some events that are alive. Complexity: linear without an index.
+    void collect_alive(const causal_context<Replica>& events,
+                       std::vector<dot<Replica>>& alive) const {
+        if (index_.is_built()) {
+            index_.collect(events, alive);
+        } else {
+            for (const row& e : entries_) read(*e).collect_alive(events, alive);
+        }
+    }
+
+    /// Removes those of some rows that `other` has not, and calls `f(dot)` for each of them. Requires: they are alive.
+    void remove_lost(std::span<const dot<Replica>> seen, const keyed_stores& other,
+                     const dot_function<Replica>& f) {
+        const auto forget = [&](const dot<Replica>& d) {
+            index_.erase(d);
+            f(d);
+        };
+        for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
+            const Store none;
+            const Store* const beside = other.find(e.first);
+            edit(e).remove_lost(dots, beside == nullptr ? none : *beside,
+                                dot_function<Replica>(forget));
+            if (read(e).is_empty()) entries_.erase(e.first);
+        });
+    }
+
+    /// What was taken out of a store, to be put back.
+    using taken_type = keyed_stores<Key, typename Store::taken_type, Replica>;
+    /// All of a store, as what was taken out.
+    static taken_type all_of(keyed_stores&& store) {
+        store.unshare();
+        store.index_.forget();
+        if constexpr (std::same_as<taken_type, keyed_stores>) {
+            return std::move(store);
+        } else {
+            taken_type all;
+            store.entries_.for_each_mutable([&all](row& e) {
+                all.append(std::move(e->first), Store::all_of(std::move(edit(*e))));
+            });
+            store.clear();
+            return all;
+        }
+    }
+    /// Puts back what was taken out, and removes all of `events`.
+    void put_back(taken_type&& taken, const causal_context<Replica>& events) {
+        if (!events.empty()) remove_all(events);
+        taken.for_each_mutable([&](auto& e) {
+            entry* const at = place_for(std::move(e.first));
+            if (index_.is_built()) {
+                taken_type::read(e).for_each_dot([&](const dot<Replica>& d) {
+                    if (!events.contains(d)) index_.insert(d, at);
+                });
+            }
+            edit(*at).put_back(std::move(taken_type::edit(e)), events);
+            settle(at);
+        });
+        taken.clear();
+    }
+
+    /// Copies of what a merge with `other` would remove.
+    [[nodiscard]] taken_type lost_to(const keyed_stores& other,
+                                     const causal_context<Replica>& theirs) const {
+        taken_type lost;
+        const Store none;
+        entries_.for_each_beside(other.entries_, [&](const row& e, const row* beside) {
+            auto rows = read(*e).lost_to(beside == nullptr ? none : read(**beside), theirs);
+            if (!rows.is_empty()) lost.append(Key(e->first), std::move(rows));
+        });
+        return lost;
+    }
+    /// The same, where just `seen` of what is alive here was seen there.
+    [[nodiscard]] taken_type lost_among(std::span<const dot<Replica>> seen,
+                                        const keyed_stores& other) {
+        taken_type lost;
+        for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
+            const Store none;
+            const Store* const beside = other.find(e.first);
+            auto rows = edit(e).lost_among(dots, beside == nullptr ? none : *beside);
+            if (!rows.is_empty()) lost.add(e.first, std::move(rows));
+        });
+        return lost;
+    }
+
+    /// Calls `f(entry)` for all entries, to be moved from.
+    template <class F>
+    void for_each_mutable(F&& f) {
+        index_.forget();
+        entries_.for_each_mutable([&f](row& e) { f(*e); });
+    }
+
+    [[nodiscard]] keyed_stores since(const causal_context<Replica>& context) const {
+        keyed_stores rest;
+        for (const row& e : entries_) {
+            Store s = read(*e).since(context);
+            if (!s.is_empty()) rest.append(Key(e->first), std::move(s));
+        }
+        return rest;
+    }
+
+    /// The rows of some events. A store of more than a few keys builds its index for this.
+    [[nodiscard]] keyed_stores select(const causal_context<Replica>& events) {
+        keyed_stores rows;
+        const auto add_rows = [&rows](entry& e, const causal_context<Replica>& some) {
+            Store s = edit(e).select(some);
+            if (!s.is_empty()) rows.append(Key(e.first), std::move(s));
+        };
+        if (entries_.size() <= 16) {
+            entries_.for_each_mutable([&](row& e) { add_rows(*e, events); });
+            return rows;
+        }
+        prepare_to_find_events();
+        std::vector<dot<Replica>> alive;
+        index_.collect(events, alive);
+        for_each_key_of(alive, [&](entry& e, std::span<const dot<Replica>> dots) {
+            causal_context<Replica> some;
+            for (const dot<Replica>& d : dots) some.insert(d);
+            add_rows(e, some);
+        });
+        return rows;
+    }
+
+    [[nodiscard]] bool keeps_all_of(const keyed_stores& other,
+                                    const causal_context<Replica>& mine) const {
+        const Store none;
+        return std::ranges::all_of(other.entries_, [&](const row& e) {
+            const Store* const own = find(e->first);
+            return (own == nullptr ? none : *own).keeps_all_of(read(*e), mine);
+        });
+    }
+
+    /// A dot that is in both, under different keys or with different values.
+    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const keyed_stores& other) const {
+        dot_index<Replica> built;
+        if (!index_.is_built()) build(built);
+        return find_conflict(other, index_.is_built() ? index_ : built);
+    }
+    /// The same, where `all` has the dots of the outermost store. So an inner one needs no index.
+    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const keyed_stores& other,
+                                                            const dot_index<Replica>& all) const {
+        std::optional<dot<Replica>> found;
+        const Store none;
+        for (const row& e : other.entries_) {
+            const Store* const own = find(e->first);
+            const Store& same = own == nullptr ? none : *own;
+            if constexpr (is_nested) {
+                found = same.find_conflict(read(*e), all);
+            } else {
+                found = same.find_conflict(read(*e));
+                read(*e).for_each_dot([&](const dot<Replica>& d) {
+                    if (!same.is_alive(d) && all.find(d) != nullptr) found = d;
+                });
+            }
+            if (found.has_value()) break;
+        }
+        return found;
+    }
+
+    /// Whether an event has rows in two places. Changes and merges do not make such a state.
+    [[nodiscard]] bool has_dot_twice() const {
+        std::vector<dot<Replica>> dots;
+        dots.reserve(rows());
+        for_each_dot([&dots](const dot<Replica>& d) { dots.push_back(d); });
+        return is_any_twice(std::move(dots));
+    }
+
+    friend bool operator==(const keyed_stores& a, const keyed_stores& b) {
+        return a.entries_ == b.entries_;
+    }
+
+    void encode(writer& w) const
+        requires encodable<Key>
+    {
+        w.varint(entries_.size());
+        for (const row& e : entries_) {
+            encode_to(w, e->first);
+            read(*e).encode(w);
+        }
+    }
+    /// Errors: invalid_value where keys are not in order, or a store is empty. `how` goes to the inner stores.
+    template <class... How>
+    static keyed_stores decode(reader& r, const causal_context<Replica>& context, const How&... how)
+        requires encodable<Key>
+    {
+        keyed_stores stores;
+        const std::size_t size = r.count();
+        constexpr std::size_t shared = shared_by_maps<Store> ? sizeof(Store) + sizeof(void*) : 0;
+        (void)r.count_memory(size, sizeof(entry) + shared + 4 * sizeof(void*));
+        for (std::size_t i = 0; i < size && r.ok(); ++i) {
+            auto key = r.value<Key>();
+            Store store = Store::decode(r, context, how...);
+            if (r.ok() && (store.is_empty() || (i > 0 && !(stores.entries_.back()->first < key)))) {
+                r.fail(decode_errc::invalid_value);
+            }
+            stores.append(std::move(key), std::move(store));
+        }
+        return stores;
+    }
+
+private:
+    static constexpr bool is_nested = requires { typename Store::inner_type; };
+
+    struct key_of {
+        const Key& operator()(const row& x) const noexcept { return x->first; }
+    };
+
+    template <class K, class S>
+    [[nodiscard]] static row make_row(K&& key, S&& store) {
+        return row(std::in_place, std::forward<K>(key), std::forward<S>(store));
+    }
+
+    static void unshare(entry& e) {
+        [[maybe_unused]] Store& store = edit(e);
+        if constexpr (is_nested) store.unshare();
+    }
+
+    /// Makes an index of all dots.
+    void build(dot_index<Replica>& index) const {
+        std::vector<dot_under_key<Replica>> all;
+        for (const row& e : entries_) {
+            read(*e).for_each_dot([&](const dot<Replica>& d) { all.push_back({d, &*e}); });
+        }
+        index.build(std::move(all));
+    }
+
+    /// Calls `f(entry, dots)` for each key that some dots are under. Requires: they are alive. Does not use the entry
+    /// after f.
+    template <class F>
+    void for_each_key_of(std::span<const dot<Replica>> seen, F&& f) {
+        prepare_to_find_events();
+        std::vector<dot_under_key<Replica>> rows;
+        rows.reserve(seen.size());
+        for (const dot<Replica>& d : seen) rows.push_back({d, index_.find(d)});
+        sort_by_key(rows, [](const void* a, const void* b) {
+            return static_cast<const entry*>(a)->first < static_cast<const entry*>(b)->first;
+        });
+        std::vector<dot<Replica>> dots;
+        for (auto r = rows.begin(); r != rows.end();) {
+            const auto* const under = static_cast<const entry*>(r->under);
+            dots.clear();
+            for (; r != rows.end() && r->under == under; ++r) dots.push_back(r->at);
+            f(**entries_.find(under->first), std::span<const dot<Replica>>(dots));
+        }
+    }
+
+    /// At its end, also by an exception, keys without a store are gone.
+    struct no_empty_store {
+        explicit no_empty_store(keyed_stores& s) noexcept : stores(s) {}
+        no_empty_store(const no_empty_store&) = delete;
+        no_empty_store& operator=(const no_empty_store&) = delete;
+        ~no_empty_store() {
+            if (is_needed) stores.erase_empty();
+        }
+        keyed_stores& stores;
+        bool is_needed = true;
+    };
+
+    void erase_empty() {
+        entries_.erase_if([](const row& e) { return read(*e).is_empty(); });
+    }
+
+    /// Removes all rows whose events are in a set.
+    void remove_all(const causal_context<Replica>& events) {
+        if (index_.is_built()) {
+            std::vector<dot<Replica>> alive;
+            index_.collect(events, alive);
+            remove_lost(alive, keyed_stores(), {});
+        } else {
+            std::vector<dot<Replica>> alive;
+            entries_.for_each_mutable([&](row& e) {
+                // An undo calls this, and must not copy a shared store that the change has not touched.
+                alive.clear();
+                read(*e).collect_alive(events, alive);
+                if (!alive.empty()) edit(*e).put_back({}, events);
+            });
+            erase_empty();
+        }
+    }
+
+    sorted_rows<row, key_of> entries_;
+    dot_index<Replica> index_;
+};
+
+}  // namespace coterie::inline v0::crdt::detail
