@@ -4,6 +4,8 @@
 #
 #   <module>_tests        the files of the quick tier, with their [slow] cases
 #   <module>_slow_tests   those, and the files that tests/tiers.cmake names
+#   <module>_mutant_tests, <module>_slow_mutant_tests
+#                         the files of each tier that include support/mutants.hpp, compiled with patched headers
 #   <module>_cost_tests   the files *_cost_test.cpp, compiled to count their steps (cost_tests.cmake)
 #
 # The target quick_tests builds the quick tier, and tests_of_<module> everything of one module.
@@ -100,6 +102,46 @@ function(coterie_add_test_program program module)
     coterie_module_needs(${module} ${program})
 endfunction()
 
+# coterie_use_mutants(<target> <module>): compiles the target with the patches of <module>/mutants.txt.
+function(coterie_use_mutants target module)
+    set(folder ${CMAKE_CURRENT_BINARY_DIR}/mutants/${module})
+    if(NOT TARGET ${module}_mutants)
+        set(include ${PROJECT_SOURCE_DIR}/include)
+        file(GLOB_RECURSE headers CONFIGURE_DEPENDS RELATIVE ${include} ${include}/coterie/${module}/*.hpp)
+        list(TRANSFORM headers PREPEND ${folder}/ OUTPUT_VARIABLE copies)
+        list(TRANSFORM headers PREPEND ${include}/)
+        set(tool ${PROJECT_SOURCE_DIR}/tools/mutate.py)
+        add_custom_command(
+            OUTPUT ${copies} ${folder}/mutants.inc
+            COMMAND ${Python3_EXECUTABLE} ${tool} ${module} ${folder}
+            DEPENDS ${tool} ${module}/mutants.txt ${headers}
+            COMMENT "Patching the mutants into a copy of ${module}/"
+        )
+        add_custom_target(${module}_mutants DEPENDS ${copies})
+    endif()
+    add_dependencies(${target} ${module}_mutants)
+    target_include_directories(${target} BEFORE PRIVATE ${folder})
+endfunction()
+
+# coterie_add_mutant_program(<program> <module> SOURCES <file>... LIBRARIES <target>...)
+#
+# Patched and shipped headers cannot meet in one program, so it compiles the shared sources that it needs again.
+function(coterie_add_mutant_program program module)
+    cmake_parse_arguments(PARSE_ARGV 2 arg "" "" "SOURCES;LIBRARIES")
+    set(shared)
+    foreach(source IN LISTS arg_SOURCES)
+        file(STRINGS ${source} lines REGEX "^#include \"${module}/")
+        list(TRANSFORM lines REPLACE ".*\"(.*)\\.hpp\".*" "\\1.cpp")
+        foreach(file IN LISTS lines)
+            if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${file} AND NOT file IN_LIST shared)
+                list(APPEND shared ${file})
+            endif()
+        endforeach()
+    endforeach()
+    coterie_add_test_program(${program} ${module} SOURCES ${shared} ${arg_SOURCES} LIBRARIES ${arg_LIBRARIES})
+    coterie_use_mutants(${program}_objects ${module})
+endfunction()
+
 # coterie_add_module_tests(<module> [LIBRARIES <target>...] [OPTIONAL <name> <target>...])
 #
 # Builds every <module>/*_test.cpp, with the module's other sources, which the tests share. Where an optional target does
@@ -121,40 +163,54 @@ function(coterie_add_module_tests module)
         endif()
     endwhile()
 
-    set(quick)
-    set(slow)
+    # Each of these lists is named as its program is.
+    foreach(program IN ITEMS tests slow_tests mutant_tests slow_mutant_tests)
+        set(${program})
+    endforeach()
     foreach(source IN LISTS sources)
         coterie_read_kinds(${source})
         if(NOT kinds)
             continue()
-        elseif(source MATCHES "^(${slow_files})_test" AND NOT COTERIE_ONLY_CONCURRENT_TESTS)
-            list(APPEND slow ${source})
-        else()
-            list(APPEND quick ${source})
         endif()
+        set(program tests)
+        file(STRINGS ${source} has_mutants REGEX "^#include \"support/mutants.hpp\"")
+        if(has_mutants)
+            set(program mutant_tests)
+        endif()
+        if(source MATCHES "^(${slow_files})_test" AND NOT COTERIE_ONLY_CONCURRENT_TESTS)
+            set(program slow_${program})
+        endif()
+        list(APPEND ${program} ${source})
         foreach(kind IN LISTS kinds)
-            if(source IN_LIST slow)
-                coterie_add_entry(${source} ${kind} ${module}_slow_tests)
-            elseif(kind MATCHES "slow|soak")
-                coterie_add_entry(${source} ${kind} ${module}_tests)
+            if(program MATCHES "^slow" OR kind MATCHES "slow|soak")
+                coterie_add_entry(${source} ${kind} ${module}_${program})
             else()
-                coterie_add_entry(${source} ${kind} ${module}_tests quick)
+                coterie_add_entry(${source} ${kind} ${module}_${program} quick)
             endif()
         endforeach()
     endforeach()
 
+    foreach(program IN ITEMS mutant_tests slow_mutant_tests)
+        if(${program})
+            coterie_add_mutant_program(${module}_${program} ${module} SOURCES ${${program}} LIBRARIES ${libraries})
+        endif()
+    endforeach()
+    if(mutant_tests)
+        add_dependencies(quick_tests ${module}_mutant_tests)
+    endif()
+
     file(GLOB shared CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${module}/*.cpp)
     list(FILTER shared EXCLUDE REGEX "_test\\.cpp$")
     set(objects)
-    if(quick)
-        coterie_add_test_program(${module}_tests ${module} SOURCES ${shared} ${quick} LIBRARIES ${libraries})
+    if(tests)
+        coterie_add_test_program(${module}_tests ${module} SOURCES ${shared} ${tests} LIBRARIES ${libraries})
         add_dependencies(quick_tests ${module}_tests)
         set(objects $<TARGET_OBJECTS:${module}_tests_objects>)
         set(shared)
     endif()
-    if(slow)
+    if(slow_tests)
         coterie_add_test_program(
-            ${module}_slow_tests ${module} SOURCES ${shared} ${slow} OBJECTS ${objects} LIBRARIES ${libraries}
+            ${module}_slow_tests ${module} SOURCES ${shared} ${slow_tests} OBJECTS ${objects} LIBRARIES ${libraries}
         )
     endif()
 endfunction()

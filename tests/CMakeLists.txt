@@ -5,6 +5,7 @@ if(COTERIE_PLATFORM_TESTS)
     return()
 endif()
 
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_compile_definitions(CATCH_CONFIG_FAST_COMPILE)  # an exception ends a test case, not only its assertion
 include(${PROJECT_SOURCE_DIR}/cmake/precompiled_catch.cmake)
 include(${PROJECT_SOURCE_DIR}/cmake/module_tests.cmake)
@@ -73,8 +74,6 @@ if(COTERIE_ONLY_CONCURRENT_TESTS)
     return()
 endif()
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-
 # All translation units of a program must use the same Asio, so the tests on Boost.Asio are a program of their own.
 if(TARGET coterie::boost_asio)
     coterie_add_test_program(
@@ -109,42 +108,10 @@ if(COTERIE_BUILD_EXAMPLES)
     include(compat/tools.cmake)
 endif()
 
-# Mistakes in coordination/, planted into copies of its headers. So this is a program of its own.
-set(planted ${CMAKE_CURRENT_BINARY_DIR}/planted)
-set(plant ${CMAKE_CURRENT_SOURCE_DIR}/coordination/mistakes/plant.py)
-file(GLOB headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/coterie/coordination/*.hpp)
-add_custom_command(
-    OUTPUT ${planted}/coterie/coordination/mistakes.inc
-    COMMAND ${Python3_EXECUTABLE} ${plant} ${PROJECT_SOURCE_DIR}/include/coterie/coordination
-            ${planted}/coterie/coordination
-    DEPENDS ${plant} ${headers}
-    COMMENT "Planting mistakes into coordination/"
-)
-add_executable(
-    coordination_mistakes coordination/storm.cpp coordination/mistakes/mistakes_test.cpp
-                          ${planted}/coterie/coordination/mistakes.inc
-)
-target_include_directories(coordination_mistakes BEFORE PRIVATE ${planted})
-target_link_libraries(coordination_mistakes PRIVATE coterie_test_support coterie_warnings)
-target_compile_options(coordination_mistakes PRIVATE -O1 -g0)
-coterie_add_test(coordination.mistakes coordination coordination_mistakes)
-coterie_module_needs(coordination coordination_mistakes)
-
-# The systematic search over Raft. It needs -O2, and copies of the headers in which a test can revert a fix. A sanitizer
-# would make it too slow.
+# The systematic search over Raft needs -O2. A sanitizer would make it too slow.
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
-    set(reverted ${CMAKE_CURRENT_BINARY_DIR}/reverted)
-    set(revert ${CMAKE_CURRENT_SOURCE_DIR}/consensus/search/revert.py)
-    file(GLOB headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/coterie/consensus/*.hpp)
-    list(TRANSFORM headers REPLACE "^.*/include/" "${reverted}/" OUTPUT_VARIABLE copies)
-    add_custom_command(
-        OUTPUT ${copies}
-        COMMAND ${Python3_EXECUTABLE} ${revert} ${PROJECT_SOURCE_DIR}/include/coterie/consensus ${reverted}/coterie/consensus
-        DEPENDS ${revert} ${headers}
-        COMMENT "Making the fixes of consensus/ revertible"
-    )
-    add_executable(consensus_search consensus/search/search_test.cpp ${copies})
-    target_include_directories(consensus_search BEFORE PRIVATE ${reverted})
+    add_executable(consensus_search consensus/search/search_test.cpp)
+    coterie_use_mutants(consensus_search consensus)
     target_link_libraries(consensus_search PRIVATE coterie_test_support coterie_warnings)
     target_compile_options(consensus_search PRIVATE -O2 -g0)
     coterie_add_test(consensus.search consensus consensus_search)

@@ -36,6 +36,7 @@ set(slow_files
     consensus/swarm
     coordinate/.*
     coordination/holders
+    coordination/mistakes
     coordination/session
     core/crashing_world
     core/sharing

@@ -13,14 +13,16 @@
 
 #include "consensus/small_cluster.hpp"
 #include "support/catch.hpp"
+#include "support/mutants.hpp"
 
 // What others have got wrong when a client repeats a command.
 
 using namespace coterie;
 using namespace coterie::consensus;
 using namespace std::chrono_literals;
+using coterie::test::mutant;
 using coterie::test::small_cluster;
-using coterie::test::with_mistake;
+using coterie::test::with_mutant;
 
 namespace {
 
@@ -49,9 +51,9 @@ struct coterie::codec<collection> {
 };
 
 TEST_CASE("a command is applied once though its client sends it again to the next leader") {
-    using node = basic_replicated<collection, test::scripted_mistake>;
-    const auto goes_wrong = [](std::optional<raft_mistake> mistake) {
-        return with_mistake(mistake, [] {
+    using node = basic_replicated<collection>;
+    const auto goes_wrong = [](mutant mistake) {
+        return with_mutant(mistake, [] {
             replicated_options options;
             options.snapshot_after_bytes = 1;
             options.raft.kept_entries = 0;
@@ -100,8 +102,8 @@ TEST_CASE("a command is applied once though its client sends it again to the nex
         });
     };
     CHECK(!goes_wrong({}));
-    CHECK(goes_wrong(raft_mistake::command_applied_twice));
-    CHECK(goes_wrong(raft_mistake::sessions_not_saved));
+    CHECK(goes_wrong("command_applied_twice"));
+    CHECK(goes_wrong("sessions_not_saved"));
 }
 
 namespace {

@@ -11,6 +11,7 @@
 
 #include "consensus/small_cluster.hpp"
 #include "support/catch.hpp"
+#include "support/mutants.hpp"
 
 // What others have got wrong when a leader is elected. Where a mistake can be planted, the same story must end badly with it.
 
@@ -18,12 +19,12 @@ using namespace coterie;
 using namespace coterie::consensus;
 using namespace std::chrono_literals;
 using coterie::test::letter_to;
+using coterie::test::mutant;
 using coterie::test::plain_elections;
 using coterie::test::small_cluster;
-using coterie::test::with_mistake;
+using coterie::test::with_mutant;
 
 using letter = small_cluster<>::letter;
-using mistake = std::optional<raft_mistake>;
 
 namespace {
 
@@ -43,8 +44,8 @@ letter vote_request(const char* from, const char* to, std::uint64_t term) {
 }  // namespace
 
 TEST_CASE("a node that steps down within a term remembers its vote") {
-    const auto votes_again = [](mistake planted, bool leader_is_heard) {
-        return with_mistake(planted, [&] {
+    const auto votes_again = [](mutant planted, bool leader_is_heard) {
+        return with_mutant(planted, [&] {
             small_cluster c({"a", "b", "c"});
             CHECK(grants(c, vote_request("b", "a", 3)));
             CHECK(c.campaign("a").has_value());
@@ -65,12 +66,12 @@ TEST_CASE("a node that steps down within a term remembers its vote") {
     };
     CHECK(!votes_again({}, false));
     CHECK(!votes_again({}, true));
-    CHECK(votes_again(raft_mistake::vote_cleared_in_term, false));
+    CHECK(votes_again("vote_cleared_in_term", false));
 }
 
 TEST_CASE("a vote that is asked for twice is given twice, and counts once") {
-    const auto leads_by_two = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto leads_by_two = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
             REQUIRE(c.elect("e"));
             CHECK(c.campaign("a").has_value());
@@ -86,14 +87,14 @@ TEST_CASE("a vote that is asked for twice is given twice, and counts once") {
         });
     };
     CHECK(!leads_by_two({}));
-    CHECK(leads_by_two(raft_mistake::votes_counted_twice));
+    CHECK(leads_by_two("votes_counted_twice"));
 }
 
 TEST_CASE("a late vote and a repeated pre-vote make no leader") {
-    const auto leads = [](raft_mistake which, mistake planted) {
-        return with_mistake(planted, [which] {
+    const auto leads = [](mutant which, mutant planted) {
+        return with_mutant(planted, [which] {
             raft_options options = plain_elections();
-            options.pre_vote = which == raft_mistake::pre_vote_is_vote;
+            options.pre_vote = std::string(which) == "pre_vote_is_vote";
             small_cluster c({"a", "b", "c"}, options);
             REQUIRE(c.elect("c"));
             const std::uint64_t term = c["a"].term() + 1;
@@ -109,7 +110,7 @@ TEST_CASE("a late vote and a repeated pre-vote make no leader") {
             return c["a"].role() == raft_role::leader;
         });
     };
-    for (const raft_mistake m : {raft_mistake::late_vote_counts, raft_mistake::pre_vote_is_vote}) {
+    for (const mutant m : {"late_vote_counts", "pre_vote_is_vote"}) {
         CHECK(!leads(m, {}));
         CHECK(leads(m, m));
     }
@@ -150,8 +151,8 @@ TEST_CASE("a cluster of one node leads at once, also after a restart") {
 }
 
 TEST_CASE("a vote is on the disk before anybody hears of it") {
-    const auto two_lead = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto two_lead = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a", "b", "c"}, plain_elections());
             REQUIRE(c.elect("c"));
             c.set_writing("c", false);
@@ -167,12 +168,12 @@ TEST_CASE("a vote is on the disk before anybody hears of it") {
         });
     };
     CHECK(!two_lead({}));
-    CHECK(two_lead(raft_mistake::vote_not_durable));
+    CHECK(two_lead("vote_not_durable"));
 }
 
 TEST_CASE("a candidate has written what it asks to be elected for") {
-    const auto loses_entry = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto loses_entry = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a", "b", "c"}, plain_elections());
             REQUIRE(c.elect("c"));
             c.set_writing("a", false);
@@ -198,12 +199,12 @@ TEST_CASE("a candidate has written what it asks to be elected for") {
         });
     };
     CHECK(!loses_entry({}));
-    CHECK(loses_entry(raft_mistake::campaign_not_durable));
+    CHECK(loses_entry("campaign_not_durable"));
 }
 
 TEST_CASE("who elects itself leads once its vote is on the disk") {
-    const auto states_differ = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto states_differ = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a"}, plain_elections());
             c.add("b");
             c.run(1s);
@@ -224,7 +225,7 @@ TEST_CASE("who elects itself leads once its vote is on the disk") {
         });
     };
     CHECK(!states_differ({}));
-    CHECK(states_differ(raft_mistake::own_vote_not_durable));
+    CHECK(states_differ("own_vote_not_durable"));
 }
 
 TEST_CASE("a node with a later term and a shorter log does not keep the other one from leading") {

@@ -24,6 +24,7 @@
 #include "support/catch.hpp"
 #include "support/data.hpp"
 #include "support/json.hpp"
+#include "support/mutants.hpp"
 
 // Runs scripts command by command: the project's own, and recorded runs of etcd's Raft. tests/data/README.md explains the
 // commands under raft_scripts.txt.
@@ -36,11 +37,10 @@ namespace {
 
 /// etcd does not number disks, so its logs lack the entries that record them.
 struct without_disk_numbers {
-    [[nodiscard]] static constexpr bool has(raft_mistake m) noexcept {
-        return m == raft_mistake::empty_disk_votes;
-    }
+    without_disk_numbers() { test::active_mutant = "empty_disk_votes"; }
+    ~without_disk_numbers() { test::active_mutant = nullptr; }
 };
-using node = basic_raft<std::string, raft_event, without_disk_numbers>;
+using node = raft<std::string>;
 using message = node::message;
 
 constexpr std::chrono::nanoseconds one_tick = std::chrono::seconds(1);
@@ -638,6 +638,7 @@ std::size_t replay(const recording& rows, const json& differences) {
 }  // namespace
 
 TEST_CASE("scripted runs reach the states that the rules of Raft demand") {
+    const without_disk_numbers as_etcd;
     std::ifstream file(test::data_dir() / "raft_scripts.txt");
     REQUIRE(file.good());
     cluster c;
@@ -667,6 +668,7 @@ TEST_CASE("scripted runs reach the states that the rules of Raft demand") {
 
 TEST_CASE("published runs lead to the published state after every command, or differ as documented",
           "[external]") {
+    const without_disk_numbers as_etcd;
     std::map<std::string, recording> scripts;
     for (const char* name : {"raft/interactions.jsonl.gz", "raft/interactions_more.jsonl.gz"}) {
         const auto path = test::external_data(name);

@@ -13,6 +13,7 @@
 
 #include "consensus/small_cluster.hpp"
 #include "support/catch.hpp"
+#include "support/mutants.hpp"
 #include "support/seed.hpp"
 
 // What others have got wrong when entries are appended, committed and dropped. Where a mistake can be planted, the same story
@@ -22,12 +23,12 @@ using namespace coterie;
 using namespace coterie::consensus;
 using namespace std::chrono_literals;
 using coterie::test::letter_to;
+using coterie::test::mutant;
 using coterie::test::plain_elections;
 using coterie::test::small_cluster;
-using coterie::test::with_mistake;
+using coterie::test::with_mutant;
 
 using letter = small_cluster<>::letter;
-using mistake = std::optional<raft_mistake>;
 
 namespace {
 
@@ -71,8 +72,8 @@ private:
 }  // namespace
 
 TEST_CASE("an entry of an earlier term is not committed because a majority has it") {
-    const auto story = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto story = [](mutant planted) {
+        return with_mutant(planted, [] {
             old_entry_on_majority c;
             const bool is_committed = c["s1"].committed() > 1;
             c.lose({});
@@ -88,7 +89,7 @@ TEST_CASE("an entry of an earlier term is not committed because a majority has i
         });
     };
     CHECK(!story({}));
-    CHECK(story(raft_mistake::commits_old_term));
+    CHECK(story("commits_old_term"));
 }
 
 TEST_CASE("an entry of an earlier term is committed with the next one") {
@@ -158,17 +159,16 @@ TEST_CASE("what was answered is there after nodes were killed again and again") 
         CHECK(!goes_wrong(seed + i));
     }
     CHECK(all_answered > 200);
-    for (const raft_mistake m :
-         {raft_mistake::append_not_durable, raft_mistake::own_append_not_durable}) {
+    for (const mutant m : {"append_not_durable", "own_append_not_durable"}) {
         std::uint64_t tries = 0;
-        while (tries < 1000 && !with_mistake(m, [&] { return goes_wrong(seed + tries); })) ++tries;
+        while (tries < 1000 && !with_mutant(m, [&] { return goes_wrong(seed + tries); })) ++tries;
         CHECK(tries < 1000);
     }
 }
 
 TEST_CASE("an entry that takes the place of a written one is written before it counts") {
-    const auto is_committed_early = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto is_committed_early = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
             REQUIRE(c.elect("c"));
             for (const char* other : {"b", "d", "e"}) c.cut("c", other);
@@ -199,7 +199,7 @@ TEST_CASE("an entry that takes the place of a written one is written before it c
         });
     };
     CHECK(!is_committed_early({}));
-    CHECK(is_committed_early(raft_mistake::overwritten_append_counts));
+    CHECK(is_committed_early("overwritten_append_counts"));
 }
 
 TEST_CASE("a leader that nobody answers refuses commands at a limit, and then steps down") {
@@ -222,13 +222,13 @@ TEST_CASE("a leader that nobody answers refuses commands at a limit, and then st
 }
 
 TEST_CASE("appends that come again after a snapshot change nothing") {
-    const auto is_changed = [](mistake planted, std::uint64_t kept) {
-        return with_mistake(planted, [planted, kept] {
+    const auto is_changed = [](mutant planted, std::uint64_t kept) {
+        return with_mutant(planted, [planted, kept] {
             raft_options options;
             options.kept_entries = kept;
             small_cluster c({"a", "b", "c"}, options);
             // What was applied stays, even with the mistake.
-            if (planted.has_value()) c.set_applying("b", false);
+            if (planted != nullptr) c.set_applying("b", false);
             std::vector<letter> appends;
             c.lose([&appends](const letter& l) {
                 if (l.to == "b" && l.what.kind == raft_kind::append) appends.push_back(l);
@@ -239,7 +239,7 @@ TEST_CASE("appends that come again after a snapshot change nothing") {
                 CHECK(c.propose("a", i).has_value());
                 c.settle();
             }
-            if (!planted.has_value()) c.save_snapshot("b");
+            if (!planted != nullptr) c.save_snapshot("b");
             CHECK(c["b"].log().size() == std::min<std::uint64_t>(kept, 21));
             const auto log = c["b"].log();
             const std::uint64_t committed = c["b"].committed();
@@ -248,18 +248,18 @@ TEST_CASE("appends that come again after a snapshot change nothing") {
                 CHECK(c.deliver(l));
                 has_changed = has_changed || c["b"].log() != log;
             }
-            CHECK((planted.has_value() || c["b"].committed() == committed));
+            CHECK((planted != nullptr || c["b"].committed() == committed));
             return has_changed;
         });
     };
     CHECK(!is_changed({}, 0));
     CHECK(!is_changed({}, 4'096));
-    CHECK(is_changed(raft_mistake::truncates_always, 4'096));
+    CHECK(is_changed("truncates_always", 4'096));
 }
 
 TEST_CASE("a snapshot that comes late does not take back what was committed since") {
-    const auto is_taken_back = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto is_taken_back = [](mutant planted) {
+        return with_mutant(planted, [] {
             raft_options options;
             options.kept_entries = 0;
             small_cluster c({"a", "b", "c"}, options);
@@ -302,7 +302,7 @@ TEST_CASE("a snapshot that comes late does not take back what was committed sinc
         });
     };
     CHECK(!is_taken_back({}));
-    CHECK(is_taken_back(raft_mistake::old_snapshot_installed));
+    CHECK(is_taken_back("old_snapshot_installed"));
 }
 
 TEST_CASE("a leader that is elected again goes on to send the state that it was sending") {
@@ -388,8 +388,8 @@ TEST_CASE("a leader whose followers have slow disks does not step down") {
 }
 
 TEST_CASE("an acknowledgement of an earlier term does not count for the entry in its place") {
-    const auto goes_wrong = [](std::optional<raft_mistake> planted) {
-        return with_mistake(planted, [] {
+    const auto goes_wrong = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
             REQUIRE(c.elect("a"));
             std::vector<small_cluster<>::letter> late;
@@ -410,5 +410,5 @@ TEST_CASE("an acknowledgement of an earlier term does not count for the entry in
         });
     };
     CHECK(!goes_wrong({}));
-    CHECK(goes_wrong(raft_mistake::late_answer_counts));
+    CHECK(goes_wrong("late_answer_counts"));
 }

@@ -11,6 +11,7 @@
 
 #include "consensus/small_cluster.hpp"
 #include "support/catch.hpp"
+#include "support/mutants.hpp"
 
 // What others have got wrong when members change. Where a mistake can be planted, the same story must end badly with it.
 
@@ -18,12 +19,12 @@ using namespace coterie;
 using namespace coterie::consensus;
 using namespace std::chrono_literals;
 using coterie::test::letter_to;
+using coterie::test::mutant;
 using coterie::test::plain_elections;
 using coterie::test::small_cluster;
-using coterie::test::with_mistake;
+using coterie::test::with_mutant;
 
 using letter = small_cluster<>::letter;
-using mistake = std::optional<raft_mistake>;
 
 namespace {
 
@@ -45,8 +46,8 @@ std::size_t configurations(const small_cluster<>& c, const char* node) {
 TEST_CASE(
     "no change begins before the new leader has committed, or two majorities could miss each "
     "other") {
-    const auto goes_wrong = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto goes_wrong = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
             REQUIRE(c.elect("a"));
             // "a" begins to remove "e". Only "c" gets to know, and leads next.
@@ -90,7 +91,7 @@ TEST_CASE(
         });
     };
     CHECK(!goes_wrong({}));
-    CHECK(goes_wrong(raft_mistake::change_before_commit));
+    CHECK(goes_wrong("change_before_commit"));
 }
 
 // The old leader commits by {a, b, c} and the new one would commit by {b, c, d}. Then {a, c} and {b, d} are both
@@ -168,8 +169,8 @@ TEST_CASE("a node that starts again knows the members on which its entries build
 }
 
 TEST_CASE("a joint state is left once") {
-    const auto leaves = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto leaves = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a", "b", "c"}, plain_elections());
             REQUIRE(c.elect("a"));
             c.add("d");
@@ -190,7 +191,7 @@ TEST_CASE("a joint state is left once") {
         });
     };
     CHECK(leaves({}) == 1);
-    CHECK(leaves(raft_mistake::joint_left_twice) > 1);
+    CHECK(leaves("joint_left_twice") > 1);
 }
 
 TEST_CASE("a node that was removed while it was away does not disturb the others") {
@@ -241,8 +242,8 @@ TEST_CASE("a learner does not ask to be elected, and votes when it is asked") {
 
 // Four voters, of which two can commit. So three have to elect, and each three have one of any two.
 TEST_CASE("a new voter that loses its disk at once takes no answered command with it") {
-    const auto goes_wrong = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto goes_wrong = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a", "b"}, plain_elections());
             REQUIRE(c.elect("a"));
             c.add("c");
@@ -262,7 +263,7 @@ TEST_CASE("a new voter that loses its disk at once takes no answered command wit
         });
     };
     CHECK_FALSE(goes_wrong({}));
-    CHECK(goes_wrong(raft_mistake::unknown_disk_counts));
+    CHECK(goes_wrong("unknown_disk_counts"));
 }
 
 TEST_CASE("a member that was away follows one whose disk was replaced meanwhile, and elects it") {
@@ -362,8 +363,8 @@ TEST_CASE("two of four can commit where three have to elect") {
 }
 
 TEST_CASE("no change begins while another one is in flight") {
-    const auto goes_wrong = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto goes_wrong = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
             REQUIRE(c.elect("a"));
             for (const char* one : {"a", "b"})
@@ -377,5 +378,5 @@ TEST_CASE("no change begins while another one is in flight") {
         });
     };
     CHECK(!goes_wrong({}));
-    CHECK(goes_wrong(raft_mistake::second_change_allowed));
+    CHECK(goes_wrong("second_change_allowed"));
 }

@@ -123,7 +123,7 @@ TEST_CASE("options of raft") {
 
 TEST_CASE("options of a replicated state machine") {
     using consensus::replicated_options;
-    using node = consensus::basic_replicated<running_sum, test::scripted_mistake>;
+    using node = consensus::basic_replicated<running_sum>;
     test::option_rows<replicated_options> good, bad;
     SET_ALONE(good, raft.kept_entries) = 0;
     SET_ALONE(good, raft.max_uncommitted_bytes) = test::no_size_limit;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// Mistakes that others have made with Raft, each planted in the library's own header: consensus/raft_mistake.hpp. Each one
-// stands with the seed that finds it; seven more are found by consensus/*_scenarios_test.cpp. `consensus_slow_tests "[.first]"` finds these
-// seeds again, and `consensus_slow_tests "[.sweep]"` says how many of 10,000 find each mistake.
+// Mistakes that others have made with Raft, each a patch of consensus/mutants.txt. Each one
+// stands with the seed that finds it; seven more are found by consensus/*_scenarios_test.cpp. `consensus_mutant_tests "[.first]"` finds these
+// seeds again, and `consensus_mutant_tests "[.sweep]"` says how many of 10,000 find each mistake.
 //
 // A cluster replicates a few texts through a storm, while its members change, and then through a calm. After each call of a
 // node the properties of Raft's proof are checked (scenarios/raft_proof.hpp), at the end what clients were told.
@@ -25,7 +25,6 @@
 #include <coterie/check/linearizable.hpp>
 #include <coterie/check/verdict.hpp>
 #include <coterie/consensus/configuration.hpp>
-#include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
@@ -42,6 +41,7 @@
 
 #include "consensus/scenarios/raft_proof.hpp"
 #include "support/catch.hpp"
+#include "support/mutants.hpp"
 #include "support/scenarios/planted.hpp"
 #include "support/scenarios/sweep.hpp"
 #include "support/scenarios/witness.hpp"
@@ -52,13 +52,12 @@ namespace coterie::test {
 
 namespace {
 
-using consensus::raft_mistake;
 using std::chrono::nanoseconds;
 
 /// Satisfies sim::scenario.
 struct raft_storm {
     /// What is wrong with the protocol, if anything is.
-    std::optional<raft_mistake> mistake{};
+    mutant mistake{};
     /// Whether clocks are worse than the protocol is told. Then there must be no reads by lease.
     bool clocks_lie = false;
     bool reads_by_lease = true;
@@ -67,13 +66,6 @@ struct raft_storm {
     [[nodiscard]] sim::scenario_result run(const sim::scenario_setup& s,
                                            trace::trace* recorder) const;
 };
-
-/// One mistake at a time, or none, so that the protocol is compiled once.
-struct planted_mistake {
-    static thread_local std::optional<raft_mistake> present;
-    [[nodiscard]] static bool has(raft_mistake m) { return present == m; }
-};
-thread_local std::optional<raft_mistake> planted_mistake::present;
 
 /// What a command does to one of a few texts. The numbers of commands differ.
 struct command {
@@ -167,8 +159,8 @@ namespace coterie::test {
 namespace {
 
 /// A replicated state, and somebody who looks over its shoulder after each call.
-class watched : public consensus::basic_replicated<texts, planted_mistake> {
-    using base = consensus::basic_replicated<texts, planted_mistake>;
+class watched : public consensus::basic_replicated<texts> {
+    using base = consensus::basic_replicated<texts>;
 
 public:
     watched(sim::node& machine, raft_proof& proof, consensus::raft_identity identity,
@@ -886,67 +878,66 @@ sim::scenario_setup raft_storm::setup(std::uint64_t seed) const {
 }
 
 sim::scenario_result raft_storm::run(const sim::scenario_setup& s, trace::trace* recorder) const {
-    planted_mistake::present = mistake;
-    return cluster(s, *this, recorder).run_all();
+    return with_mutant(mistake, [&] { return cluster(s, *this, recorder).run_all(); });
 }
 
 std::vector<planted> all_mistakes() {
-    using enum coterie::consensus::raft_mistake;
-    const auto in_raft = [](const char* what, raft_mistake m, std::uint64_t seed) {
+    const auto in_raft = [](const char* what, mutant m, std::uint64_t seed) {
         return planted{what, raft_storm{m}, raft_storm{}, seed};
     };
     return {
-        in_raft("a vote is sent before it is on the disk", vote_not_durable, 4515),
-        in_raft("a candidate counts its own vote before it is on the disk", own_vote_not_durable,
+        in_raft("a vote is sent before it is on the disk", "vote_not_durable", 4515),
+        in_raft("a candidate counts its own vote before it is on the disk", "own_vote_not_durable",
                 3086),
-        in_raft("a node votes for all who ask in a term", vote_not_checked, 3),
-        in_raft("a candidate may have a shorter log than its voters", vote_ignores_log, 4),
-        in_raft("the longer log wins, whatever the terms of its last entries", vote_compares_length,
-                63),
-        in_raft("an answer that is repeated counts as another voter", votes_counted_twice, 25),
-        in_raft("the grants of a pre-vote make a leader", pre_vote_is_vote, 5),
-        in_raft("a vote of an earlier term counts", late_vote_counts, 371),
-        in_raft("an entry of an earlier term is committed by counting who has it", commits_old_term,
-                5),
-        in_raft("an append is acknowledged before it is on the disk", append_not_durable, 14),
-        in_raft("a leader counts itself before the entry is on its disk", own_append_not_durable,
+        in_raft("a node votes for all who ask in a term", "vote_not_checked", 3),
+        in_raft("a candidate may have a shorter log than its voters", "vote_ignores_log", 4),
+        in_raft("the longer log wins, whatever the terms of its last entries",
+                "vote_compares_length", 63),
+        in_raft("an answer that is repeated counts as another voter", "votes_counted_twice", 25),
+        in_raft("the grants of a pre-vote make a leader", "pre_vote_is_vote", 5),
+        in_raft("a vote of an earlier term counts", "late_vote_counts", 371),
+        in_raft("an entry of an earlier term is committed by counting who has it",
+                "commits_old_term", 5),
+        in_raft("an append is acknowledged before it is on the disk", "append_not_durable", 14),
+        in_raft("a leader counts itself before the entry is on its disk", "own_append_not_durable",
                 18),
         in_raft("a write that has finished counts for the entry that has taken its place",
-                overwritten_append_counts, 1064),
-        in_raft("an append is taken whatever stands before it", previous_not_checked, 3),
-        in_raft("a late append cuts off what came after it", truncates_always, 8),
+                "overwritten_append_counts", 1064),
+        in_raft("an append is taken whatever stands before it", "previous_not_checked", 3),
+        in_raft("a late append cuts off what came after it", "truncates_always", 8),
         in_raft("a follower commits entries that it has not compared with its leader",
-                commits_unmatched, 24),
+                "commits_unmatched", 24),
         in_raft("a heartbeat carries a commit that the follower may not have",
-                heartbeat_commits_all, 15),
-        in_raft("a refused append counts as an acknowledged one", refusal_is_answer, 482),
-        in_raft("the joint state commits by the new majority alone", joint_commits_by_new, 572),
-        in_raft("the joint state elects by the new majority alone", joint_elects_by_new, 597),
-        in_raft("learners count as voters", learners_count, 63),
-        in_raft("a leader that was removed counts itself", removed_leader_counts, 166),
-        in_raft("a member that has lost its disk goes on to vote", empty_disk_votes, 43),
-        in_raft("a new cluster elects without all its voters", first_leader_by_majority, 40),
-        in_raft("a snapshot replaces a log that is further", old_snapshot_installed, 150),
-        in_raft("a snapshot has no configuration", snapshot_without_members, 4),
-        in_raft("parts of two snapshots are put together", parts_mixed, 152),
+                "heartbeat_commits_all", 15),
+        in_raft("a refused append counts as an acknowledged one", "refusal_is_answer", 482),
+        in_raft("the joint state commits by the new majority alone", "joint_commits_by_new", 572),
+        in_raft("the joint state elects by the new majority alone", "joint_elects_by_new", 597),
+        in_raft("learners count as voters", "learners_count", 63),
+        in_raft("a leader that was removed counts itself", "removed_leader_counts", 166),
+        in_raft("a member that has lost its disk goes on to vote", "empty_disk_votes", 43),
+        in_raft("a new cluster elects without all its voters", "first_leader_by_majority", 40),
+        in_raft("a snapshot replaces a log that is further", "old_snapshot_installed", 150),
+        in_raft("a snapshot has no configuration", "snapshot_without_members", 4),
+        in_raft("parts of two snapshots are put together", "parts_mixed", 152),
         in_raft("the entries after a snapshot from elsewhere stay, whatever their terms",
-                snapshot_keeps_log, 18),
-        in_raft("a leader reads without asking whether it still leads", read_without_quorum, 39),
-        in_raft("a leader reads before it has committed in its term", read_before_commit, 14),
-        in_raft("an answer to an earlier question confirms a read", read_by_old_round, 29),
-        in_raft("a lease begins when it is answered, not when it was asked for", lease_from_answer,
-                528),
-        in_raft("a lease is as long as its promise, whatever the clocks do", lease_without_drift,
+                "snapshot_keeps_log", 18),
+        in_raft("a leader reads without asking whether it still leads", "read_without_quorum", 39),
+        in_raft("a leader reads before it has committed in its term", "read_before_commit", 14),
+        in_raft("an answer to an earlier question confirms a read", "read_by_old_round", 29),
+        in_raft("a lease begins when it is answered, not when it was asked for",
+                "lease_from_answer", 528),
+        in_raft("a lease is as long as its promise, whatever the clocks do", "lease_without_drift",
                 1447),
-        in_raft("a leader keeps its lease while it hands over", lease_kept_in_transfer, 29),
-        in_raft("a node that restarts forgets what it has promised", lease_forgotten, 2225),
-        in_raft("followers elect another leader during the lease", lease_not_promised, 11),
-        in_raft("the age of a state counts from when its message came", stale_read_unbounded, 386),
-        in_raft("a command that was sent twice is applied twice", command_applied_twice, 4),
-        in_raft("a snapshot has no sessions", sessions_not_saved, 4),
-        in_raft("an answer is dropped before its client has it", answers_dropped_early, 4),
-        in_raft("each node forgets sessions by a clock of its own", sessions_expire_locally, 12),
-        in_raft("after a snapshot entries are applied again", applied_again, 4),
+        in_raft("a leader keeps its lease while it hands over", "lease_kept_in_transfer", 29),
+        in_raft("a node that restarts forgets what it has promised", "lease_forgotten", 2225),
+        in_raft("followers elect another leader during the lease", "lease_not_promised", 11),
+        in_raft("the age of a state counts from when its message came", "stale_read_unbounded",
+                386),
+        in_raft("a command that was sent twice is applied twice", "command_applied_twice", 4),
+        in_raft("a snapshot has no sessions", "sessions_not_saved", 4),
+        in_raft("an answer is dropped before its client has it", "answers_dropped_early", 4),
+        in_raft("each node forgets sessions by a clock of its own", "sessions_expire_locally", 12),
+        in_raft("after a snapshot entries are applied again", "applied_again", 4),
     };
 }
 

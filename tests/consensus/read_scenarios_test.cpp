@@ -9,18 +9,19 @@
 
 #include "consensus/small_cluster.hpp"
 #include "support/catch.hpp"
+#include "support/mutants.hpp"
 
 // What others have got wrong when a state is read. Where a mistake can be planted, the same story must end badly with it.
 
 using namespace coterie;
 using namespace coterie::consensus;
 using namespace std::chrono_literals;
+using coterie::test::mutant;
 using coterie::test::plain_elections;
 using coterie::test::small_cluster;
-using coterie::test::with_mistake;
+using coterie::test::with_mutant;
 
 using letter = small_cluster<>::letter;
-using mistake = std::optional<raft_mistake>;
 using commands = std::vector<std::int64_t>;
 
 namespace {
@@ -38,8 +39,8 @@ bool may_read_at_once(const small_cluster<>& c, const char* node) {
 }  // namespace
 
 TEST_CASE("a new leader allows no read before it has committed in its term") {
-    const auto misses_write = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto misses_write = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a", "b", "c"}, plain_elections());
             REQUIRE(c.elect("a"));
             // "a" answers for a write. That it is committed is not known to the others when "a" dies.
@@ -60,12 +61,12 @@ TEST_CASE("a new leader allows no read before it has committed in its term") {
         });
     };
     CHECK(!misses_write({}));
-    CHECK(misses_write(raft_mistake::read_before_commit));
+    CHECK(misses_write("read_before_commit"));
 }
 
 TEST_CASE("a leader has no lease any more once it hands over") {
-    const auto reads_old_state = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto reads_old_state = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a", "b", "c"});
             REQUIRE(c.elect("a"));
             c.run(500ms);
@@ -88,12 +89,12 @@ TEST_CASE("a leader has no lease any more once it hands over") {
         });
     };
     CHECK(!reads_old_state({}));
-    CHECK(reads_old_state(raft_mistake::lease_kept_in_transfer));
+    CHECK(reads_old_state("lease_kept_in_transfer"));
 }
 
 TEST_CASE("a leader that was cut off allows no read, though it has applied all that it knows") {
-    const auto reads_old_state = [](mistake planted) {
-        return with_mistake(planted, [] {
+    const auto reads_old_state = [](mutant planted) {
+        return with_mutant(planted, [] {
             small_cluster c({"a", "b", "c"}, plain_elections());
             REQUIRE(c.elect("a"));
             c.run(500ms);
@@ -117,7 +118,7 @@ TEST_CASE("a leader that was cut off allows no read, though it has applied all t
         });
     };
     CHECK(!reads_old_state({}));
-    CHECK(reads_old_state(raft_mistake::read_without_quorum));
+    CHECK(reads_old_state("read_without_quorum"));
 }
 
 TEST_CASE("a node that is to lead soon waits until its promise to the leader has ended") {

@@ -37,24 +37,7 @@
 
 namespace coterie::test {
 
-/// Lets a test make mistakes. There is one at a time, or none.
-struct scripted_mistake {
-    [[nodiscard]] static bool has(consensus::raft_mistake m) noexcept { return one == m; }
-    static inline std::optional<consensus::raft_mistake> one;
-};
-
-/// Runs `f` with a mistake, or with none.
-template <class F>
-auto with_mistake(std::optional<consensus::raft_mistake> mistake, F&& f) {
-    scripted_mistake::one = mistake;
-    struct reset {
-        ~reset() { scripted_mistake::one.reset(); }
-    } const at_end;
-    return f();
-}
-
-/// Raft as the tests of mistakes use it.
-using test_raft = consensus::basic_raft<std::int64_t, consensus::raft_event, scripted_mistake>;
+using test_raft = consensus::raft<std::int64_t>;
 
 /// Elections of the plainest kind: nobody asks beforehand, and nobody is promised anything.
 [[nodiscard]] inline consensus::raft_options plain_elections() {

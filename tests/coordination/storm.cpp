@@ -38,8 +38,6 @@ using namespace std::chrono_literals;
 
 namespace coterie::test {
 
-thread_local std::string_view planted_mistake;
-
 namespace {
 
 using coordination::client;

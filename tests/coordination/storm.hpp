@@ -19,7 +19,4 @@ struct coordination_storm {
                                            trace::trace* recorder) const;
 };
 
-/// The mistake that the headers have now, by its name in mistakes/mistakes.txt. Only the program of those tests has any.
-extern thread_local std::string_view planted_mistake;
-
 }  // namespace coterie::test

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// Mistakes that others have made with SWIM, each planted in the library's own header: membership/swim_mistake.hpp. Each one
-// stands with the seed that finds it. `membership_slow_tests "[.sweep]"` finds these seeds again, and says how many of 10,000 do it.
+// Mistakes that others have made with SWIM, each a patch of membership/mutants.txt. Each one
+// stands with the seed that finds it. `membership_mutant_tests "[.sweep]"` finds these seeds again, and says how many of 10,000 do it.
 //
 // A small cluster runs swim through a storm, and then through a calm with small troubles, each with a promise that must hold.
 // `operations` of the setup is how many troubles there are.
@@ -25,7 +25,6 @@
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/membership/swim.hpp>
-#include <coterie/membership/swim_mistake.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/latency.hpp>
 #include <coterie/sim/nemesis.hpp>
@@ -34,6 +33,7 @@
 #include <coterie/trace/trace.hpp>
 
 #include "support/catch.hpp"
+#include "support/mutants.hpp"
 #include "support/scenarios/planted.hpp"
 #include "support/scenarios/sweep.hpp"
 #include "support/scenarios/witness.hpp"
@@ -47,7 +47,7 @@ namespace {
 /// Satisfies sim::scenario.
 struct members {
     /// What is wrong with the protocol, if anything is.
-    std::optional<membership::swim_mistake> mistake{};
+    mutant mistake{};
 
     [[nodiscard]] sim::scenario_setup setup(std::uint64_t seed) const;
     [[nodiscard]] sim::scenario_result run(const sim::scenario_setup& s,
@@ -56,15 +56,7 @@ struct members {
 
 using membership::member_state;
 using membership::swim_event_kind;
-using membership::swim_mistake;
 using membership::swim_news;
-
-/// One mistake at a time, so that swim is compiled twice only: without any, and with this.
-struct planted_mistake {
-    static thread_local std::optional<swim_mistake> present;
-    [[nodiscard]] static bool has(swim_mistake m) { return present == m; }
-};
-thread_local std::optional<swim_mistake> planted_mistake::present;
 
 /// What is true of a member.
 struct member_truth {
@@ -112,9 +104,8 @@ struct record {
 };
 
 /// swim, and somebody who looks over its shoulder after each call.
-template <class Mistakes>
-class watched : public membership::basic_swim<Mistakes> {
-    using base = membership::basic_swim<Mistakes>;
+class watched : public membership::swim {
+    using base = membership::swim;
 
 public:
     using message = typename base::message;
@@ -302,9 +293,8 @@ private:
 };
 
 /// A run: the cluster, its storm, and what is tried in the calm.
-template <class Mistakes>
 class cluster {
-    using protocol = watched<Mistakes>;
+    using protocol = watched;
     using output = typename protocol::output;
 
 public:
@@ -635,40 +625,36 @@ sim::scenario_setup members::setup(std::uint64_t seed) const {
 }
 
 sim::scenario_result members::run(const sim::scenario_setup& s, trace::trace* recorder) const {
-    planted_mistake::present = mistake;
-    if (mistake.has_value()) return cluster<planted_mistake>(s, recorder).run_all();
-    return cluster<membership::no_mistakes>(s, recorder).run_all();
+    return with_mutant(mistake, [&] { return cluster(s, recorder).run_all(); });
 }
 
 std::vector<planted> all_mistakes() {
-    using enum coterie::membership::swim_mistake;
-    const auto in_swim = [](const char* what, coterie::membership::swim_mistake m,
-                            std::uint64_t seed) {
+    const auto in_swim = [](const char* what, mutant m, std::uint64_t seed) {
         return planted{what, members{m}, members{}, seed};
     };
     return {
-        in_swim("an equal incarnation ends a suspicion", equal_incarnation_revives, 1),
-        in_swim("a suspicion is not refuted", suspicion_not_refuted, 1),
-        in_swim("it is refuted with an equal incarnation", refuted_with_equal, 1),
-        in_swim("others refute it", others_refute, 1),
-        in_swim("a restart does not raise the incarnation", restart_not_raised, 3),
-        in_swim("who leaves objects to that", leaver_refutes, 51),
-        in_swim("who has left is forgotten too soon", forgotten_too_soon, 7),
-        in_swim("a nack counts as an ack", nack_is_ack, 7),
-        in_swim("any answer counts", any_answer_counts, 68),
-        in_swim("who does not answer is dead at once", dead_at_once, 1),
-        in_swim("each accusation begins a suspicion anew", suspicion_begins_anew, 7),
-        in_swim("one accuser counts as several", one_accuser_confirms, 1),
-        in_swim("a node's own pause is ignored", own_pause_ignored, 90),
-        in_swim("the dead are not told", dead_not_told, 1),
-        in_swim("newcomers are not probed", newcomer_not_probed, 5),
-        in_swim("states are not exchanged", states_not_exchanged, 1),
-        in_swim("news is told once", told_once, 5),
-        in_swim("two queues fill a datagram each", two_budgets, 12),
-        in_swim("a broadcast is repeated", broadcast_repeated, 1),
-        in_swim("broadcasts get what room is left", broadcasts_starve, 4),
-        in_swim("an old profile wins", old_profile_wins, 1),
-        in_swim("a stranger is helped", stranger_helped, 7),
+        in_swim("an equal incarnation ends a suspicion", "equal_incarnation_revives", 1),
+        in_swim("a suspicion is not refuted", "suspicion_not_refuted", 1),
+        in_swim("it is refuted with an equal incarnation", "refuted_with_equal", 1),
+        in_swim("others refute it", "others_refute", 1),
+        in_swim("a restart does not raise the incarnation", "restart_not_raised", 3),
+        in_swim("who leaves objects to that", "leaver_refutes", 51),
+        in_swim("who has left is forgotten too soon", "forgotten_too_soon", 7),
+        in_swim("a nack counts as an ack", "nack_is_ack", 7),
+        in_swim("any answer counts", "any_answer_counts", 68),
+        in_swim("who does not answer is dead at once", "dead_at_once", 1),
+        in_swim("each accusation begins a suspicion anew", "suspicion_begins_anew", 7),
+        in_swim("one accuser counts as several", "one_accuser_confirms", 1),
+        in_swim("a node's own pause is ignored", "own_pause_ignored", 90),
+        in_swim("the dead are not told", "dead_not_told", 1),
+        in_swim("newcomers are not probed", "newcomer_not_probed", 5),
+        in_swim("states are not exchanged", "states_not_exchanged", 1),
+        in_swim("news is told once", "told_once", 5),
+        in_swim("two queues fill a datagram each", "two_budgets", 12),
+        in_swim("a broadcast is repeated", "broadcast_repeated", 1),
+        in_swim("broadcasts get what room is left", "broadcasts_starve", 4),
+        in_swim("an old profile wins", "old_profile_wins", 1),
+        in_swim("a stranger is helped", "stranger_helped", 7),
     };
 }
 

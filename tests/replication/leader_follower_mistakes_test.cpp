@@ -1,54 +1,48 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// Mistakes that log shipping invites, each planted in the library's own header: replication/leader_follower_mistake.hpp. Each one
-// stands with the seed that finds it. `replication_slow_tests "[.first]"` finds these seeds again, and `replication_slow_tests "[.sweep]"`
+// Mistakes that log shipping invites, each a patch of replication/mutants.txt. Each one
+// stands with the seed that finds it. `replication_slow_mutant_tests "[.first]"` finds these seeds again, and `replication_slow_mutant_tests "[.sweep]"`
 // says how many of 10,000 find each mistake.
 
 #include <cstdint>
 #include <cstdio>
-#include <optional>
 #include <string>
 #include <vector>
-
-#include <coterie/replication/leader_follower_mistake.hpp>
 
 #include "replication/shipping_cluster.hpp"
 #include "replication/shipping_storm.hpp"
 #include "support/catch.hpp"
+#include "support/mutants.hpp"
 #include "support/scenarios/seeds.hpp"
 
 namespace coterie::test {
 
 namespace {
 
-using replication::leader_follower_mistake;
-
-std::string run_storm(std::uint64_t seed, std::optional<leader_follower_mistake> mistake) {
-    return with_mistake(mistake, [seed] { return shipping_storm(seed).run(); });
+std::string run_storm(std::uint64_t seed, mutant mistake) {
+    return with_mutant(mistake, [seed] { return shipping_storm(seed).run(); });
 }
 
 struct planted_here {
-    leader_follower_mistake what;
-    const char* name;
+    mutant name;
     std::uint64_t seed;  // the first that finds it
 };
 
 std::vector<planted_here> shipping_mistakes() {
-    using enum leader_follower_mistake;
     return {
-        {epoch_not_durable, "epoch_not_durable", 235},
-        {old_epoch_accepted, "old_epoch_accepted", 25},
-        {unknown_not_told, "unknown_not_told", 6},
-        {own_append_not_durable, "own_append_not_durable", 20},
-        {append_not_durable, "append_not_durable", 421},
-        {follower_counted_twice, "follower_counted_twice", 193},
-        {leader_counts_as_follower, "leader_counts_as_follower", 30},
-        {acknowledges_old_epoch, "acknowledges_old_epoch", 1140},
-        {diverged_log_kept, "diverged_log_kept", 6},
-        {previous_not_checked, "previous_not_checked", 6},
-        {discarded_stays_applied, "discarded_stays_applied", 48},
-        {snapshot_covers_too_much, "snapshot_covers_too_much", 20},
-        {parts_mixed, "parts_mixed", 383},
+        {"epoch_not_durable", 235},
+        {"old_epoch_accepted", 25},
+        {"unknown_not_told", 6},
+        {"own_append_not_durable", 20},
+        {"append_not_durable", 421},
+        {"follower_counted_twice", 193},
+        {"leader_counts_as_follower", 30},
+        {"acknowledges_old_epoch", 1140},
+        {"diverged_log_kept", 6},
+        {"previous_not_checked", 6},
+        {"discarded_stays_applied", 48},
+        {"snapshot_covers_too_much", 20},
+        {"parts_mixed", 383},
     };
 }
 
@@ -58,15 +52,15 @@ TEST_CASE("log shipping loses nothing that was acknowledged, through storms") {
     const std::uint64_t count = seeds_or(100);
     for (std::uint64_t seed = 1; seed <= count; ++seed) {
         CAPTURE(seed);
-        REQUIRE(run_storm(seed, std::nullopt).empty());
+        REQUIRE(run_storm(seed, nullptr).empty());
     }
 }
 
 TEST_CASE("each mistake in log shipping is found by its seed, and by nothing but the mistake") {
     for (const planted_here& p : shipping_mistakes()) {
         CAPTURE(p.name, p.seed);
-        CHECK(run_storm(p.seed, std::nullopt).empty());
-        CHECK_FALSE(run_storm(p.seed, p.what).empty());
+        CHECK(run_storm(p.seed, nullptr).empty());
+        CHECK_FALSE(run_storm(p.seed, p.name).empty());
     }
 }
 
@@ -75,7 +69,7 @@ TEST_CASE("the first seeds that find the mistakes in log shipping", "[.first]") 
     for (const planted_here& p : shipping_mistakes()) {
         std::uint64_t seed = 1;
         std::string found;
-        while (seed <= seeds_or(10'000) && (found = run_storm(seed, p.what)).empty()) ++seed;
+        while (seed <= seeds_or(10'000) && (found = run_storm(seed, p.name)).empty()) ++seed;
         std::printf("%5llu %-26s %s\n", static_cast<unsigned long long>(seed), p.name,
                     found.c_str());
         std::fflush(stdout);
@@ -88,7 +82,7 @@ TEST_CASE("how many seeds find each mistake in log shipping", "[.sweep]") {
     for (const planted_here& p : shipping_mistakes()) {
         std::uint64_t found = 0;
         for (std::uint64_t seed = 1; seed <= count; ++seed)
-            if (!run_storm(seed, p.what).empty()) ++found;
+            if (!run_storm(seed, p.name).empty()) ++found;
         std::printf("%-26s %5llu of %llu\n", p.name, static_cast<unsigned long long>(found),
                     static_cast<unsigned long long>(count));
         std::fflush(stdout);

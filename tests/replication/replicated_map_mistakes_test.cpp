@@ -10,11 +10,11 @@
 #include <vector>
 
 #include <coterie/replication/replicated_map.hpp>
-#include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/store_message.hpp>
 
 #include "replication/small_store.hpp"
 #include "support/catch.hpp"
+#include "support/mutants.hpp"
 
 using namespace coterie;
 using namespace coterie::replication;
@@ -69,23 +69,22 @@ outcome write_while_the_ring_changes(const names& who_knows) {
 
 TEST_CASE("the tree does not keep the fingerprint of an old value", "[replicated_map]") {
     CHECK(copied_after_a_change() <= 2);
-    CHECK(with_mistake(replication_mistake::erased_item_kept, copied_after_a_change) > 10);
+    CHECK(with_mutant("erased_item_kept", copied_after_a_change) > 10);
 }
 
 TEST_CASE("a hint stays until it is answered", "[replicated_map]") {
     CHECK(copies_after_lost_handovers() == 3);
-    CHECK(with_mistake(replication_mistake::hint_dropped_unanswered, copies_after_lost_handovers) <
-          3);
+    CHECK(with_mutant("hint_dropped_unanswered", copies_after_lost_handovers) < 3);
 }
 
 TEST_CASE("while the ring changes, writes go to the new replicas too", "[replicated_map]") {
     const auto write = [] { return write_while_the_ring_changes({}); };
     CHECK(write() == outcome::ok);
-    CHECK(with_mistake(replication_mistake::pending_not_written, write) != outcome::ok);
+    CHECK(with_mutant("pending_not_written", write) != outcome::ok);
 }
 
 TEST_CASE("replicas that know the next ring take no write by the old one", "[replicated_map]") {
     const auto write = [] { return write_while_the_ring_changes({"b", "c"}); };
     CHECK(write() != outcome::ok);
-    CHECK(with_mistake(replication_mistake::old_ring_accepted, write) == outcome::ok);
+    CHECK(with_mutant("old_ring_accepted", write) == outcome::ok);
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// Mistakes that others have made in stores without a leader, each planted in the library's own headers:
-// replication/replication_mistake.hpp. Each one stands with the seed that finds it; four more are found by
-// replication/replicated_map_mistakes_test.cpp. `replication_slow_tests "[.first]"` finds these seeds again,
-// and `replication_slow_tests "[.sweep]"` says how many of 10,000 find each mistake.
+// Mistakes that others have made in stores without a leader, each a patch of
+// replication/mutants.txt. Each one stands with the seed that finds it; four more are found by
+// replication/replicated_map_mistakes_test.cpp. `replication_mutant_tests "[.first]"` finds these seeds again,
+// and `replication_mutant_tests "[.sweep]"` says how many of 10,000 find each mistake.
 //
 // A few nodes hold three copies of a few keys, through a storm and then through a calm. Clients go from node to node. What was
 // promised depends on the seed (`promise`), and is judged at each answer: values are lattices, so "sees a write" is <=.
@@ -41,7 +41,6 @@
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/logged_store.hpp>
 #include <coterie/replication/replicated_map.hpp>
-#include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/siblings.hpp>
 #include <coterie/replication/store_driver.hpp>
@@ -54,6 +53,7 @@
 #include <coterie/trace/trace.hpp>
 
 #include "support/catch.hpp"
+#include "support/mutants.hpp"
 #include "support/scenarios/planted.hpp"
 #include "support/scenarios/sweep.hpp"
 #include "support/scenarios/witness.hpp"
@@ -65,13 +65,12 @@ namespace coterie::test {
 namespace {
 
 using quorum::consistency_level;
-using replication::replication_mistake;
 using std::chrono::nanoseconds;
 
 /// Satisfies sim::scenario.
 struct store_storm {
     /// What is wrong, if anything is.
-    std::optional<replication_mistake> mistake{};
+    mutant mistake{};
     /// Whether writes that do not know of each other both stay; else the last one wins.
     bool keeps_siblings = false;
 
@@ -79,13 +78,6 @@ struct store_storm {
     [[nodiscard]] sim::scenario_result run(const sim::scenario_setup& s,
                                            trace::trace* recorder) const;
 };
-
-/// One mistake at a time, or none, so that the map is compiled once.
-struct planted_mistake {
-    static thread_local std::optional<replication_mistake> present;
-    [[nodiscard]] static bool has(replication_mistake m) { return present == m; }
-};
-thread_local std::optional<replication_mistake> planted_mistake::present;
 
 /// What clients ask for, and what they may rely on.
 enum class promise : std::uint8_t {
@@ -196,7 +188,7 @@ std::uint64_t token_of(const std::uint64_t& key) {
 
 template <class Value>
 class cluster {
-    using map = replication::replicated_map<std::uint64_t, Value, planted_mistake>;
+    using map = replication::replicated_map<std::uint64_t, Value>;
     using output = typename map::output;
     using hosted_map = hosted<map>;
     using answered = replication::answered<Value>;
@@ -765,47 +757,48 @@ sim::scenario_setup store_storm::setup(std::uint64_t seed) const {
 }
 
 sim::scenario_result store_storm::run(const sim::scenario_setup& s, trace::trace* recorder) const {
-    planted_mistake::present = mistake;
-    return keeps_siblings ? cluster<numbers>(s, true, recorder).run_all()
-                          : cluster<number>(s, false, recorder).run_all();
+    return with_mutant(mistake, [&] {
+        return keeps_siblings ? cluster<numbers>(s, true, recorder).run_all()
+                              : cluster<number>(s, false, recorder).run_all();
+    });
 }
 
 std::vector<planted> all_mistakes() {
-    using enum replication_mistake;
-    const auto in_number = [](const char* what, replication_mistake m, std::uint64_t seed) {
+    const auto in_number = [](const char* what, mutant m, std::uint64_t seed) {
         return planted{what, store_storm{m}, store_storm{}, seed};
     };
-    const auto in_siblings = [](const char* what, replication_mistake m, std::uint64_t seed) {
+    const auto in_siblings = [](const char* what, mutant m, std::uint64_t seed) {
         return planted{what, store_storm{m, true}, store_storm{{}, true}, seed};
     };
     return {
-        in_number("an answer that is repeated counts as another replica", answer_counts_twice, 1),
-        in_number("a node that stands in counts as a primary", fallback_is_primary, 10),
-        in_number("a strict quorum counts nodes that stand in", strict_counts_fallbacks, 23),
-        in_number("PR and PW are not looked at", primaries_ignored, 10),
-        in_number("DW is not looked at", durable_ignored, 51),
-        in_number("EACH_QUORUM is a quorum of all", level_ignores_zones, 155),
-        in_number("a refusal counts as an answer", refusal_counts, 1),
-        in_number("an answer to an earlier request counts", late_answer_counts, 70),
-        in_number("a write that may have happened is called refused", timeout_is_failure, 1),
-        in_number("the answers are not merged", first_answer_wins, 6),
-        in_number("an atomic read answers before enough replicas have the value", no_write_back,
+        in_number("an answer that is repeated counts as another replica", "answer_counts_twice", 1),
+        in_number("a node that stands in counts as a primary", "fallback_is_primary", 10),
+        in_number("a strict quorum counts nodes that stand in", "strict_counts_fallbacks", 23),
+        in_number("PR and PW are not looked at", "primaries_ignored", 10),
+        in_number("DW is not looked at", "durable_ignored", 51),
+        in_number("EACH_QUORUM is a quorum of all", "level_ignores_zones", 155),
+        in_number("a refusal counts as an answer", "refusal_counts", 1),
+        in_number("an answer to an earlier request counts", "late_answer_counts", 70),
+        in_number("a write that may have happened is called refused", "timeout_is_failure", 1),
+        in_number("the answers are not merged", "first_answer_wins", 6),
+        in_number("an atomic read answers before enough replicas have the value", "no_write_back",
                   1405),
-        in_number("a fingerprint that differs counts as an answer", fingerprint_ignored, 23),
-        in_number("a read may be older than what its client has seen", session_ignored, 2),
-        in_siblings("a repair replaces a value instead of being merged", repair_overwrites, 35),
-        in_number("a write is called durable before the sync has ended", durable_too_early, 51),
-        in_siblings("an update is named before it is on the disk", update_not_durable, 705),
-        in_siblings("a replica that gets a key again reuses its names", lives_reused, 12),
-        in_number("a hint is replayed after deletions are forgotten", hint_never_expires, 3897),
-        in_number("a deletion is forgotten before its grace is over", deletion_forgotten_early, 2),
+        in_number("a fingerprint that differs counts as an answer", "fingerprint_ignored", 23),
+        in_number("a read may be older than what its client has seen", "session_ignored", 2),
+        in_siblings("a repair replaces a value instead of being merged", "repair_overwrites", 35),
+        in_number("a write is called durable before the sync has ended", "durable_too_early", 51),
+        in_siblings("an update is named before it is on the disk", "update_not_durable", 705),
+        in_siblings("a replica that gets a key again reuses its names", "lives_reused", 12),
+        in_number("a hint is replayed after deletions are forgotten", "hint_never_expires", 3897),
+        in_number("a deletion is forgotten before its grace is over", "deletion_forgotten_early",
+                  2),
         in_number("a deletion that was forgotten comes back from others for ever",
-                  deletion_learnt_again, 2),
+                  "deletion_learnt_again", 2),
         in_number("while the ring changes, a quorum of the old replicas is enough",
-                  old_quorum_alone, 1410),
+                  "old_quorum_alone", 1410),
         in_number("while the ring changes, a quorum of the new replicas is enough",
-                  new_quorum_alone, 23),
-        in_number("a new replica copies a range from one old replica", range_from_one, 1089),
+                  "new_quorum_alone", 23),
+        in_number("a new replica copies a range from one old replica", "range_from_one", 1089),
     };
 }
 

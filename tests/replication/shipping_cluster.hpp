@@ -40,27 +40,9 @@
 
 namespace coterie::test {
 
-/// Lets a test make mistakes. There is one at a time, or none.
-struct planted_shipping {
-    [[nodiscard]] static bool has(replication::leader_follower_mistake m) noexcept {
-        return one == m;
-    }
-    static inline std::optional<replication::leader_follower_mistake> one;
-};
-
-/// Runs `f` with a mistake, or with none.
-template <class F>
-auto with_mistake(std::optional<replication::leader_follower_mistake> mistake, F&& f) {
-    planted_shipping::one = mistake;
-    struct reset {
-        ~reset() { planted_shipping::one.reset(); }
-    } const at_end;
-    return f();
-}
-
 class shipping_cluster {
 public:
-    using node = replication::basic_leader_follower<planted_shipping>;
+    using node = replication::leader_follower;
     using message = node::message;
     using event = node::event;
     using kind = event::kind;

@@ -33,28 +33,11 @@
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/memory_store.hpp>
 #include <coterie/replication/replicated_map.hpp>
-#include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/siblings.hpp>
 
 #include "support/catch.hpp"
 
 namespace coterie::test {
-
-/// Lets a test make mistakes. There is one at a time, or none.
-struct planted_in_store {
-    [[nodiscard]] static bool has(replication::replication_mistake m) noexcept { return one == m; }
-    static inline std::optional<replication::replication_mistake> one;
-};
-
-/// Runs `f` with a mistake, or with none.
-template <class F>
-auto with_mistake(std::optional<replication::replication_mistake> mistake, F&& f) {
-    planted_in_store::one = mistake;
-    struct reset {
-        ~reset() { planted_in_store::one.reset(); }
-    } const at_end;
-    return f();
-}
 
 /// The ring of some nodes, each in a zone of its own unless a name says "zone/node".
 [[nodiscard]] inline placement::hash_ring ring_of(const std::vector<std::string>& names,
@@ -70,7 +53,7 @@ auto with_mistake(std::optional<replication::replication_mistake> mistake, F&& f
 template <class Value>
 class small_store {
 public:
-    using map = replication::replicated_map<std::string, Value, planted_in_store>;
+    using map = replication::replicated_map<std::string, Value>;
     using message = typename map::message;
     using output = typename map::output;
     using answer = replication::answered<Value>;
@@ -465,13 +448,10 @@ using small_texts = small_store<text>;
 }  // namespace coterie::test
 
 // NOLINTBEGIN(bugprone-macro-parentheses): a template's arguments
-#define COTERIE_TEST_STORES(extern_or_not, value)                         \
-    extern_or_not template class coterie::replication::basic_coordinator< \
-        std::string, value, coterie::test::planted_in_store>;             \
-    extern_or_not template class coterie::replication::basic_replica<     \
-        std::string, value, coterie::test::planted_in_store>;             \
-    extern_or_not template class coterie::replication::replicated_map<    \
-        std::string, value, coterie::test::planted_in_store>;             \
+#define COTERIE_TEST_STORES(extern_or_not, value)                                             \
+    extern_or_not template class coterie::replication::basic_coordinator<std::string, value>; \
+    extern_or_not template class coterie::replication::basic_replica<std::string, value>;     \
+    extern_or_not template class coterie::replication::replicated_map<std::string, value>;    \
     extern_or_not template class coterie::test::small_store<value>;
 // NOLINTEND(bugprone-macro-parentheses)
 

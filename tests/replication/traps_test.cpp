@@ -15,11 +15,11 @@
 #include <coterie/quorum/consistency_level.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/replicated_map.hpp>
-#include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/ring_view.hpp>
 
 #include "replication/small_store.hpp"
 #include "support/catch.hpp"
+#include "support/mutants.hpp"
 
 using namespace coterie;
 using namespace coterie::replication;
@@ -81,11 +81,10 @@ TEST_CASE("a sloppy quorum is not taken for a strong one", "[traps]") {
     CHECK(!write_across_a_partition({.w = 2}).is_told_ok);
     CHECK(!write_across_a_partition(with_primaries).is_told_ok);
 
-    CHECK(with_mistake(replication_mistake::strict_counts_fallbacks,
-                       [] { return write_across_a_partition({.w = 2}).is_lost(); }));
-    for (const auto m :
-         {replication_mistake::primaries_ignored, replication_mistake::fallback_is_primary})
-        CHECK(with_mistake(m, [&] { return write_across_a_partition(with_primaries).is_lost(); }));
+    CHECK(with_mutant("strict_counts_fallbacks",
+                      [] { return write_across_a_partition({.w = 2}).is_lost(); }));
+    for (const auto m : {"primaries_ignored", "fallback_is_primary"})
+        CHECK(with_mutant(m, [&] { return write_across_a_partition(with_primaries).is_lost(); }));
 }
 
 TEST_CASE("a sloppy read counts as many replicas as PR asks for", "[traps]") {
@@ -100,9 +99,8 @@ TEST_CASE("a sloppy read counts as many replicas as PR asks for", "[traps]") {
     CHECK(can_read({.r = 2, .is_sloppy = true}));
     CHECK(can_read({.r = 2, .pr = 1, .is_sloppy = true}));
     CHECK(!can_read({.r = 2, .pr = 2, .is_sloppy = true}));
-    for (const auto m :
-         {replication_mistake::primaries_ignored, replication_mistake::fallback_is_primary})
-        CHECK(with_mistake(m, [&] { return can_read({.r = 2, .pr = 2, .is_sloppy = true}); }));
+    for (const auto m : {"primaries_ignored", "fallback_is_primary"})
+        CHECK(with_mutant(m, [&] { return can_read({.r = 2, .pr = 2, .is_sloppy = true}); }));
 }
 
 TEST_CASE("EACH_QUORUM needs each data centre, LOCAL_QUORUM its own", "[traps]") {
@@ -123,8 +121,8 @@ TEST_CASE("EACH_QUORUM needs each data centre, LOCAL_QUORUM its own", "[traps]")
     };
     CHECK(!is_sent(consistency_level::each_quorum));
     CHECK(is_sent(consistency_level::local_quorum));
-    CHECK(with_mistake(replication_mistake::level_ignores_zones,
-                       [&] { return is_sent(consistency_level::each_quorum); }));
+    CHECK(with_mutant("level_ignores_zones",
+                      [&] { return is_sent(consistency_level::each_quorum); }));
 }
 
 // --- reads -----------------------------------------------------------------------------------------------
@@ -152,7 +150,7 @@ TEST_CASE("a read does not see less than one before it, if it is atomic", "[trap
     CHECK(read_twice_during_a_write({}) == new_then_old);
     CHECK(read_twice_during_a_write({.is_atomic = true}) == new_then_new);
     CHECK(read_twice_during_a_write({.repair = read_repair::blocking}) == new_then_new);
-    CHECK(with_mistake(replication_mistake::no_write_back, [] {
+    CHECK(with_mutant("no_write_back", [] {
               return read_twice_during_a_write({.is_atomic = true});
           }) == new_then_old);
 }
@@ -179,7 +177,7 @@ names read_before_and_after_a_disk_is_lost(const read_options& options) {
 TEST_CASE("a failed write that was seen is not lost, if the read was atomic", "[traps]") {
     CHECK(read_before_and_after_a_disk_is_lost({}) == new_then_old);
     CHECK(read_before_and_after_a_disk_is_lost({.is_atomic = true}) == new_then_new);
-    CHECK(with_mistake(replication_mistake::no_write_back, [] {
+    CHECK(with_mutant("no_write_back", [] {
               return read_before_and_after_a_disk_is_lost({.is_atomic = true});
           }) == new_then_old);
 }
@@ -235,7 +233,7 @@ TEST_CASE("a fingerprint that differs is no answer", "[traps]") {
         return text_of(s.read("c", "k", {.r = 2, .by_fingerprint = true}));
     };
     CHECK(read_where_it_is_old() == "new");
-    CHECK(with_mistake(replication_mistake::fingerprint_ignored, read_where_it_is_old) == "old");
+    CHECK(with_mutant("fingerprint_ignored", read_where_it_is_old) == "old");
 
     store s(three);
     s.write("a", "k", "v", {.w = 3});
@@ -262,8 +260,7 @@ TEST_CASE("a replica that answers twice is one replica", "[traps]") {
     CHECK(told.result == outcome::timeout);
     CHECK(told.needed == 2);
     CHECK(told.got == 1);
-    CHECK(with_mistake(replication_mistake::answer_counts_twice, write_to_one).result ==
-          outcome::ok);
+    CHECK(with_mutant("answer_counts_twice", write_to_one).result == outcome::ok);
 }
 
 TEST_CASE("an answer to an earlier request does not count", "[traps]") {
@@ -278,7 +275,7 @@ TEST_CASE("an answer to an earlier request does not count", "[traps]") {
         return s.answer_to(second).has_value();
     };
     CHECK(!is_second_write_ok());
-    CHECK(with_mistake(replication_mistake::late_answer_counts, is_second_write_ok));
+    CHECK(with_mutant("late_answer_counts", is_second_write_ok));
 }
 
 TEST_CASE("a write is on as many disks as DW asks for", "[traps]") {
@@ -298,9 +295,8 @@ TEST_CASE("a write is on as many disks as DW asks for", "[traps]") {
         return told_and_seen{is_told_ok, text_of(s.read("a", "k", {.r = 2}))};
     };
     CHECK(!write_and_crash_all().is_told_ok);
-    for (const auto m :
-         {replication_mistake::durable_ignored, replication_mistake::durable_too_early})
-        CHECK(with_mistake(m, write_and_crash_all).is_lost());
+    for (const auto m : {"durable_ignored", "durable_too_early"})
+        CHECK(with_mutant(m, write_and_crash_all).is_lost());
 }
 
 TEST_CASE("who has too much to do says so at once", "[traps]") {
@@ -399,8 +395,8 @@ std::string read_after_a_missed_deletion(std::chrono::nanoseconds away) {
 TEST_CASE("what was deleted comes back only after the grace", "[traps]") {
     CHECK(read_after_a_missed_deletion(30s) == "nothing");
     CHECK(read_after_a_missed_deletion(2min) == "v");
-    CHECK(with_mistake(replication_mistake::deletion_forgotten_early,
-                       [] { return read_after_a_missed_deletion(30s); }) == "v");
+    CHECK(with_mutant("deletion_forgotten_early",
+                      [] { return read_after_a_missed_deletion(30s); }) == "v");
 }
 
 TEST_CASE("a hint does not bring back what was deleted", "[traps]") {
@@ -419,7 +415,7 @@ TEST_CASE("a hint does not bring back what was deleted", "[traps]") {
         return text_of(s.read(r[0], "k", {.r = 3}));
     };
     CHECK(read_after_an_old_hint() == "nothing");
-    CHECK(with_mistake(replication_mistake::hint_never_expires, read_after_an_old_hint) == "v");
+    CHECK(with_mutant("hint_never_expires", read_after_an_old_hint) == "v");
 }
 
 namespace {
@@ -508,10 +504,9 @@ TEST_CASE("quorums meet while the ring changes", "[traps]") {
     const auto with_both = write_while_the_ring_changes({"c", "e"}, {"a"}, true);
     CHECK(with_both.is_told_ok);
     CHECK(!with_both.is_lost());
-    using enum replication_mistake;
-    CHECK(with_mistake(old_quorum_alone, write_to_old_ones).is_lost());
-    CHECK(with_mistake(new_quorum_alone, write_to_new_ones).is_lost());
-    CHECK(!with_mistake(pending_not_written, [] {
+    CHECK(with_mutant("old_quorum_alone", write_to_old_ones).is_lost());
+    CHECK(with_mutant("new_quorum_alone", write_to_new_ones).is_lost());
+    CHECK(!with_mutant("pending_not_written", [] {
                return write_while_the_ring_changes({}, {}, true);
            }).is_told_ok);
 }
@@ -531,5 +526,5 @@ TEST_CASE("who knows only the old ring cannot write by it", "[traps]") {
         return told_and_seen{told.result == outcome::ok, text_of(s.read("d", "k"))};
     };
     CHECK(!write_by_the_old_ring().is_told_ok);
-    CHECK(with_mistake(replication_mistake::old_ring_accepted, write_by_the_old_ring).is_lost());
+    CHECK(with_mutant("old_ring_accepted", write_by_the_old_ring).is_lost());
 }

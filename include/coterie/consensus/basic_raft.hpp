@@ -52,7 +52,7 @@ concept replicable = encodable<C> && std::copyable<C> && std::default_initializa
 /// Raft, a protocol without I/O. Use it by its name `raft`.
 ///
 /// Satisfies `persistent_protocol` and `stream_protocol`. `Event` is for protocols that are built on it, and `Mistakes`
-/// for its tests.
+/// is deprecated and has no effect.
 ///
 /// Complexity: a call takes time linear in the members and in the entries that it moves. Memory: the entries since the
 /// last snapshot, and what the limits of raft_options allow, whatever peers send. Thread safety: none.
@@ -227,8 +227,6 @@ private:
     // The members are sent before the state.
     static constexpr std::size_t max_members_bytes = std::size_t{64} << 10;
     static constexpr std::size_t most_writes = 1'024;
-    // Mutants break invariants on purpose, and their tests must live to see what follows.
-    static constexpr bool is_mutant = !std::same_as<Mistakes, no_mistakes>;
     // A protocol that is built on this one checks its commands once, and not each time that it sends them.
     static constexpr bool checks_commands = !requires { Event::looks_by_itself; };
 
@@ -541,8 +539,7 @@ private:
     std::vector<peer_progress> peers_;         // all members, by name
     std::vector<std::uint64_t> acknowledged_;  // what each of them has
     quorum_config quorums_;
-    quorum_config new_quorums_;  // for a mistake
-    bool has_unheard_ = false;   // a voter does not count yet
+    bool has_unheard_ = false;  // a voter does not count yet
     std::size_t self_ = nobody;
     std::uint64_t pending_change_ = 0;  // none may begin before this entry is applied
 
@@ -563,7 +560,6 @@ private:
     steady_time report_stranger_at_ = steady_time::min();
     quorum::node_set granted_;
     quorum::node_set refused_;
-    std::uint64_t extra_votes_ = 0;  // for a mistake
 
     // Hibernation.
     bool is_hibernating_ = false;

@@ -166,7 +166,7 @@ struct replicated_status {
 
 /// A state that all nodes of a cluster share. Use it by its name `replicated`.
 ///
-/// Satisfies `persistent_protocol` and `stream_protocol`. `Mistakes` is for its tests. Thread safety: none.
+/// Satisfies `persistent_protocol` and `stream_protocol`. `Mistakes` is deprecated and has no effect. Thread safety: none.
 template <replicable_machine Machine, class Mistakes = no_mistakes>
 class basic_replicated {
 public:
@@ -365,7 +365,6 @@ private:
     steady_time time_at_ = steady_time::max();
 
     std::vector<entry> sent_;  // used again
-    bool is_loaded_ = false;   // for a mistake
 };
 
 }  // namespace coterie::inline v0::consensus

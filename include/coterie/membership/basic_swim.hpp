@@ -42,8 +42,8 @@ struct broken_link {
     friend bool operator==(const broken_link&, const broken_link&) = default;
 };
 
-/// The SWIM protocol with the extensions of Lifeguard. Use it by its name `swim`. `Mistakes` is for the library's
-/// tests.
+/// The SWIM protocol with the extensions of Lifeguard. Use it by its name `swim`. `Mistakes` is deprecated and has
+/// no effect.
 ///
 /// Complexity: a tick takes the same time for any number of members, except for the exchange of the whole state every
 /// 30 seconds. Memory: some 120 bytes a member, and its metadata. Thread safety: none.

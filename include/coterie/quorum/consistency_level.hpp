@@ -16,6 +16,7 @@
 // reads are judged by its other level.
 // Source: the documentation of Apache Cassandra, "Dynamo", section "Tunable consistency".
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -248,7 +249,7 @@ constexpr void level_rule::demand(level_at at) {
     }
     unsigned by_site = 0;
     for (const site& s : sites_) by_site += s.needed;
-    needed_ = detail::larger(needed_, by_site);
+    needed_ = std::max(needed_, by_site);
 }
 
 constexpr std::expected<level_rule, level_errc> level_rule::of(std::span<const unsigned> replicas,
@@ -303,8 +304,8 @@ constexpr std::expected<level_verdict, level_errc> judge(std::span<const unsigne
             const auto miss = find_miss(replicas, {read, r}, {write, w});
             if (!miss.has_value()) return std::unexpected(miss.error());
             if (!miss->has_value()) continue;
-            found = detail::smaller(
-                found, r == w ? level_verdict::nowhere : level_verdict::one_datacenter);
+            found =
+                std::min(found, r == w ? level_verdict::nowhere : level_verdict::one_datacenter);
         }
     }
     return found;

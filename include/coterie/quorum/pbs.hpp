@@ -26,6 +26,7 @@
 //     They are the first of many noisy estimates that reached .999.
 //   - Its table was made with alpha = 3.5 for the writes of YMMR. The list of fits prints 3.35.
 
+#include <algorithm>
 #include <array>
 #include <concepts>
 #include <cstddef>
@@ -224,7 +225,7 @@ constexpr delay select_first(std::span<replica_delays> replicas, std::size_t cou
     for (std::size_t j = count; j < replicas.size(); ++j) {
         const delay k = key(replicas[j]);
         best += (j - best) * static_cast<std::size_t>(k < least);
-        least = smaller(least, k);
+        least = std::min(least, k);
     }
     std::swap(replicas[last], replicas[best]);
     return least;
@@ -246,10 +247,10 @@ struct trial {
                             [](const replica_delays& d) { return d.read + d.respond; })),
           stale(replicas[0].write - replicas[0].read) {
         for (const replica_delays& d : replicas.first(c.r))
-            stale = smaller(stale, d.write - d.read);
+            stale = std::min(stale, d.write - d.read);
         write = select_first(replicas, c.w,
                              [](const replica_delays& d) { return d.write + d.acknowledge; });
-        stale = larger(stale - write, delay::zero());
+        stale = std::max(stale - write, delay::zero());
     }
 };
 
@@ -262,7 +263,7 @@ constexpr estimate<double> staleness::consistency(delay t) const {
     const double middle = (p + z2 / (2 * n)) / (1 + z2 / n);
     const double half =
         detail::z95 * detail::square_root(p * (1 - p) / n + z2 / (4 * n * n)) / (1 + z2 / n);
-    return {p, detail::smaller(p, middle - half), detail::larger(p, middle + half)};
+    return {p, std::min(p, middle - half), std::max(p, middle + half)};
 }
 
 constexpr estimate<delay> staleness::quantile(const std::vector<delay>& sorted, double q) {
@@ -300,8 +301,8 @@ constexpr staleness::staleness(const nrw& c, const M& model, std::size_t trials,
     std::array<replica_delays, node_set::max_nodes> all{};
     const std::size_t at_once = detail::has_independent_replicas<M> ? all.size() / c.n : 1;
     while (stale_.size() < trials) {
-        const std::span<replica_delays> drawn(
-            all.data(), c.n * detail::smaller(at_once, trials - stale_.size()));
+        const std::span<replica_delays> drawn(all.data(),
+                                              c.n * std::min(at_once, trials - stale_.size()));
         model.draw(random, drawn);
         for (std::size_t first = 0; first < drawn.size(); first += c.n) {
             const detail::trial trial(c, drawn.subspan(first, c.n));

@@ -202,7 +202,7 @@ struct coordinator_status {
 /// Carries out the reads and writes of clients. Use it by its name `coordinator`.
 ///
 /// It is a protocol (core/protocol.hpp), and sends to replicas (replication/replica.hpp), also to that of its own node.
-/// `Mistakes` is for the library's tests.
+/// `Mistakes` is deprecated and has no effect.
 /// Complexity: a request is linear in the replicas. It allocates nothing if keys and values do not. Thread safety:
 /// none.
 template <class Key, replicated_value Value, class Mistakes = no_mistakes>

@@ -29,7 +29,7 @@ namespace coterie::inline v0::replication {
 
 /// Copies a log from a leader to followers. Use it by its name `leader_follower`.
 ///
-/// It satisfies `persistent_protocol` and `stream_protocol`. `Mistakes` is for the library's tests.
+/// It satisfies `persistent_protocol` and `stream_protocol`. `Mistakes` is deprecated and has no effect.
 /// Complexity: a call takes time linear in the members and in the bytes that it moves. Memory: the entries since the
 /// last snapshot and the limits of leader_follower_options, whatever peers send; for uncommitted entries see
 /// `max_log_bytes`. Thread safety: none.
@@ -135,7 +135,6 @@ public:
 
 private:
     using kind = leader_follower_event::kind;
-    using mistake = leader_follower_mistake;
 
     static constexpr std::size_t most_writes = 1'024;
     // The most bytes that the fields of a message take beside one command, and that the start of an epoch takes.

@@ -185,7 +185,7 @@ struct scanned_page {
 
 /// Holds the copies of keys on one node. Use it by its name `replica`.
 ///
-/// It is a protocol (core/protocol.hpp). `Mistakes` is for the library's tests. Thread safety: none.
+/// It is a protocol (core/protocol.hpp). `Mistakes` is deprecated and has no effect. Thread safety: none.
 template <class Key, replicated_value Value, class Mistakes = no_mistakes>
 class basic_replica {
 public:

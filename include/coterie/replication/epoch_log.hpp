@@ -11,6 +11,7 @@
 // That rule holds only while an epoch has one leader. Each leader therefore draws a tag for its epoch. Logs with
 // different tags for one epoch belong to different clusters.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -21,16 +22,12 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/count_leading.hpp>
-#include <coterie/quorum/detail/elementary.hpp>
 
 namespace coterie::inline v0::replication {
 
 namespace detail {
 
-// <algorithm> would cost a fifth of the lines that leader_follower.hpp may have.
 using crdt::detail::count_leading;
-using quorum::detail::larger;
-using quorum::detail::smaller;
 
 }  // namespace detail
 
@@ -98,7 +95,7 @@ public:
     [[nodiscard]] std::uint64_t last_within(std::uint64_t index,
                                             std::uint64_t epoch) const noexcept {
         const std::size_t later = epochs_until(epoch);
-        return later == starts_.size() ? index : detail::smaller(index, starts_[later].index - 1);
+        return later == starts_.size() ? index : std::min(index, starts_[later].index - 1);
     }
     /// Returns the last entry up to which both logs are equal. Entries that neither log remembers count as equal.
     /// Complexity: logarithmic in the epochs here, for each epoch of the other log.
@@ -177,7 +174,7 @@ private:
 // --- details ---------------------------------------------------------------------------------------
 
 inline std::uint64_t epoch_log::common_with(const epoch_log& other) const noexcept {
-    std::uint64_t index = detail::smaller(last(), other.last());
+    std::uint64_t index = std::min(last(), other.last());
     for (;;) {
         const std::size_t here = starts_until(index);
         const std::size_t there = other.starts_until(index);

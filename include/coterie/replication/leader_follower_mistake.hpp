@@ -1,37 +1,28 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Likely mistakes in log shipping. The tests plant them into `basic_leader_follower` to check that each one is found.
-// The default, `no_leader_follower_mistakes`, costs no instruction.
+// Deprecated names, for programs that were written for ec43dc4. The parameter `Mistakes` has no effect. The mutants of
+// leader/follower replication are patches in tests/replication/mutants.txt.
 
 #include <cstdint>
 
-#include <coterie/core/detail/platform.hpp>
+#include <coterie/core/detail/deprecated.hpp>
 
 namespace coterie::inline v0::replication {
 
-/// A likely mistake that the library's tests plant into `leader_follower`.
-enum class leader_follower_mistake : std::uint8_t {
-    epoch_not_durable,          ///< a node answers in an epoch before that is on its disk
-    old_epoch_accepted,         ///< a follower takes entries of an earlier epoch
-    unknown_not_told,           ///< a leader that has to stop forgets what waits to be acknowledged
-    own_append_not_durable,     ///< a leader counts itself before an entry is on its disk
-    append_not_durable,         ///< a follower acknowledges an entry before it is on its disk
-    follower_counted_twice,     ///< an answer counts for two followers
-    leader_counts_as_follower,  ///< the leader is one of the followers that acknowledge
-    acknowledges_old_epoch,  ///< an entry of an earlier epoch is acknowledged by counting who has it
-    diverged_log_kept,       ///< a follower keeps entries that its leader does not have
-    previous_not_checked,    ///< entries are taken whatever stands before them
-    discarded_stays_applied,  ///< who has applied an entry that is discarded goes on with that state
-    snapshot_covers_too_much,  ///< a snapshot is said to hold entries that were not applied
-    parts_mixed,               ///< parts of two snapshots are put together
+// clang-format off
+/// Deprecated: selects nothing.
+enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") leader_follower_mistake : std::uint8_t {
+    epoch_not_durable, old_epoch_accepted, unknown_not_told, own_append_not_durable,
+    append_not_durable, follower_counted_twice, leader_counts_as_follower, acknowledges_old_epoch,
+    diverged_log_kept, previous_not_checked, discarded_stays_applied, snapshot_covers_too_much,
+    parts_mixed
 };
+// clang-format on
 
-/// Plants no mistake. Programs use this default.
+/// Deprecated: the default of the parameter `Mistakes`, which has no effect.
 struct no_leader_follower_mistakes {
-    [[nodiscard]] static constexpr bool has(leader_follower_mistake /*m*/) noexcept {
-        return false;
-    }
+    [[nodiscard]] static constexpr bool has(auto /*mistake*/) noexcept { return false; }
 };
 
 }  // namespace coterie::inline v0::replication

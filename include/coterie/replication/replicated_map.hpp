@@ -63,7 +63,7 @@ struct replicated_map_status {
 
 /// A map that a cluster holds together, each key on a few nodes.
 ///
-/// It is a protocol (core/protocol.hpp). `Mistakes` is for the library's tests. Thread safety: none.
+/// It is a protocol (core/protocol.hpp). `Mistakes` is deprecated and has no effect. Thread safety: none.
 template <class Key, replicated_value Value, class Mistakes = no_mistakes>
 class replicated_map {
 public:

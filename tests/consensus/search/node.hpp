@@ -30,8 +30,6 @@
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
 
-#include "consensus/small_cluster.hpp"
-
 namespace coterie::test::search {
 
 /// The state machine. The commands are 0 to 15, each is submitted once, and each is its own response.
@@ -67,7 +65,7 @@ struct coterie::codec<coterie::test::search::ledger> {
 
 namespace coterie::test::search {
 
-using replica = consensus::basic_replicated<ledger, scripted_mistake>;
+using replica = consensus::basic_replicated<ledger>;
 
 /// Returns a hash of integers, enums and bools.
 template <class... Numbers>

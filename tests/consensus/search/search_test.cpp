@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // The systematic search over Raft (search.hpp). The same searches must find nothing in Raft as it is, and must find the
-// fault in each mutant and behind each reverted fix (revert.py). Nothing but the bounds tells them where to look.
+// fault in each mutant (consensus/mutants.txt). Nothing but the bounds tells them where to look.
 
 #include "consensus/search/search.hpp"
 
@@ -10,21 +10,13 @@
 #include <cstdint>
 #include <iostream>
 #include <map>
-#include <optional>
 #include <string>
-#include <string_view>
 
 #include <coterie/consensus/basic_replicated.hpp>
-#include <coterie/consensus/raft_mistake.hpp>
 
 #include "consensus/search/bounds.hpp"
-#include "consensus/small_cluster.hpp"
 #include "support/catch.hpp"
-
-namespace coterie::test {
-std::string_view reverted_fix;
-bool is_mutant = false;
-}  // namespace coterie::test
+#include "support/mutants.hpp"
 
 namespace coterie::test::search {
 namespace {
@@ -141,16 +133,11 @@ void check_all(length how_long) {
     }
 }
 
-/// Checks that a search finds a property violated. `fault` names a fix of revert.py, or describes the mutant.
-void check_found(std::string_view fault, const std::string& name, const std::string& property,
-                 std::optional<consensus::raft_mistake> mutant = {},
+/// Checks that a search finds a property violated by a mutant.
+void check_found(mutant fault, const std::string& name, const std::string& property,
                  length how_long = length::short_run) {
-    std::cout << "Reverted: " << fault << '\n';
-    reverted_fix = fault;
-    is_mutant = true;
-    const outcome found = with_mistake(mutant, [&] { return explore_and_print(name, how_long); });
-    reverted_fix = {};
-    is_mutant = false;
+    std::cout << "Mutant: " << fault << '\n';
+    const outcome found = with_mutant(fault, [&] { return explore_and_print(name, how_long); });
     INFO(fault);
     CHECK_THAT(found.violation, Catch::Matchers::StartsWith(property));
 }
@@ -162,18 +149,13 @@ TEST_CASE("search: no state within the bounds violates a property") {
 }
 
 TEST_CASE("search: finds the fault behind a reverted fix") {
-    using enum consensus::raft_mistake;
-    check_found("no change before the first commit of a term", "members without streams",
-                "election safety", change_before_commit);
-    check_found("a lease is as short as its shortest promise", "unequal timeouts",
-                "linearizable reads");
-    check_found("each start has its own session", "sessions", "exactly once");
-    check_found("a vote waits for the disk", "unsynced votes", "election safety", vote_not_durable);
-    check_found("a vote compares logs", "everything", "leader completeness", vote_ignores_log);
-    check_found("a read waits for a quorum", "everything", "linearizable reads",
-                read_without_quorum);
-    check_found("an append must match the entry before it", "everything", "log matching",
-                previous_not_checked);
+    check_found("change_before_commit", "members without streams", "election safety");
+    check_found("lease_by_own_promise", "unequal timeouts", "linearizable reads");
+    check_found("session_reused", "sessions", "exactly once");
+    check_found("vote_not_durable", "unsynced votes", "election safety");
+    check_found("vote_ignores_log", "everything", "leader completeness");
+    check_found("read_without_quorum", "everything", "linearizable reads");
+    check_found("previous_not_checked", "everything", "log matching");
 }
 
 TEST_CASE("search: no state within larger bounds violates a property", "[.sweep]") {
@@ -181,9 +163,9 @@ TEST_CASE("search: no state within larger bounds violates a property", "[.sweep]
 }
 
 TEST_CASE("search: finds the deeper faults behind reverted fixes", "[.sweep]") {
-    check_found("no vote while a promise holds", "leases", "linearizable reads");
-    check_found("a heartbeat commits only compared entries", "wiped disks", "state machine safety",
-                {}, length::long_run);
+    check_found("votes_during_promise", "leases", "linearizable reads");
+    check_found("heartbeat_commits_unproven", "wiped disks", "state machine safety",
+                length::long_run);
 }
 
 }  // namespace coterie::test::search

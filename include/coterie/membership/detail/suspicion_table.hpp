@@ -40,12 +40,12 @@ public:
         return static_cast<place>(all_.size() - 1);
     }
 
-    /// Adds another process that suspects the member. A process that has done so before does not count, unless
-    /// `counts_twice`. Returns: whether others should hear of it.
-    bool confirm(place at, std::uint32_t accuser, bool counts_twice = false) {
+    /// Adds another process that suspects the member. A process that has done so before does not count.
+    /// Returns: whether others should hear of it.
+    bool confirm(place at, std::uint32_t accuser) {
         suspicion& s = all_[at];
         const auto end = s.accusers.begin() + s.count;
-        const bool is_known = std::find(s.accusers.begin(), end, accuser) != end && !counts_twice;
+        const bool is_known = std::find(s.accusers.begin(), end, accuser) != end;
         if (s.count > s.terms.expected || is_known) return false;
         s.accusers[s.count++] = accuser;
         deadlines_.set(at, deadline_of(s));

@@ -19,7 +19,6 @@
 #include <coterie/membership/member_list.hpp>
 #include <coterie/membership/member_state.hpp>
 #include <coterie/membership/swim_message.hpp>
-#include <coterie/membership/swim_mistake.hpp>
 #include <coterie/membership/swim_timing.hpp>
 
 namespace coterie::inline v0::membership {
@@ -66,18 +65,14 @@ void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequ
     const bool has_broadcasts = !broadcasts_.is_empty() && is_up(believed);
     // News would count as told, over a link that may carry nothing.
     const std::size_t room = is_doubted(to) ? news_.size() : most;
-    const std::size_t limit =
-        M::has(swim_mistake::told_once)
-            ? 1
-            : retransmit_limit(options_.retransmit_multiplier, rows_.count_up());
+    const std::size_t limit = retransmit_limit(options_.retransmit_multiplier, rows_.count_up());
     const auto fits = [&](std::size_t before, std::size_t within) {
         if (news_.size() <= within) return true;
         news_.resize(before);
         return false;
     };
     std::size_t reserved = 0;
-    if (!std::exchange(gives_way_, false) && has_broadcasts &&
-        !M::has(swim_mistake::broadcasts_starve))
+    if (!std::exchange(gives_way_, false) && has_broadcasts)
         reserved = std::min(room - news_.size(), broadcasts_.front().size());
     if (!rumors_.is_empty()) {
         const std::size_t within = room - reserved;
@@ -95,7 +90,6 @@ void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequ
             [&] { return news_.size() + shortest_news > within; });
     }
     if (has_broadcasts) {
-        const std::size_t within = M::has(swim_mistake::two_budgets) ? news_.size() + room : room;
         broadcasts_.send(limit, [&](const detail::queued_broadcast& b) {
             const std::size_t before = news_.size();
             swim_news{.is = swim_news::kind::broadcast,
@@ -104,7 +98,7 @@ void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequ
                       .number = b.number,
                       .payload = b.payload}
                 .encode(w);
-            return fits(before, within);
+            return fits(before, room);
         });
     }
     out.messages.push_back(
@@ -159,9 +153,7 @@ void basic_swim<M>::exchange_state(steady_time t, output& out) {
     push_pull_at_ =
         saturating_add(t, push_pull_interval(options_.push_pull_interval, rows_.count_up()));
     const bool is_needless = std::exchange(has_just_joined_, false) && rows_.count_up() > 32;
-    if (is_needless || rows_[self].state == member_state::left ||
-        M::has(swim_mistake::states_not_exchanged))
-        return;
+    if (is_needless || rows_[self].state == member_state::left) return;
     for (const row_id id : choose(1, [](row_id) { return true; }))
         send_state(rows_[id].name(), swim_kind::state_request, out);
     // Those through which this node has joined know others, should all have forgotten each other.

@@ -28,7 +28,6 @@
 #include <coterie/membership/member_state.hpp>
 #include <coterie/membership/swim_event.hpp>
 #include <coterie/membership/swim_message.hpp>
-#include <coterie/membership/swim_mistake.hpp>
 #include <coterie/membership/swim_options.hpp>
 #include <coterie/membership/swim_timing.hpp>
 
@@ -224,7 +223,7 @@ swim_status basic_swim<M>::status() const noexcept {
 template <class M>
 steady_time basic_swim<M>::notice_pause(steady_time now) {
     const nanoseconds late = awake(now) - next_due();
-    if (late > options_.probe_timeout / 2 && !M::has(swim_mistake::own_pause_ignored)) {
+    if (late > options_.probe_timeout / 2) {
         ++counts_.pauses;
         stood_still_ += late;
         const steady_time t = awake(now);
@@ -361,7 +360,7 @@ std::expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, c
         std::optional<row_id> target;
         if (asked.is == swim_news::kind::target) target = rows_.id_of(asked.name);
         const bool is_known = target.has_value() && *target != self;
-        if (!is_known || (!is_member && !M::has(swim_mistake::stranger_helped))) {
+        if (!is_known || !is_member) {
             ++counts_.refused_unknown_member;
             return std::unexpected(swim_errc::unknown_member);
         }
@@ -440,7 +439,7 @@ bool basic_swim<M>::learn(const swim_news& n, const message& in, steady_time t, 
     if (n.is == swim_news::kind::target) return false;
     if (n.is == swim_news::kind::broadcast) {
         learn_broadcast(n, t, out);
-        return !M::has(swim_mistake::broadcast_repeated);
+        return true;
     }
     const std::optional<row_id> known = rows_.id_of(n.name);
     if (!known.has_value()) return learn_of_stranger(n, t, out);
@@ -465,25 +464,17 @@ bool basic_swim<M>::learn(const swim_news& n, const message& in, steady_time t, 
     const bool is_state =
         in.kind() == swim_kind::state_request || in.kind() == swim_kind::state_answer;
     if (is_state && state == member_state::dead && is_up(row.state)) state = member_state::suspect;
-    if (M::has(swim_mistake::others_refute) && n.state == member_state::suspect &&
-        n.incarnation >= row.incarnation && row.round_trip != 0) {
-        believe(id, member_state::alive, n.incarnation + 1, process_, t, out);
-        return false;
-    }
     const bool was_up = is_up(row.state);
     const bool is_newer =
         n.incarnation > row.incarnation || (n.incarnation == row.incarnation && state > row.state);
-    const bool is_revived = M::has(swim_mistake::equal_incarnation_revives) &&
-                            n.incarnation == row.incarnation && state == member_state::alive &&
-                            row.state == member_state::suspect;
-    if (is_newer || is_revived) {
+    if (is_newer) {
         believe(id, state, n.incarnation, n.accuser, t, out);
     } else if (state == member_state::suspect && row.state == state &&
                n.incarnation == row.incarnation) {
         accuse(id, n.accuser, t, out);
     }
     if (changed.has_value() && was_up && is_up(row.state)) tell(*changed, id, out);
-    return !M::has(swim_mistake::one_accuser_confirms) && !M::has(swim_mistake::old_profile_wins);
+    return true;
 }
 
 template <class M>
@@ -544,7 +535,6 @@ void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_
         return;
     }
     if (me.state == member_state::left) {
-        if (M::has(swim_mistake::leaver_refutes)) rows_.set_state(self, member_state::alive, t);
         // The others believe in another process. If it is a later one, there is nothing more to say. If it is an
         // earlier one, this node must not keep it alive by acknowledging its probes.
         if (other != 0 && is_newer) {
@@ -555,8 +545,6 @@ void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_
         if (is_newer || n.state < me.state) spread(self, t);
         return;
     }
-    if (M::has(swim_mistake::suspicion_not_refuted) && n.state == member_state::suspect) return;
-    if (M::has(swim_mistake::restart_not_raised) && other != 0) return;
     if (other != 0) {
         // Two that both insist would fill the network.
         if (reported_conflict_ == other && t < refute_at_) return;
@@ -566,21 +554,17 @@ void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_
     if (n.state == member_state::suspect) health_.add(1);
     ++counts_.refuted;
     rows_[self].incarnation = std::max(me.incarnation, n.incarnation);
-    if (M::has(swim_mistake::refuted_with_equal)) --rows_[self].incarnation;
     announce(t);
 }
 
 template <class M>
 void basic_swim<M>::learn_broadcast(const swim_news& n, steady_time t, output& out) {
-    if (!broadcasts_.is_news(n.origin, n.number, t)) {
-        if (!M::has(swim_mistake::broadcast_repeated)) return;
-    } else {
-        spread_broadcast({.member = std::string(n.name),
-                          .origin = n.origin,
-                          .number = n.number,
-                          .payload = std::string(n.payload)},
-                         t);
-    }
+    if (!broadcasts_.is_news(n.origin, n.number, t)) return;
+    spread_broadcast({.member = std::string(n.name),
+                      .origin = n.origin,
+                      .number = n.number,
+                      .payload = std::string(n.payload)},
+                     t);
     out.events.push_back({{.what = swim_event_kind::broadcast,
                            .member = std::string(n.name),
                            .payload = std::string(n.payload)}});
@@ -591,8 +575,7 @@ template <class M>
 std::optional<swim_event_kind> basic_swim<M>::take_profile(row_id id, const swim_news& n,
                                                            output& out) {
     detail::member_row& row = rows_[id];
-    const bool is_newer =
-        n.profile_incarnation > row.profile_incarnation || M::has(swim_mistake::old_profile_wins);
+    const bool is_newer = n.profile_incarnation > row.profile_incarnation;
     if (!is_newer) return std::nullopt;
     reader before_reader(row.profile());
     reader now_reader(n.profile);
@@ -643,15 +626,9 @@ template <class M>
 void basic_swim<M>::accuse(row_id id, std::uint32_t accuser, steady_time t, output& out) {
     const detail::member_row& row = rows_[id];
     if (row.state == member_state::alive) {
-        const member_state state =
-            M::has(swim_mistake::dead_at_once) ? member_state::dead : member_state::suspect;
-        believe(id, state, row.incarnation, accuser, t, out);
+        believe(id, member_state::suspect, row.incarnation, accuser, t, out);
     } else if (row.state == member_state::suspect) {
-        if (M::has(swim_mistake::suspicion_begins_anew)) {
-            end_suspicion(id);
-            rows_[id].suspicion = suspicions_.begin(id, accuser, terms(), t);
-        } else if (suspicions_.confirm(row.suspicion, accuser,
-                                       M::has(swim_mistake::one_accuser_confirms))) {
+        if (suspicions_.confirm(row.suspicion, accuser)) {
             // The shorter time may be over already, above all at a node that gets its messages late. The member then
             // has one more interval to object. A deadline in the past would also look like a pause of this process.
             if (std::max(suspicions_.next_deadline().value_or(t), judge_from_) < t)

@@ -24,7 +24,6 @@
 #include <coterie/membership/member_state.hpp>
 #include <coterie/membership/swim_event.hpp>
 #include <coterie/membership/swim_message.hpp>
-#include <coterie/membership/swim_mistake.hpp>
 #include <coterie/membership/swim_options.hpp>
 
 namespace coterie::inline v0::membership {
@@ -55,9 +54,6 @@ void basic_swim<M>::begin_probe(steady_time t, output& out) {
         options_.order == probe_order::round_robin
             ? rows_.next_in_round(random_)
             : rows_.up()[coterie::detail::index_below(random_, rows_.up().size())];
-    if (M::has(swim_mistake::newcomer_not_probed) && counts_.probes > 8 &&
-        rows_[target].round_trip == 0)
-        return;
     probe_ = {.target = target,
               .sequence = next_sequence(),
               .sent = t,
@@ -99,23 +95,20 @@ void basic_swim<M>::take_answer(const message& m, std::optional<row_id> sender, 
     const bool is_ours = probe_.target != nobody && probe_.sequence == m.sequence();
     const auto helpers = std::span(probe_.helpers).first(probe_.asked);
     const bool is_helper = is_ours && std::ranges::find(helpers, by) != helpers.end();
-    const bool is_any = M::has(swim_mistake::any_answer_counts) && probe_.target != nobody;
     const auto succeed = [&] {
         probe_.target = nobody;
         health_.add(-1);
     };
     if (m.kind() == swim_kind::nack) {
-        if (is_helper && M::has(swim_mistake::nack_is_ack)) return succeed();
         if (is_helper && probe_.nacked < probe_.asked) return void(++probe_.nacked);
     } else if (m.kind() == swim_kind::indirect_ack) {
         // A helper that accepts new addresses at once may have reached the process that this node has refused.
-        if ((is_helper && !rows_[probe_.target].is_contested) || is_any) {
+        if (is_helper && !rows_[probe_.target].is_contested) {
             begin_doubt(probe_.target);
             return succeed();
         }
-    } else if ((is_ours && by == probe_.target &&
-                is_accepted(m.process(), process_of(rows_[by].profile()))) ||
-               is_any) {
+    } else if (is_ours && by == probe_.target &&
+               is_accepted(m.process(), process_of(rows_[by].profile()))) {
         const auto time = std::chrono::duration_cast<std::chrono::microseconds>(t - probe_.sent);
         rows_[probe_.target].is_contested = false;
         rows_[probe_.target].round_trip = static_cast<std::uint32_t>(
@@ -283,8 +276,7 @@ void basic_swim<M>::note_reporter(row_id id) {
 // nodes tells one in each interval.
 template <class M>
 void basic_swim<M>::care_for_the_dead(steady_time t, output& out) {
-    const nanoseconds age =
-        options_.forget_after / (M::has(swim_mistake::forgotten_too_soon) ? 100 : 1);
+    const nanoseconds age = options_.forget_after;
     ++next_old_;
     for (int i = 0; i < 4; ++i) {
         const auto down = i % 2 == 0 ? rows_.dead() : rows_.left();
@@ -293,8 +285,7 @@ void basic_swim<M>::care_for_the_dead(steady_time t, output& out) {
         if (age.count() > 0 && t - rows_[id].since >= age) forget(id);
     }
     const std::uint64_t dead = rows_.dead().size();
-    if (dead == 0 || rows_[self].state == member_state::left ||
-        M::has(swim_mistake::dead_not_told)) {
+    if (dead == 0 || rows_[self].state == member_state::left) {
         announcing_ = 0;
         return;
     }

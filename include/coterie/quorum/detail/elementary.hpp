@@ -12,14 +12,4 @@ using coterie::detail::exponential_of;
 using coterie::detail::natural_log;
 using coterie::detail::unfused;
 
-// std::min and std::max, without the 17,000 lines of <algorithm>.
-template <class T>
-constexpr T smaller(T a, T b) noexcept {
-    return b < a ? b : a;
-}
-template <class T>
-constexpr T larger(T a, T b) noexcept {
-    return a < b ? b : a;
-}
-
 }  // namespace coterie::inline v0::quorum::detail

@@ -19,7 +19,6 @@
 #include <coterie/consensus/quorum_config.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
-#include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
@@ -65,7 +64,6 @@ void basic_raft<C, E, M>::begin_election(raft_role as, bool is_handed_over, stea
     ++elections_;
     role_ = as;
     granted_ = refused_ = {};
-    extra_votes_ = 0;
     set_leader({}, out);
     wait_for_leader(now);
     if (is_real) {
@@ -76,17 +74,16 @@ void basic_raft<C, E, M>::begin_election(raft_role as, bool is_handed_over, stea
         save_ballot(out);
     }
     // A node that starts again must not win by votes for a log that it has lost.
-    const bool waits = is_real && !M::has(raft_mistake::campaign_not_durable);
     for (std::size_t i = 0; i < peers_.size(); ++i) {
         if (i == self_ || peers_[i].is_learner) continue;
         message& m = send(peers_[i].name, is_real ? raft_kind::vote : raft_kind::pre_vote, out,
-                          waits ? ballot_token_ : 0);
+                          is_real ? ballot_token_ : 0);
         if (!is_real) ++m.term;
         m.index = last_index();
         m.log_term = term_of(last_index());
         m.yes = is_handed_over;
     }
-    if (!is_real || M::has(raft_mistake::own_vote_not_durable)) count_vote(self_, true, now, out);
+    if (!is_real) count_vote(self_, true, now, out);
 }
 
 template <replicable C, class E, class M>
@@ -98,27 +95,24 @@ auto basic_raft<C, E, M>::take_vote_request(const std::string& from, const messa
     if (is_bound && m.term > term_) return {};
     // A candidate that asks again after it has led has lost its memory of that.
     const bool is_free =
-        (is_real ? leader_.empty() && (vote_.empty() || vote_ == from) : m.term > term_) ||
-        M::has(raft_mistake::vote_not_checked);
+        is_real ? leader_.empty() && (vote_.empty() || vote_ == from) : m.term > term_;
     const std::uint64_t log_term = term_of(last_index());
-    bool is_complete = m.log_term > log_term || (m.log_term == log_term && m.index >= last_index());
-    if (M::has(raft_mistake::vote_ignores_log)) is_complete = true;
-    if (M::has(raft_mistake::vote_compares_length)) is_complete = m.index >= last_index();
+    const bool is_complete =
+        m.log_term > log_term || (m.log_term == log_term && m.index >= last_index());
     const bool yes =
         is_free && !is_bound && is_complete && m.index >= lost_until_ && !has_lost_disk();
     // A new cluster draws its id with its first entry, if it knows that all voters can read it.
     if (yes && m.index == 0 && disk_ != 0) introduce(from, now, out);
     if (yes && is_real) {
-        COTERIE_ASSERT(is_mutant || (m.term == term_ && role_ != raft_role::leader &&
-                                     role_ != raft_role::candidate));
+        COTERIE_ASSERT(m.term == term_ && role_ != raft_role::leader &&
+                       role_ != raft_role::candidate);
         if (vote_ != from) {
             vote_ = from;
             save_ballot(out);
         }
         wait_for_leader(now);
     }
-    const persist_token after =
-        is_real && !M::has(raft_mistake::vote_not_durable) ? ballot_written() : 0;
+    const persist_token after = is_real ? ballot_written() : 0;
     message& answer = answer_vote(from, m, after, out);
     if (yes) {
         answer.yes = true;
@@ -142,42 +136,33 @@ void basic_raft<C, E, M>::count_vote(std::size_t peer, bool yes, steady_time now
     if (peer == nobody) return;
     const auto node = static_cast<unsigned>(peer);
     if ((yes ? refused_ : granted_).contains(node)) return;
-    if (M::has(raft_mistake::votes_counted_twice) && granted_.contains(node)) ++extra_votes_;
     (yes ? granted_ : refused_).insert(node);
     judge_election(now, out);
 }
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::judge_election(steady_time now, output& out) {
-    const quorum_config& quorums =
-        M::has(raft_mistake::joint_elects_by_new) ? new_quorums_ : quorums_;
-    vote_result standing = quorums.votes(granted_, refused_);
-    if (extra_votes_ > 0 && granted_.size() + extra_votes_ > quorums.voters().size() / 2)
-        standing = vote_result::won;
+    vote_result standing = quorums_.votes(granted_, refused_);
     // Where nobody has an entry, nobody could tell a voter that has lost its disk from one that is new.
-    if (last_index() == 0 && disk_ != 0 && !M::has(raft_mistake::first_leader_by_majority) &&
-        standing == vote_result::won && !quorums.voters().is_subset_of(granted_))
+    if (last_index() == 0 && disk_ != 0 && standing == vote_result::won &&
+        !quorums_.voters().is_subset_of(granted_))
         standing = refused_.empty() ? vote_result::pending : vote_result::lost;
     if (standing == vote_result::lost) return follow(term_, {}, now, out);
     if (standing != vote_result::won) return;
     if (role_ == raft_role::candidate) return lead(now, out);
-    if (M::has(raft_mistake::pre_vote_is_vote)) {
-        ++term_;
-        return lead(now, out);
-    }
     begin_election(raft_role::candidate, false, now, out);
 }
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::lead(steady_time now, output& out) {
-    COTERIE_ASSERT(is_mutant || (role_ == raft_role::candidate && vote_ == identity_.name));
+    COTERIE_ASSERT(role_ == raft_role::candidate && vote_ == identity_.name);
     role_ = raft_role::leader;
     set_leader(identity_.name, out);
     first_of_term_ = log_.next();
     // No change begins before the first entry of this term is committed and applied. An earlier leader may hold a
     // change that this log lacks, and the majorities of the two changes need not intersect. Once this entry is
     // committed, a node with that other change cannot be elected. In a new cluster it is the first configuration.
-    pending_change_ = M::has(raft_mistake::change_before_commit) ? 0 : first_of_term_;
+    pending_change_ = first_of_term_;
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
     quorum_at_ = now;
     led_from_ = steady_time::min();

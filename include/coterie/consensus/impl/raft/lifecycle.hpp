@@ -23,7 +23,6 @@
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
-#include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/channel.hpp>
@@ -61,7 +60,6 @@ void basic_raft<C, E, M>::run_on(const host_traits& host) {
 // They hold between any two calls, whatever peers have sent.
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::check_invariants() const noexcept {
-    if (is_mutant) return;
     COTERIE_ASSERT(log_.first() <= applied_ + 1 && applied_ <= commit_ && commit_ <= last_index());
     COTERIE_ASSERT(durable_ <= last_index());
     COTERIE_ASSERT(acknowledged_.size() == peers_.size());
@@ -102,11 +100,11 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
                     .commit_rule = identity_.commit_rule};
     }
     // Nobody knows when this node has last made a promise.
-    if (last_token_ != 0 && !M::has(raft_mistake::lease_forgotten))
+    if (last_token_ != 0)
         promised_until_ = saturating_add(now, std::max(stored_promise_, own_promise()));
     // The disk may be a backup. Then later terms were used already, and equal terms would hide different entries.
     if (disk_ != 0 && last_index() > 0) skipped_terms_ = start_number_ >> 48;
-    const bool is_new_disk = disk_ == 0 && !M::has(raft_mistake::empty_disk_votes);
+    const bool is_new_disk = disk_ == 0;
     if (is_new_disk) disk_ = start_number_;
     if (is_new_disk || (cluster_id_ != 0 && stored_promise_ < own_promise()))
         save_identity(now, out);
@@ -359,16 +357,6 @@ auto basic_raft<C, E, M>::take_outdated(const std::string& from, std::size_t pee
             return {};
         case raft_kind::pre_vote:
         case raft_kind::vote: (void)answer_vote(from, m, ballot_written(), out); return {};
-        case raft_kind::vote_answer:
-            if (M::has(raft_mistake::late_vote_counts) && role_ == raft_role::candidate &&
-                peer != nobody)
-                count_vote(peer, m.yes, now, out);
-            break;
-        case raft_kind::append_answer:
-            if (M::has(raft_mistake::late_answer_counts) && role_ == raft_role::leader && m.yes &&
-                peer != nobody && m.index <= last_index())
-                return take_append_answer(peer, m, now, out);
-            break;
         default: break;
     }
     return refuse(raft_errc::outdated);
@@ -392,7 +380,7 @@ void basic_raft<C, E, M>::tick(steady_time now, output& out) {
         wake_voters(out);
     }
     check_invariants();
-    COTERIE_ASSERT(is_mutant || next_deadline().value_or(steady_time::max()) >= now);
+    COTERIE_ASSERT(next_deadline().value_or(steady_time::max()) >= now);
 }
 
 template <replicable C, class E, class M>
@@ -525,10 +513,9 @@ void basic_raft<C, E, M>::save_entries(std::uint64_t begin, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::cut(std::uint64_t next) noexcept {
     if (next >= log_.next()) return;
-    COTERIE_ASSERT(is_mutant || (role_ == raft_role::follower && next > commit_));
+    COTERIE_ASSERT(role_ == raft_role::follower && next > commit_);
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, next, log_.next()));
     log_.truncate(next);
-    if (M::has(raft_mistake::overwritten_append_counts)) return;
     durable_ = std::min(durable_, next - 1);
     for (write& w : writes_) w.last = std::min(w.last, next - 1);
 }
@@ -609,7 +596,7 @@ void basic_raft<C, E, M>::follow(std::uint64_t term, const std::string& leader, 
     const bool is_new_term = term != term_;
     if (is_new_term) verified_ = 0;
     if (is_new_term || role_ == raft_role::leader) fail_reads(out);
-    if (is_new_term || M::has(raft_mistake::vote_cleared_in_term)) vote_.clear();
+    if (is_new_term) vote_.clear();
     term_ = term;
     if (is_new_term) save_ballot(out);
     successor_.clear();
@@ -621,8 +608,7 @@ void basic_raft<C, E, M>::follow(std::uint64_t term, const std::string& leader, 
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::hear_leader(const std::string& from, steady_time now, output& out) {
-    if (role_ != raft_role::follower || M::has(raft_mistake::vote_cleared_in_term))
-        follow(term_, from, now, out);
+    if (role_ != raft_role::follower) follow(term_, from, now, out);
     if (leader_.empty()) set_leader(from, out);
     skipped_terms_ = 0;
     if (is_hibernating_) wait_for_leader(now);
@@ -661,7 +647,6 @@ void basic_raft<C, E, M>::wait_for_leader(steady_time now) {
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::has_promised(const std::string& candidate,
                                        steady_time now) const noexcept {
-    if (M::has(raft_mistake::lease_not_promised)) return false;
     // A leader that has lost its office may ask whom it has led.
     if (!leader_.empty() && leader_ == candidate) return false;
     if (now < promised_until_) return true;

@@ -23,7 +23,6 @@
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/quorum_config.hpp>
 #include <coterie/consensus/raft_event.hpp>
-#include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
@@ -54,25 +53,10 @@ void basic_raft<C, E, M>::use_members(steady_time now) {
     auto quorums = quorum_config::of(members, names);
     COTERIE_ASSERT(quorums.has_value());
     quorums_ = *std::move(quorums);
-    if (M::has(raft_mistake::unknown_disk_counts)) {
-        configuration all = members;
-        all.disks.clear();
-        quorums_ = quorum_config::of(all, names).value_or(quorum_config());
-        for (peer_progress& p : peers_) p.is_learner = !all.is_voter(p.name);
-    }
     // Their numbers are others now.
     proving_ = {};
     lease_ = {};  // Those who have promised it may be no quorum after the next change.
     granted_ = refused_ = {};
-    if (M::has(raft_mistake::joint_commits_by_new) || M::has(raft_mistake::joint_elects_by_new)) {
-        configuration counted = members;
-        counted.outgoing.clear();
-        counted.learners_next.clear();
-        counted.auto_leave = false;
-        std::erase_if(counted.disks,
-                      [&](const member_disk& d) { return !counted.is_voter(d.node); });
-        new_quorums_ = quorum_config::of(counted, names).value_or(quorum_config());
-    }
 }
 
 // The leader has applied a configuration, or several.
@@ -123,8 +107,7 @@ auto basic_raft<C, E, M>::check_change() const -> result<void> {
         return std::unexpected(raft_errc::not_leader);
     if (!successor_.empty()) return std::unexpected(raft_errc::handing_over);
     const bool is_pending = applied_ < pending_change_;
-    if (is_pending && options_.checks_changes && !M::has(raft_mistake::second_change_allowed))
-        return std::unexpected(raft_errc::change_pending);
+    if (is_pending && options_.checks_changes) return std::unexpected(raft_errc::change_pending);
     return {};
 }
 
@@ -183,7 +166,7 @@ template <replicable C, class E, class M>
 std::uint64_t basic_raft<C, E, M>::append_members(configuration members, steady_time now,
                                                   output& out) {
     // Otherwise two configurations in use could be more than one step apart.
-    COTERIE_ASSERT(is_mutant || !options_.checks_changes || last_index() == 0 ||
+    COTERIE_ASSERT(!options_.checks_changes || last_index() == 0 ||
                    (has_committed_in_term() && members_from(applied_ + 1) == nullptr));
     pending_change_ = log_.next();
     return append_own([&](entry_run<C>& log) { log.push_members(term_, std::move(members)); }, now,
@@ -225,7 +208,7 @@ auto basic_raft<C, E, M>::leave_joint(steady_time now, output& out) -> result<st
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::change_by_itself(steady_time now, output& out) {
     const bool leaves = members_.is_joint() && members_.auto_leave;
-    if (applied_ < pending_change_ && !(leaves && M::has(raft_mistake::joint_left_twice))) return;
+    if (applied_ < pending_change_) return;
     if (leaves)
         if (auto next = consensus::leave_joint(members_); next.has_value()) {
             (void)append_members(*std::move(next), now, out);

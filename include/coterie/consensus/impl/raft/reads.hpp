@@ -21,7 +21,6 @@
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
-#include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
@@ -44,7 +43,7 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
     }
     const bool begins = proving_.number == 0;
     if (begins) {
-        const bool knows_all = has_committed_in_term() || M::has(raft_mistake::read_before_commit);
+        const bool knows_all = has_committed_in_term();
         proving_ = {.number = round_,
                     .began = now,
                     .answered = {},
@@ -63,8 +62,7 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
         if (begins) p.asked_clock = p.clock;
         p.told = std::max(p.told, std::min(p.match, commit_));
         message& m = send(p.name, raft_kind::heartbeat, out);
-        m.commit =
-            M::has(raft_mistake::heartbeat_commits_all) ? commit_ : std::min(p.match, commit_);
+        m.commit = std::min(p.match, commit_);
         m.number = round_;
         m.yes = offered_in_ != 0;
         m.clock = p.proven_clock;
@@ -89,8 +87,7 @@ void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message&
     if (m.index >= last_index() || m.index > p.arrived) p.moved_at = now;
     p.arrived = std::max(p.arrived, m.index);
     p.clock = m.clock;
-    const bool is_in_time = m.number >= proving_.number || M::has(raft_mistake::read_by_old_round);
-    if (proving_.number != 0 && is_in_time && m.number <= round_) {
+    if (proving_.number != 0 && m.number >= proving_.number && m.number <= round_) {
         proving_.answered.insert(static_cast<unsigned>(peer));
         if (m.cluster_id != 0 && !p.is_learner)
             proving_.promise = std::min(proving_.promise, m.promise);
@@ -111,7 +108,7 @@ void basic_raft<C, E, M>::judge_round(steady_time now, output& out) {
     if (!quorums_.is_commit_quorum(proving_.answered)) return;
     const round proven = std::exchange(proving_, {});
     quorum_at_ = now;
-    led_from_ = M::has(raft_mistake::lease_from_answer) ? now : proven.began;
+    led_from_ = proven.began;
     lease_ = proven.promise;
     if (proven.commit > 0) {
         fresh_clock_ = clock_value(proven.began);
@@ -132,7 +129,7 @@ void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message&
                                          output& out) {
     // The leader names what this node has acknowledged, but that may have been with another disk or a later copy of it.
     // An entry of the leader's own term proves all entries before it.
-    const bool is_proven = last_term() == term_ || M::has(raft_mistake::heartbeat_commits_all);
+    const bool is_proven = last_term() == term_;
     const std::uint64_t shared =
         is_proven ? last_index() : std::min(std::max(commit_, verified_), last_index());
     set_commit(std::min(m.commit, shared), out);
@@ -156,7 +153,7 @@ void basic_raft<C, E, M>::answer_heartbeat(const std::string& from, const messag
     const std::uint64_t age = clock_value(now) - m.clock;
     if (m.clock != 0 && age <= static_cast<std::uint64_t>((now - started_at_).count()) &&
         m.clock >= fresh_clock_) {
-        fresh_clock_ = M::has(raft_mistake::stale_read_unbounded) ? clock_value(now) : m.clock;
+        fresh_clock_ = m.clock;
         fresh_commit_ = m.index;
     }
     message& answer = send(from, raft_kind::heartbeat_answer, out, ballot_written());
@@ -183,9 +180,6 @@ auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint
         {.number = number, .from = {}, .ends_at = saturating_add(now, options_.election_timeout)});
     if (role_ != raft_role::leader) {
         ask_leader(now, out);
-    } else if (M::has(raft_mistake::read_without_quorum)) {
-        reads_.back().is_confirmed = true;
-        release_reads(out);
     } else {
         begin_reads(now, out);
     }
@@ -206,7 +200,7 @@ void basic_raft<C, E, M>::ask_leader(steady_time now, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::begin_reads(steady_time now, output& out) {
     if (role_ != raft_role::leader || proving_.number != 0) return;
-    if (!has_committed_in_term() && !M::has(raft_mistake::read_before_commit)) return;
+    if (!has_committed_in_term()) return;
     const bool is_asked = std::any_of(reads_.begin(), reads_.end(), [](const waiting_read& r) {
         return !r.is_confirmed && r.round == 0;
     });
@@ -285,15 +279,13 @@ auto basic_raft<C, E, M>::take_read_answer(const message& m, steady_time now, ou
 // What others measure as at least this time is at least the result on this node's clock.
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::shortened(nanoseconds by_my_clock) const noexcept -> nanoseconds {
-    if (M::has(raft_mistake::lease_without_drift)) return by_my_clock;
     const nanoseconds::rep drift = options_.max_drift_ppm;
     return by_my_clock / (1'000'000 + drift) * (1'000'000 - drift);
 }
 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::has_lease(steady_time now) const noexcept {
-    const bool is_handing_over = handed_over_at_ >= commit_ && handed_over_at_ != 0 &&
-                                 !M::has(raft_mistake::lease_kept_in_transfer);
+    const bool is_handing_over = handed_over_at_ >= commit_ && handed_over_at_ != 0;
     return role_ == raft_role::leader && lease_.count() > 0 && !is_handing_over &&
            now < saturating_add(led_from_, shortened(lease_));
 }
@@ -301,8 +293,7 @@ bool basic_raft<C, E, M>::has_lease(steady_time now) const noexcept {
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read_by_lease(steady_time now) const -> result<void> {
     if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
-    const bool knows_all = has_committed_in_term() || M::has(raft_mistake::read_before_commit);
-    if (!has_lease(now) || !knows_all || applied_ < commit_)
+    if (!has_lease(now) || !has_committed_in_term() || applied_ < commit_)
         return std::unexpected(raft_errc::no_lease);
     return {};
 }

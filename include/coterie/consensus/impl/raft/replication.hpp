@@ -21,7 +21,6 @@
 #include <coterie/consensus/quorum_config.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
-#include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
@@ -110,10 +109,6 @@ std::uint64_t basic_raft<C, E, M>::append_own(Push&& push, steady_time now, outp
     waiting_bytes_ += detail::bytes_between(log_, begin, log_.next());
     save_entries(begin, out);
     for (std::size_t i = 0, size = peers_.size(); i < size; ++i) send_all(i, now, out);
-    if (M::has(raft_mistake::own_append_not_durable) && self_ != nobody) {
-        acknowledge(self_, last_index());
-        (void)try_commit(now, out);
-    }
     return begin;
 }
 
@@ -135,8 +130,7 @@ bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, stea
                                       output& out) {
     peer_progress& p = peers_[peer];
     if (peer == self_ || p.is_paused || p.state == progress_state::snapshot) return false;
-    COTERIE_ASSERT(is_mutant ||
-                   (role_ == raft_role::leader && p.match < p.next && p.next <= log_.next()));
+    COTERIE_ASSERT(role_ == raft_role::leader && p.match < p.next && p.next <= log_.next());
     if (p.next < log_.first()) {
         begin_snapshot(peer, now, out);
         return false;
@@ -195,7 +189,7 @@ bool basic_raft<C, E, M>::extend_append(peer_progress& p, message& m, std::uint6
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_append_answer(std::size_t peer, const message& m, steady_time now,
                                              output& out) -> result<void> {
-    if (!m.yes && !M::has(raft_mistake::refusal_is_answer)) {
+    if (!m.yes) {
         take_refusal(peer, m, now, out);
         return {};
     }
@@ -241,7 +235,7 @@ void basic_raft<C, E, M>::take_refusal(std::size_t peer, const message& m, stead
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::acknowledge(std::size_t peer, std::uint64_t index) noexcept {
     peer_progress& p = peers_[peer];
-    COTERIE_ASSERT(is_mutant || index <= last_index());
+    COTERIE_ASSERT(index <= last_index());
     p.match = std::max(p.match, index);
     p.match_round = round_;
     p.next = std::max(p.next, p.match + 1);
@@ -252,18 +246,9 @@ void basic_raft<C, E, M>::acknowledge(std::size_t peer, std::uint64_t index) noe
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::try_commit(steady_time now, output& out) {
     COTERIE_ASSERT(role_ == raft_role::leader);
-    const quorum_config& quorums =
-        M::has(raft_mistake::joint_commits_by_new) ? new_quorums_ : quorums_;
-    if (M::has(raft_mistake::removed_leader_counts) && self_ == nobody)
-        *std::min_element(acknowledged_.begin(), acknowledged_.end()) = durable_;
-    std::uint64_t index = std::min(quorums.committed(acknowledged_), last_index());
-    if (M::has(raft_mistake::learners_count) && !members_.is_joint()) {
-        std::vector<std::uint64_t> all = acknowledged_;
-        std::sort(all.begin(), all.end());
-        index = all[all.size() - 1 - members_.voters.size() / 2];
-    }
+    const std::uint64_t index = std::min(quorums_.committed(acknowledged_), last_index());
     if (index <= commit_) return false;
-    if (term_of(index) != term_ && !M::has(raft_mistake::commits_old_term)) return false;
+    if (term_of(index) != term_) return false;
     const bool is_first = !has_committed_in_term();
     set_commit(index, out);
     if (is_first) begin_reads(now, out);
@@ -273,7 +258,7 @@ bool basic_raft<C, E, M>::try_commit(steady_time now, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::set_commit(std::uint64_t index, output& out) {
     if (index <= commit_) return;
-    COTERIE_ASSERT(is_mutant || index <= last_index());
+    COTERIE_ASSERT(index <= last_index());
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, commit_ + 1, index + 1));
     const bool is_told = applied_ < commit_;
     commit_ = index;
@@ -297,8 +282,7 @@ void basic_raft<C, E, M>::tell_commit(std::size_t peer, output& out) {
     if (message* const m = unsent_append(p, out)) {
         m->commit = commit_;
     } else {
-        send_inline(p.name, raft_kind::heartbeat, out).commit =
-            M::has(raft_mistake::heartbeat_commits_all) ? commit_ : common;
+        send_inline(p.name, raft_kind::heartbeat, out).commit = common;
     }
 }
 
@@ -350,14 +334,12 @@ auto basic_raft<C, E, M>::check_entries(const message& m) const -> result<void> 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m, steady_time now,
                                       output& out) -> result<void> {
-    const bool is_cut = M::has(raft_mistake::truncates_always) && !m.entries.empty() &&
-                        m.index + 1 >= log_.first() && m.index + m.entries.size() >= applied_;
-    if (m.index < commit_ && !is_cut) {
+    if (m.index < commit_) {
         answer_append(from, commit_, out);
         return {};
     }
     const bool is_same = m.index <= last_index() && term_of(m.index) == m.log_term;
-    if (!is_same && (!M::has(raft_mistake::previous_not_checked) || m.index > last_index())) {
+    if (!is_same) {
         std::uint64_t same = std::min(m.index, last_index());
         same = std::min(same, std::max(log_.first_after(m.log_term), log_.first()) - 1);
         message& answer = send(from, raft_kind::append_answer, out, ballot_written());
@@ -368,13 +350,10 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
     }
     std::uint64_t begin = m.index + 1;
     const std::uint64_t end = begin + m.entries.size();
-    if (!is_cut)
-        while (begin < end && begin < log_.next() &&
-               log_.term_at(begin) == m.entries.term_at(begin))
-            ++begin;
+    while (begin < end && begin < log_.next() && log_.term_at(begin) == m.entries.term_at(begin))
+        ++begin;
     const bool has_new = begin < end;
     if (has_new) {
-        if (is_cut) commit_ = std::min(commit_, end - 1);
         const bool loses_members = members_from(begin) != nullptr;
         if (begin < log_.next()) cut(begin);
         log_.append(m.entries, begin, end);
@@ -382,8 +361,7 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
         if (loses_members || members_from(begin) != nullptr) use_members(now);
     }
     verified_ = std::max(verified_, end - 1);
-    const std::uint64_t known = M::has(raft_mistake::commits_unmatched) ? last_index() : end - 1;
-    set_commit(std::min(m.commit, known), out);
+    set_commit(std::min(m.commit, end - 1), out);
     // With what is committed: a node that starts again must not go back to members that these entries have outlived.
     if (has_new) save_entries(begin, out);
     answer_append(from, end - 1, out);
@@ -393,8 +371,7 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
 // This node has all entries up to that one: the answer says so once they are on its disk.
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::answer_append(const std::string& to, std::uint64_t index, output& out) {
-    persist_token after = index <= durable_ ? ballot_written() : last_token_;
-    if (M::has(raft_mistake::append_not_durable)) after = 0;
+    const persist_token after = index <= durable_ ? ballot_written() : last_token_;
     message& answer = send_inline(to, raft_kind::append_answer, out, after);
     answer.yes = true;
     answer.index = index;

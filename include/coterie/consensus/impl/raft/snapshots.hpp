@@ -20,7 +20,6 @@
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
-#include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
@@ -62,7 +61,6 @@ void basic_raft<C, E, M>::compact(raft_snapshot s, bool keeps_for_all, steady_ti
     out.snapshot = {.covers = covers, .snapshot = snapshot_of_applied(std::move(s.state))};
     out.snapshot->snapshot.index = s.index;
     out.snapshot->snapshot.log_term = s.log_term;
-    if (M::has(raft_mistake::snapshot_without_members)) s.members = {};
     out.snapshot->snapshot.members = std::move(s.members);
     base_term_ = term_of(first - 1);
     log_.drop_before(first);
@@ -178,8 +176,7 @@ auto basic_raft<C, E, M>::send_snapshot(std::span<const std::byte> state, steady
     }
     leaving_ = {.index = applied_, .log_term = term_of(applied_), .bytes = {}};
     writer w(leaving_.bytes);
-    codec<configuration>::encode(
-        w, M::has(raft_mistake::snapshot_without_members) ? configuration() : members_);
+    codec<configuration>::encode(w, members_);
     w.raw(state);
     leaving_.sum = crc32c(leaving_.bytes);
     for (std::size_t i = 0; i < peers_.size(); ++i) {
@@ -248,7 +245,7 @@ auto basic_raft<C, E, M>::check_part(const message& m) const -> result<void> {
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& m,
                                         steady_time /*now*/, output& out) -> result<void> {
-    if (m.index <= commit_ && !M::has(raft_mistake::old_snapshot_installed)) {
+    if (m.index <= commit_) {
         answer_append(from, commit_, out);
         return {};
     }
@@ -261,7 +258,7 @@ auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& 
     if (a.is_ready || a.is_installed) return {};  // the application is loading it
     const bool is_same =
         a.index == m.index && a.log_term == m.log_term && a.size == m.size && a.sum == m.sum;
-    if (!is_same && !(M::has(raft_mistake::parts_mixed) && a.index != 0))
+    if (!is_same)
         a = {.index = m.index,
              .log_term = m.log_term,
              .size = m.size,
@@ -278,7 +275,7 @@ auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& 
     }
     reader r(std::span(a.bytes).first(std::min(a.bytes.size(), max_members_bytes)));
     auto members = codec<configuration>::decode(r);
-    const bool is_whole = crc32c(a.bytes) == m.sum || M::has(raft_mistake::parts_mixed);
+    const bool is_whole = crc32c(a.bytes) == m.sum;
     if (!is_whole || !members.has_value()) {
         // Its last part is no worse than the others: the leader will send all again.
         ++refused_messages_;
@@ -299,16 +296,13 @@ void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
     // Meanwhile the log may have got there. Then what comes after stays: others may count on it.
     const bool is_known =
         a.index <= commit_ || (a.index <= last_index() && term_of(a.index) == a.log_term);
-    if (is_known && !M::has(raft_mistake::old_snapshot_installed)) {
+    if (is_known) {
         set_commit(a.index, out);
         if (applied_ < a.index) set_applied(a.index, now, out);
         return;
     }
-    if (M::has(raft_mistake::snapshot_keeps_log) && a.index <= last_index())
-        log_.drop_before(a.index + 1);
-    else
-        log_.begin_at(a.index + 1);
-    COTERIE_ASSERT(is_mutant || role_ != raft_role::leader);
+    log_.begin_at(a.index + 1);
+    COTERIE_ASSERT(role_ != raft_role::leader);
     leaving_ = {};
     base_term_ = a.log_term;
     commit_ = applied_ = a.index;

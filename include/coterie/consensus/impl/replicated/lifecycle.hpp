@@ -19,7 +19,6 @@
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft.hpp>  // IWYU pragma: keep
 #include <coterie/consensus/raft_event.hpp>
-#include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/session_table.hpp>
 #include <coterie/core/assert.hpp>
@@ -213,7 +212,6 @@ void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& o
     const std::uint64_t limit = is_time ? e.sequence / 2 : e.acknowledged;
     has_used_options_ = has_used_options_ || limit == 0;
     if (is_time) {
-        if (M::has(raft_mistake::sessions_expire_locally)) return;
         const auto time = [](std::uint64_t count) {
             return nanoseconds(static_cast<nanoseconds::rep>(std::min(count, max_index)));
         };
@@ -235,16 +233,10 @@ void basic_replicated<S, M>::take_command(const entry& e, output& out) {
     // Each client keeps to its own `max_under_way`, which need not be this node's.
     const session_verdict verdict =
         sessions_.judge(e.client, e.sequence, e.acknowledged, ~std::uint64_t{0});
-    if (verdict == session_verdict::repeated && M::has(raft_mistake::command_applied_twice)) {
-        (void)machine_.apply(e.command);
-    }
     if (verdict == session_verdict::apply) {
-        if (M::has(raft_mistake::applied_again) && std::exchange(is_loaded_, false))
-            (void)machine_.apply(e.command);
         answer a = machine_.apply(e.command);
         if (e.client == session_) finish(session_base_ + e.sequence, &a, out);
-        if (!M::has(raft_mistake::answers_dropped_early))
-            sessions_.keep(e.client, e.sequence, std::move(a));
+        sessions_.keep(e.client, e.sequence, std::move(a));
         return;
     }
     if (e.client != session_) return;
@@ -263,8 +255,7 @@ std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
     std::vector<std::byte> bytes;
     bytes.reserve(snapshot_bytes_ + applied_bytes_);  // each growth would copy it while all wait
     writer w(bytes);
-    codec<session_table<answer>>::encode(
-        w, M::has(raft_mistake::sessions_not_saved) ? session_table<answer>() : sessions_);
+    codec<session_table<answer>>::encode(w, sessions_);
     codec<S>::encode(w, machine_);
     return bytes;
 }
@@ -290,7 +281,6 @@ auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
     sessions_ = std::move(decoded->first);
     machine_ = std::move(decoded->second);
     snapshot_bytes_ = state.size();
-    is_loaded_ = true;
     return {};
 }
 
@@ -495,8 +485,6 @@ void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
     if (raft_.role() != raft_role::leader || sessions_.size() == 0 || raft_.cluster_id() == 0)
         return;
     const nanoseconds time = led_from_time_ + (now - led_from_);
-    if (M::has(raft_mistake::sessions_expire_locally))
-        return sessions_.pass_time(time, options_.session_timeout);
     const auto timeout = static_cast<std::uint64_t>(options_.session_timeout.count());
     const entry e{.sequence = 2 * timeout,
                   .acknowledged = static_cast<std::uint64_t>(time.count())};

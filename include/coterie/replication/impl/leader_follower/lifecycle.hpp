@@ -4,6 +4,7 @@
 // What `basic_leader_follower` (replication/basic_leader_follower.hpp) does: how calls are taken, who leads, and what is written to
 // disk. replication/leader_follower.hpp includes it.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -33,25 +34,21 @@ basic_leader_follower<M>::basic_leader_follower(leader_follower_identity identit
     COTERIE_ASSERT(!identity_.name.empty());
     COTERIE_DETAIL_REQUIRE_VALID(options_);
     // A leader waits for a multiple of this time, which must not overflow.
-    options_.answer_timeout =
-        detail::smaller(options_.answer_timeout, options_.answer_timeout.max() / 4);
+    options_.answer_timeout = std::min(options_.answer_timeout, options_.answer_timeout.max() / 4);
 }
 
 template <class M>
 void basic_leader_follower<M>::run_on(const host_traits& host) {
     host_ = host;
-    const auto room = [](std::size_t limit) {
-        return limit - detail::smaller(limit, header_bytes);
-    };
-    message_room_ = room(detail::smaller(detail::smaller(host.max_message, host.limits.max_bytes),
-                                         host.limits.max_memory));
-    const std::size_t most = detail::smaller(message_room_, room(host.max_record));
-    options_.max_command_bytes = detail::smaller(options_.max_command_bytes, most);
+    const auto room = [](std::size_t limit) { return limit - std::min(limit, header_bytes); };
+    message_room_ =
+        room(std::min(std::min(host.max_message, host.limits.max_bytes), host.limits.max_memory));
+    const std::size_t most = std::min(message_room_, room(host.max_record));
+    options_.max_command_bytes = std::min(options_.max_command_bytes, most);
     // The encoding of entries takes less than twice their memory.
-    options_.max_message_bytes = detail::smaller(
-        detail::smaller(options_.max_message_bytes, most / 2), host.limits.max_elements);
-    options_.snapshot_part_bytes =
-        detail::smaller(options_.snapshot_part_bytes, host.limits.max_elements);
+    options_.max_message_bytes =
+        std::min(std::min(options_.max_message_bytes, most / 2), host.limits.max_elements);
+    options_.snapshot_part_bytes = std::min(options_.snapshot_part_bytes, host.limits.max_elements);
 }
 
 template <class M>
@@ -80,7 +77,7 @@ template <class M>
 auto basic_leader_follower<M>::send(const std::string& to, shipping_kind what, output& out,
                                     persist_token after) -> message& {
     // Who has forgotten an epoch could take entries of an earlier one, or lead in it twice.
-    if (!M::has(mistake::epoch_not_durable)) after = detail::larger(after, epoch_token_);
+    after = std::max(after, epoch_token_);
     if (after <= durable_token_) after = 0;
     out.messages.push_back({.to = to, .message = {.kind = what}, .after = after});
     message& m = out.messages.back().message;
@@ -128,7 +125,7 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
     }
     const bool is_from_leader = m.kind == shipping_kind::append || m.kind == shipping_kind::state;
     if (is_from_leader && asks_for_tag(from, m, now, out)) return {};
-    if (m.epoch < epoch_ && !M::has(mistake::old_epoch_accepted)) {
+    if (m.epoch < epoch_) {
         // A leader that was replaced learns it here.
         if (is_from_leader) send(from, shipping_kind::refused, out);
         return refuse(error::outdated);
@@ -148,7 +145,7 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
     if (m.tag != 0 && (m.tag != tag_ || m.sequence <= f->ignored_until)) return {};
     f->heard_at = now;
     if (m.kind != shipping_kind::state_answer) f->is_foreign = false;
-    f->answered = m.tag != 0 ? detail::larger(f->answered, m.sequence) : sequence_;
+    f->answered = m.tag != 0 ? std::max(f->answered, m.sequence) : sequence_;
     resolve_doubts();
     if (m.kind == shipping_kind::taken) return take_taken(*f, m, now, out);
     if (m.kind == shipping_kind::refused) return take_refused(*f, m, now, out);
@@ -262,7 +259,7 @@ template <class M>
 void basic_leader_follower<M>::join(std::uint64_t epoch, const std::string& leader, output& out) {
     if (is_leader_) step_down(epoch, out);
     // It may hold what the new leader does not have.
-    if (!arriving_.is_own && !M::has(mistake::parts_mixed)) arriving_ = {};
+    if (!arriving_.is_own) arriving_ = {};
     epoch_ = epoch;
     leader_ = leader;
     tag_ = 0;
@@ -273,8 +270,7 @@ void basic_leader_follower<M>::join(std::uint64_t epoch, const std::string& lead
 
 template <class M>
 void basic_leader_follower<M>::tell_joined(output& out) const {
-    const persist_token written = M::has(mistake::epoch_not_durable) ? 0 : last_token_;
-    tell({.what = kind::joined, .index = epoch_}, out, written);
+    tell({.what = kind::joined, .index = epoch_}, out, last_token_);
 }
 
 template <class M>
@@ -284,8 +280,8 @@ void basic_leader_follower<M>::step_down(std::uint64_t epoch, output& out) {
     writes_.clear();
     leaving_ = {};
     tell({.what = kind::fenced, .index = epoch}, out);
-    const std::uint64_t first = detail::larger(commit_, begin_) + 1;
-    if (first <= log_.last() && !M::has(mistake::unknown_not_told))
+    const std::uint64_t first = std::max(commit_, begin_) + 1;
+    if (first <= log_.last())
         tell({.what = kind::unknown, .first = first, .index = log_.last()}, out);
 }
 
@@ -399,7 +395,7 @@ void basic_leader_follower<M>::replay(persist_token token, const record& r) {
 
 template <class M>
 void basic_leader_follower<M>::persisted(persist_token token, steady_time /*now*/, output& out) {
-    durable_token_ = detail::larger(durable_token_, token);
+    durable_token_ = std::max(durable_token_, token);
     std::size_t done = 0;
     while (done < writes_.size() && writes_[done].token <= token) durable_ = writes_[done++].last;
     writes_.erase(writes_.begin(), writes_.begin() + static_cast<std::ptrdiff_t>(done));

@@ -4,6 +4,7 @@
 // How `basic_leader_follower` (replication/basic_leader_follower.hpp) treats a peer whose disk is not what it should
 // be: the disk of another cluster, or one that has lost entries. replication/leader_follower.hpp includes it.
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -102,7 +103,7 @@ void basic_leader_follower<M>::resolve_doubts() {
         if (f.counts) ++counting;
         if (f.counts && f.answered > doubted_at_) ++confirming;
     }
-    if (confirming < detail::smaller(counting, options_.acknowledging_followers)) return;
+    if (confirming < std::min(counting, options_.acknowledging_followers)) return;
     doubted_at_ = 0;
     for (follower& f : followers_)
         if (std::exchange(f.is_doubted, false)) f.is_admitted = true;

@@ -4,6 +4,7 @@
 // How entries get from the leader of `basic_leader_follower` (replication/basic_leader_follower.hpp) to its followers, and when they
 // are acknowledged. replication/leader_follower.hpp includes it.
 
+#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -39,7 +40,7 @@ auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady
     log_.add(command);
     write_entries(before, out);
     for (follower& f : followers_) send_entries(f, now, out);
-    if (options_.acknowledges_at_once || M::has(mistake::own_append_not_durable)) advance(out);
+    if (options_.acknowledges_at_once) advance(out);
     note_length(out);
     return before + 1;
 }
@@ -72,8 +73,8 @@ void basic_leader_follower<M>::send_entries(follower& f, steady_time now, output
     while (f.next <= log_.last() && !f.is_full && !(f.is_probed && f.is_asked)) {
         const std::uint64_t before = f.next - 1;
         if (before < log_.base()) return want_state(f, log_.base(), now, out);
-        if (!f.is_probed && log_.memory(detail::larger(f.matched, log_.base()), before) >=
-                                options_.max_in_flight_bytes)
+        if (!f.is_probed &&
+            log_.memory(std::max(f.matched, log_.base()), before) >= options_.max_in_flight_bytes)
             return;
         std::uint64_t until = f.next;
         while (until < log_.last() && log_.memory(before, until + 1) <= options_.max_message_bytes)
@@ -114,11 +115,11 @@ auto basic_leader_follower<M>::take_taken(follower& f, const message& m, steady_
         f.progress_at = now;
     }
     if (f.is_probed) f.next = f.matched + 1;
-    f.next = detail::larger(f.next, f.matched + 1);
+    f.next = std::max(f.next, f.matched + 1);
     f.is_probed = f.is_asked = false;
     // The follower's own snapshot may hold all that is committed, and its log begins after that.
     if (m.wants_state)
-        want_state(f, f.wants_state ? begin_ : detail::larger(begin_, commit_), now, out);
+        want_state(f, f.wants_state ? begin_ : std::max(begin_, commit_), now, out);
     else
         f.wants_state = false;
     if (m.index == f.matched) count_in(f, out);
@@ -132,8 +133,7 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
                                             output& out) -> result<void> {
     // A late answer, to what was sent before the present question.
     if (f.is_probed ? m.asked + 1 != f.next : m.asked < f.matched) return {};
-    const std::uint64_t equal =
-        log_.last_within(detail::smaller(m.index, log_.last()), m.log_epoch);
+    const std::uint64_t equal = log_.last_within(std::min(m.index, log_.last()), m.log_epoch);
     if (equal < f.matched) {
         // A refusal that was overtaken by an acknowledgement proves nothing.
         if (m.tag != 0 && m.sequence <= f.matched_at) return {};
@@ -141,7 +141,7 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
     }
     const bool was_asked = f.is_probed && f.next == equal + 1;
     f.is_probed = true;
-    f.next = detail::larger(equal, log_.base()) + 1;
+    f.next = std::max(equal, log_.base()) + 1;
     if (equal < m.least) {
         // Its state holds entries that this log does not have. One from this epoch is told from those that it has had.
         want_state(f, begin_, now, out);
@@ -160,7 +160,7 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
 // Who was admitted counts as soon as it has all that was acknowledged, in this epoch and before.
 template <class M>
 void basic_leader_follower<M>::count_in(follower& f, output& out) {
-    if (!f.is_admitted || f.matched < detail::larger(commit_, begin_)) return;
+    if (!f.is_admitted || f.matched < std::max(commit_, begin_)) return;
     f.is_admitted = false;
     f.counts = true;
     tell({.what = kind::in_sync, .node = f.name}, out);
@@ -169,9 +169,7 @@ void basic_leader_follower<M>::count_in(follower& f, output& out) {
 // The last entry that is where the mode wants it.
 template <class M>
 std::uint64_t basic_leader_follower<M>::safe_until() {
-    const bool counts_unwritten =
-        options_.acknowledges_at_once || M::has(mistake::own_append_not_durable);
-    const std::uint64_t own = counts_unwritten ? log_.last() : durable_;
+    const std::uint64_t own = options_.acknowledges_at_once ? log_.last() : durable_;
     if (options_.mode == shipping_mode::asynchronous) return own;
     reached_.clear();
     for (const follower& f : followers_) {
@@ -180,13 +178,10 @@ std::uint64_t basic_leader_follower<M>::safe_until() {
             detail::count_leading(reached_, [&f](std::uint64_t x) { return x >= f.matched; });
         reached_.insert(reached_.begin() + static_cast<std::ptrdiff_t>(ahead), f.matched);
     }
-    if (M::has(mistake::follower_counted_twice) && !reached_.empty())
-        reached_.insert(reached_.begin(), reached_[0]);
-    if (M::has(mistake::leader_counts_as_follower)) reached_.insert(reached_.begin(), own);
     const bool is_synchronous = options_.mode == shipping_mode::synchronous;
     const std::size_t needed = is_synchronous ? reached_.size() : options_.acknowledging_followers;
     if (needed > reached_.size()) return 0;
-    return needed == 0 ? own : detail::smaller(own, reached_[needed - 1]);
+    return needed == 0 ? own : std::min(own, reached_[needed - 1]);
 }
 
 template <class M>
@@ -196,8 +191,8 @@ void basic_leader_follower<M>::advance(output& out) {
     if (safe <= commit_) return;
     // An entry of an earlier epoch may be on many disks and still lose against one of a later epoch. It is safe when one of this
     // epoch is, which stands after it.
-    if (safe < begin_ && !M::has(mistake::acknowledges_old_epoch)) return;
-    const std::uint64_t first = detail::larger(commit_, begin_) + 1;
+    if (safe < begin_) return;
+    const std::uint64_t first = std::max(commit_, begin_) + 1;
     commit(safe, out);
     if (first <= safe) tell({.what = kind::acknowledged, .first = first, .index = safe}, out);
 }
@@ -209,8 +204,6 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
     -> result<void> {
     const epoch_log& sent = m.entries;
     std::uint64_t equal = log_.common_with(sent);
-    if (M::has(mistake::previous_not_checked) && sent.base() <= log_.last())
-        equal = detail::larger(equal, sent.base());
     if (equal < sent.base()) {
         refuse_entries(from, m, out);
         return {};
@@ -221,12 +214,7 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
             refuse_entries(from, m, out);
             return {};
         }
-        if (equal < log_.last()) {
-            if (M::has(mistake::diverged_log_kept))
-                equal = detail::smaller(log_.last(), sent.last());
-            else
-                discard_after(equal, out);
-        }
+        if (equal < log_.last()) discard_after(equal, out);
         if (equal < sent.last()) {
             log_.add(sent, equal, sent.last());
             write_entries(equal, out);
@@ -237,10 +225,9 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
     if (log_.set_tag(m.epoch, m.tag)) write_entries(log_.last(), out);
     // An entry of this epoch is the leader's, and so is all before it.
     if (position().epoch == m.epoch) equal = log_.last();
-    commit(detail::smaller(m.index, equal), out);
+    commit(std::min(m.index, equal), out);
     if (!sent.empty()) note_length(out);
     answer(from, equal, out);
-    if (M::has(mistake::old_epoch_accepted)) out.messages.back().message.epoch = m.epoch;
     return {};
 }
 
@@ -250,14 +237,12 @@ template <class M>
 bool basic_leader_follower<M>::has_room() const noexcept {
     const std::size_t memory = log_.memory(log_.base(), log_.last());
     if (commit_ > saved_) return memory < options_.max_log_bytes;
-    return memory / 2 <
-           detail::larger(options_.max_log_bytes, leader_follower_options().max_log_bytes);
+    return memory / 2 < std::max(options_.max_log_bytes, leader_follower_options().max_log_bytes);
 }
 
 template <class M>
 void basic_leader_follower<M>::answer(const std::string& to, std::uint64_t index, output& out) {
-    const persist_token written = M::has(mistake::append_not_durable) ? 0 : last_token_;
-    message& m = send(to, shipping_kind::taken, out, written);
+    message& m = send(to, shipping_kind::taken, out, last_token_);
     m.index = index;
     m.wants_state = is_state_lost_ && (!arriving_.is_ready || arriving_.is_own);
 }
@@ -271,7 +256,7 @@ void basic_leader_follower<M>::refuse_entries(const std::string& from, const mes
     message& answer = send(from, shipping_kind::refused, out, last_token_);
     answer.asked = before;
     answer.index = equal >= before ? equal
-                                   : log_.last_within(detail::smaller(before, log_.last()),
+                                   : log_.last_within(std::min(before, log_.last()),
                                                       m.entries.epoch_at(before));
     answer.log_epoch = log_.epoch_at(answer.index);
     answer.least = saved_;
@@ -282,10 +267,9 @@ void basic_leader_follower<M>::discard_after(std::uint64_t index, output& out) {
     discarded_ += log_.last() - index;
     tell({.what = kind::discarded, .first = index + 1, .index = log_.last()}, out);
     log_.truncate(index);
-    commit_ = detail::smaller(commit_, index);
+    commit_ = std::min(commit_, index);
     if (applied_ <= index) return;
     applied_ = index;
-    if (M::has(mistake::discarded_stays_applied)) return;
     is_state_lost_ = true;
     tell({.what = kind::state_lost, .index = index}, out);
 }

@@ -4,6 +4,7 @@
 // Snapshots of `basic_leader_follower` (replication/basic_leader_follower.hpp): on a node's own disk, and for followers that cannot
 // catch up by the log. replication/leader_follower.hpp includes it.
 
+#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -38,7 +39,7 @@ void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, outpu
     }
     log_.drop_until(base);
     saved_ = applied_;
-    const std::uint64_t index = M::has(mistake::snapshot_covers_too_much) ? commit_ : applied_;
+    const std::uint64_t index = applied_;
     out.snapshot = {.covers = last_token_,
                     .snapshot = {.epoch = epoch_, .index = index, .log = log_, .state = {}}};
     out.snapshot->snapshot.state = std::move(state);
@@ -58,7 +59,7 @@ bool basic_leader_follower<M>::rewound(std::uint64_t index) noexcept {
 template <class M>
 void basic_leader_follower<M>::want_state(follower& f, std::uint64_t from, steady_time now,
                                           output& out) {
-    f.state_from = f.wants_state ? detail::larger(f.state_from, from) : from;
+    f.state_from = f.wants_state ? std::max(f.state_from, from) : from;
     if (std::exchange(f.wants_state, true)) return;
     f.part_of = 0;
     serve_states(now, out);
@@ -71,7 +72,7 @@ void basic_leader_follower<M>::serve_states(steady_time now, output& out) {
         if (!f.wants_state) continue;
         is_wanted = true;
         // The entries after it have to be here.
-        const std::uint64_t least = detail::larger(f.state_from, log_.base());
+        const std::uint64_t least = std::max(f.state_from, log_.base());
         if (leaving_.number != 0 && leaving_.starts.base() >= least) {
             if (f.part_of != leaving_.number) send_part(f, 0, now, out);
         } else if (applied_ >= least && !arriving_.is_own && !is_state_lost_ &&
@@ -91,7 +92,7 @@ auto basic_leader_follower<M>::send_snapshot(std::vector<std::byte> state, stead
     if (arriving_.is_own || is_state_lost_) return no(error::no_state);
     if (state.size() > options_.max_snapshot_bytes) return no(error::too_large);
     state_asked_at_.reset();
-    const std::uint64_t index = M::has(mistake::snapshot_covers_too_much) ? commit_ : applied_;
+    const std::uint64_t index = applied_;
     leaving_ = {.number = ++last_state_, .starts = log_.part(index, index, true), .bytes = {}};
     leaving_.bytes = std::move(state);
     serve_states(now, out);
@@ -116,9 +117,7 @@ void basic_leader_follower<M>::send_part(follower& f, std::uint64_t at, steady_t
     const std::size_t starts = m.entries.starts().size() * start_bytes;
     const std::size_t room = message_room_ > starts ? message_room_ - starts : 1;
     const auto part = rest.first(
-        is_first
-            ? 0
-            : detail::smaller(detail::smaller(rest.size(), options_.snapshot_part_bytes), room));
+        is_first ? 0 : std::min(std::min(rest.size(), options_.snapshot_part_bytes), room));
     m.part.assign(part.begin(), part.end());
 }
 
@@ -153,7 +152,7 @@ auto basic_leader_follower<M>::take_state(const std::string& from, const message
     }
     arriving_state& a = arriving_;
     const bool is_same = !a.is_own && a.number == m.number && a.size == m.size;
-    if (!is_same && !(M::has(mistake::parts_mixed) && a.number != 0)) a = {};
+    if (!is_same) a = {};
     if (!a.is_ready) {
         a.number = m.number;
         a.starts = m.entries;
@@ -188,7 +187,7 @@ bool basic_leader_follower<M>::install_snapshot(output& out, F&& load) {
         // The state is that which the log continues.
     } else if (is_known) {
         applied_ = a.starts.base();
-        commit_ = detail::larger(commit_, applied_);
+        commit_ = std::max(commit_, applied_);
         ++snapshots_installed_;
     } else {
         replace_log(std::move(a), out);

@@ -29,7 +29,6 @@
 #include <coterie/replication/clock.hpp>
 #include <coterie/replication/detail/leaderless/life_number.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
-#include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/requirement.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
@@ -175,18 +174,13 @@ bool basic_coordinator<Key, Value, Mistakes>::demand(const request& q, requireme
     needs.clear();
     for (const slot_set ring : {q.now, q.next}) {
         if (ring.empty()) continue;
-        if (!q.next.empty()) {
-            if (Mistakes::has(replication_mistake::old_quorum_alone) && ring != q.now) continue;
-            if (Mistakes::has(replication_mistake::new_quorum_alone) && ring != q.next) continue;
-        }
         if (count > ring.size() || primaries > ring.size()) return false;
         const slot_set all = ring | q.reserved;
         if (count > 0)
             needs.add(all, count);
         else if (!demand_by_level(q, needs, ring, level, is_write))
             return false;
-        if (Mistakes::has(replication_mistake::primaries_ignored)) continue;
-        needs.add(Mistakes::has(replication_mistake::fallback_is_primary) ? all : ring, primaries);
+        needs.add(ring, primaries);
     }
     return true;
 }
@@ -204,9 +198,6 @@ bool basic_coordinator<Key, Value, Mistakes>::demand_by_level(const request& q, 
         needs.add(ring | q.reserved, 1);
         return is_write;
     }
-    if (Mistakes::has(replication_mistake::level_ignores_zones) &&
-        level == consistency_level::each_quorum)
-        level = consistency_level::quorum;
     const bool is_local =
         level == consistency_level::local_one || level == consistency_level::local_quorum;
     // For other levels all replicas are in one place: there may be many zones.
@@ -327,7 +318,7 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     q.by_fingerprint = options.by_fingerprint;
     q.repair = options.repair;
     q.is_atomic = options.is_atomic;
-    q.has_seen = seen != nullptr && !Mistakes::has(replication_mistake::session_ignored);
+    q.has_seen = seen != nullptr;
     if (q.has_seen) q.seen = *seen;
     if (options.is_own && !keep_own(q)) return refuse(q, not_sent::unavailable);
     if (q.is_sloppy) q.reserved = slot_set::all(2 * q.size) - slot_set::all(q.size);
@@ -336,7 +327,7 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
         (options.max_age.count() > 0 && q.size > 1 && q.needs.missing({}).first == 1))
         return refuse(q, not_sent::invalid_option);
     // A new replica copies only what a majority has. A value on fewer replicas could vanish after it was read.
-    if (options.is_atomic && !Mistakes::has(replication_mistake::no_write_back))
+    if (options.is_atomic)
         q.to_hold = q.needs.meeting_all().with_majorities();
     else if (options.repair == read_repair::blocking && !options.is_sloppy)
         q.to_hold = q.needs;
@@ -378,17 +369,14 @@ template <class Key, replicated_value Value, class Mistakes>
 std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_write(
     request& q, const typename Value::update& update, const write_options& options, output& out) {
     q.is_read = false;
-    q.is_sloppy = options.is_sloppy || options.level == quorum::consistency_level::any ||
-                  Mistakes::has(replication_mistake::strict_counts_fallbacks);
+    q.is_sloppy = options.is_sloppy || options.level == quorum::consistency_level::any;
     q.is_atomic = false;
     q.repair = read_repair::none;
-    if (options.find_bad() != nullptr ||
-        (options.is_atomic && Mistakes::has(replication_mistake::strict_counts_fallbacks)))
-        return std::unexpected(not_sent::invalid_option);
+    if (options.find_bad() != nullptr) return std::unexpected(not_sent::invalid_option);
     if (q.is_sloppy) q.reserved = slot_set::all(2 * q.size) - slot_set::all(q.size);
     if (!demand(q, q.needs, options.w, options.pw, options.level, true))
         return std::unexpected(not_sent::invalid_option);
-    const unsigned dw = Mistakes::has(replication_mistake::durable_ignored) ? 0 : options.dw;
+    const unsigned dw = options.dw;
     if (dw > 0 && !demand(q, q.on_disk, dw, 0, options.level, true))
         return std::unexpected(not_sent::invalid_option);
     q.answers = {.applied = options.w == 0 || dw < options.w, .durable = dw > 0};
@@ -507,8 +495,7 @@ void basic_coordinator<Key, Value, Mistakes>::send_value(request& q, unsigned sl
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::send_to_all(request& q, output& out) {
     q.at = phase::writing;
-    const slot_set all =
-        Mistakes::has(replication_mistake::pending_not_written) ? q.now : q.now | q.next;
+    const slot_set all = q.now | q.next;
     for (const unsigned slot : all - q.holders) {
         if (is_reachable(q, slot))
             send_value(q, slot, q.answers, {}, out);
@@ -556,7 +543,7 @@ auto basic_coordinator<Key, Value, Mistakes>::find(std::uint64_t id) -> request*
     const std::size_t place = id & 0xFFFF;
     if (place >= requests_.size() || requests_[place].id == 0) return nullptr;
     request& q = requests_[place];
-    return q.id == id || Mistakes::has(replication_mistake::late_answer_counts) ? &q : nullptr;
+    return q.id == id ? &q : nullptr;
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -579,11 +566,6 @@ std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>:
     if (!slot.has_value()) return std::unexpected(error::not_asked);
     if (!q->asked.contains(*slot)) {
         ++counts_.late;
-        if (Mistakes::has(replication_mistake::answer_counts_twice) &&
-            !q->votes->pending().empty() && q->at != phase::settled) {
-            q->votes->answered(*q->votes->pending().begin());
-            advance(*q, out);
-        }
         return {};
     }
     if (std::holds_alternative<message_part>(m.what)) {
@@ -617,13 +599,11 @@ std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>:
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::absorb(request& q, unsigned slot, const Value& value,
                                                      bool is_durable) {
-    if (Mistakes::has(replication_mistake::first_answer_wins) && q.has_state) return;
     q.has_state = true;
     const bool lacks_some = !(q.value <= value);
     if (!(value <= q.value)) {
         q.behind = q.behind | q.holders;
         q.holders = {};
-        if (Mistakes::has(replication_mistake::repair_overwrites)) q.value = Value();
         q.value.merge(value);
     }
     if (lacks_some)
@@ -673,8 +653,7 @@ void basic_coordinator<Key, Value, Mistakes>::match_fingerprints(request& q, out
     if (!q.has_state || q.fingerprints.empty()) return;
     const std::uint64_t print = q.value.fingerprint(identity_.secret);
     for (const auto& [slot, theirs] : q.fingerprints) {
-        if (theirs.fingerprint == print ||
-            Mistakes::has(replication_mistake::fingerprint_ignored)) {
+        if (theirs.fingerprint == print) {
             q.asked.erase(slot);
             if (theirs.is_durable || !q.is_atomic) q.holders.insert(slot);
             q.votes->answered(slot);
@@ -699,11 +678,6 @@ void basic_coordinator<Key, Value, Mistakes>::on_written(request& q, unsigned sl
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::on_refusal(request& q, unsigned slot, refusal why,
                                                          output& out) {
-    if (Mistakes::has(replication_mistake::refusal_counts) && q.at != phase::settled) {
-        q.asked.erase(slot);
-        q.votes->answered(slot);
-        return;
-    }
     q.asked.erase(slot);
     const bool is_replica = slot < (q.now | q.next).size();
     if (q.at == phase::settled) {
@@ -842,10 +816,7 @@ void basic_coordinator<Key, Value, Mistakes>::on_due(request& q, steady_time now
         return;
     }
     if (is_late) {
-        finish(q,
-               Mistakes::has(replication_mistake::timeout_is_failure) ? outcome::refused
-                                                                      : outcome::timeout,
-               out);
+        finish(q, outcome::timeout, out);
         return close(q);
     }
     if ((q.at == phase::reading || q.at == phase::timing) && ask_one_more(q, out)) {

@@ -24,7 +24,6 @@
 #include <coterie/replication/detail/leaderless/payload.hpp>
 #include <coterie/replication/held_ranges.hpp>
 #include <coterie/replication/reconcile_options.hpp>
-#include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
@@ -121,8 +120,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::note_change(std::uint64_t token, std::uint64_t before,
                                                       std::uint64_t after) {
     if (before == after || !compares()) return;
-    if (before != 0 && !Mistakes::has(replication_mistake::erased_item_kept))
-        (void)items_.erase(item_of(token, before));
+    if (before != 0) (void)items_.erase(item_of(token, before));
     if (after != 0) (void)items_.insert(item_of(token, after));
 }
 
@@ -248,9 +246,7 @@ void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const 
             if (c.is_complete && own.what.is_urgent && own.began < rejoin_at_) own.is_void = true;
             // By an earlier ring it may still take writes that do not come here. By a later one others may have what is
             // missing here.
-            if (m.ring > view_.number() ||
-                (m.ring < view_.number() && !Mistakes::has(replication_mistake::old_ring_accepted)))
-                own.is_void = true;
+            if (m.ring != view_.number()) own.is_void = true;
         }
     [[maybe_unused]] const auto taken = items_.receive(from, c.part, now, found_);
     pass_on(now, out);

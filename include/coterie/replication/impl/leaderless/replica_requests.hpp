@@ -26,7 +26,6 @@
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 #include <coterie/replication/detail/leaderless/life_number.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
-#include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>
@@ -44,8 +43,7 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
       made_at_(clock.now()),
       clock_({}, std::move(clock)),
       view_(std::move(view)),
-      ranges_(identity_.name,
-              Mistakes::has(replication_mistake::range_from_one) ? 16 : options.least_w),
+      ranges_(identity_.name, options.least_w),
       items_(identity_.boot, identity_.secret, {.timeout = options.compare_retry}) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
     // Each attempt doubles this time, which must not overflow.
@@ -160,9 +158,7 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
     // new replica copies what is here, no write may come that it does not get itself.
     const std::uint64_t own = view_.number();
     const bool is_read = std::holds_alternative<read_request<Key>>(m.what);
-    if ((m.ring < own && !Mistakes::has(replication_mistake::old_ring_accepted)) ||
-        m.ring > own + 1)
-        return refusal::wrong_ring;
+    if (m.ring < own || m.ring > own + 1) return refusal::wrong_ring;
     const auto* const update = std::get_if<update_request<Key, Value>>(&m.what);
     if ((!is_read && update == nullptr) || !compares()) return std::nullopt;
     const std::uint64_t token =
@@ -273,9 +269,7 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
         }
         // A number that no life of this replica has had: this start of the node, and a count.
         constexpr std::uint64_t low = 0xFFFF'FFFF;
-        const std::uint64_t life = Mistakes::has(replication_mistake::lives_reused)
-                                       ? 1
-                                       : (life_ & ~low) | (++lives_ & low);
+        const std::uint64_t life = (life_ & ~low) | (++lives_ & low);
         ask({.action = store_action::update,
              .token = identity_.token_of(update->key),
              .key = update->key,
@@ -308,15 +302,11 @@ std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::age_of(const K
 /// Deletions before this time are forgotten.
 template <class Key, replicated_value Value, class Mistakes>
 causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::forgotten_before(steady_time now) {
-    if (Mistakes::has(replication_mistake::deletion_learnt_again)) return {};
     const auto wall = clock_.now();
     if (!wall.has_value()) return {};
     if (!first_wall_.has_value()) first_wall_.emplace(now, wall->word() >> 16);
-    const std::chrono::nanoseconds grace =
-        Mistakes::has(replication_mistake::deletion_forgotten_early) ? options_.grace / 10
-                                                                     : options_.grace;
     // NOLINTBEGIN(misc-include-cleaner): <chrono> it is
-    const auto ms = std::chrono::ceil<std::chrono::milliseconds>(grace).count();
+    const auto ms = std::chrono::ceil<std::chrono::milliseconds>(options_.grace).count();
     // A wall clock that steps ahead makes nothing old.
     const auto passed = std::chrono::floor<std::chrono::milliseconds>(now - first_wall_->first);
     // NOLINTEND(misc-include-cleaner)
@@ -395,8 +385,6 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         case purpose::update:
             if (result.is_refused)
                 refuse(t.from, t.request, refusal::not_possible, out);
-            else if (Mistakes::has(replication_mistake::update_not_durable))
-                answer(t.from, t.request, state_answer<Value>{result.value}, out);
             else
                 hold(t, {.what = state_answer<Value>{std::move(result.value)}}, out);
             break;
@@ -434,8 +422,6 @@ void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
 /// Keeps an answer until what has been done so far is durable.
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::hold(const task& t, message m, output& out) {
-    if (Mistakes::has(replication_mistake::durable_too_early))
-        return answer(t.from, t.request, std::move(m.what), out);
     m.request = t.request;
     unsynced_.push_back({.to = t.from, .what = std::move(m)});
     begin_sync(out);
@@ -512,8 +498,7 @@ void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Val
                                                         bool is_held, steady_time now,
                                                         output& out) {
     // A deletion may have been forgotten meanwhile. Then this value would come back.
-    const bool is_too_old = value.changed() < forgotten_before(now) && is_held &&
-                            !Mistakes::has(replication_mistake::hint_never_expires);
+    const bool is_too_old = value.changed() < forgotten_before(now) && is_held;
     if (is_too_old || value == Value()) {
         ++counts_.expired;
         hints_.call_again(t.from, now);
@@ -537,9 +522,6 @@ void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Val
                           .value = value,
                           .failures = failures});
     send_or_compare(handovers_.back(), t.is_likely_there, now, out);
-    if (Mistakes::has(replication_mistake::hint_dropped_unanswered) &&
-        hints_.remove(t.from, t.key) && !is_ours(t.key.first))
-        forget(t.key.first, t.key.second, value, out);
 }
 
 /// After a change of the ring its new replicas have most keys already. Then they need not be sent once more.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 //
-// Mistakes that others have made with leases, locks and watches, each planted into this library's headers by plant.py: a storm or a bad
+// Mistakes that others have made with leases, locks and watches, each a patch of coordination/mutants.txt: a storm or a bad
 // way to the store finds each of them, and finds nothing where there is none.
 
 #include <algorithm>
@@ -9,7 +9,6 @@
 #include <cstdio>
 #include <map>
 #include <string>
-#include <string_view>
 
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/session.hpp>
@@ -19,13 +18,14 @@
 #include "coordination/lossy_store.hpp"
 #include "coordination/storm.hpp"
 #include "support/catch.hpp"
+#include "support/mutants.hpp"
 
 namespace coterie::test {
 
 namespace {
 
-constexpr std::string_view mistakes[] = {
-#include <coterie/coordination/mistakes.inc>
+constexpr mutant mistakes[] = {
+#include <mutants.inc>
 };
 
 std::string run_storm(std::uint64_t seed) {
@@ -75,14 +75,11 @@ std::string find(std::uint64_t most) {
 using namespace coterie::test;
 
 TEST_CASE("Each mistake in coordination is found, and nothing where there is none") {
-    planted_mistake = {};
     CHECK(find(20) == "");
-    for (const std::string_view m : mistakes) {
-        planted_mistake = m;
-        const std::string found = find(300);
-        std::printf("%-45s %s\n", std::string(m).c_str(), found.c_str());
+    for (const mutant m : mistakes) {
+        const std::string found = with_mutant(m, [] { return find(300); });
+        std::printf("%-45s %s\n", m, found.c_str());
         INFO(m);
         CHECK_FALSE(found.empty());
     }
-    planted_mistake = {};
 }
