@@ -11,7 +11,7 @@
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/core/wire.hpp>
 
-#include "consensus/small_cluster.hpp"
+#include "consensus/raft_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/mutants.hpp"
 
@@ -21,7 +21,7 @@ using namespace coterie;
 using namespace coterie::consensus;
 using namespace std::chrono_literals;
 using coterie::test::mutant;
-using coterie::test::small_cluster;
+using coterie::test::raft_cluster;
 using coterie::test::with_mutant;
 
 namespace {
@@ -57,7 +57,7 @@ TEST_CASE("a command is applied once though its client sends it again to the nex
             replicated_options options;
             options.snapshot_after_bytes = 1;
             options.raft.kept_entries = 0;
-            small_cluster<node, replicated_options> c({"a", "b", "c"}, options);
+            raft_cluster<node, replicated_options> c({"a", "b", "c"}, options);
             c.run(5s);
             const std::string leader = c["a"].log().leader();
             REQUIRE(!leader.empty());
@@ -83,13 +83,13 @@ TEST_CASE("a command is applied once though its client sends it again to the nex
 
             // The leader has applied the next one, and dies before others hear of it.
             const std::uint64_t committed = c[leader].log().committed();
-            c.lose([&](const auto& l) { return l.what.commit > committed; });
+            c.lose_if([&](const auto& l) { return l.what.commit > committed; });
             CHECK(submit(2).has_value());
             c.settle();
             CHECK(c[leader].machine().all == std::vector<std::int64_t>{1, 2});
             CHECK(answers(told).empty());
             c.crash(leader);
-            c.lose({});
+            c.lose_if({});
             c.restart(third);
             c.run(10s);
             const auto given = answers(told);
@@ -145,9 +145,9 @@ struct coterie::codec<balance> {
 namespace {
 
 template <class Machine>
-struct three_nodes : small_cluster<replicated<Machine>, replicated_options> {
+struct three_nodes : raft_cluster<replicated<Machine>, replicated_options> {
     explicit three_nodes(replicated_options options = {})
-        : small_cluster<replicated<Machine>, replicated_options>({"a", "b", "c"}, options) {
+        : raft_cluster<replicated<Machine>, replicated_options>({"a", "b", "c"}, options) {
         this->run(5s);
     }
     auto submit(const std::string& name, const typename Machine::command& command) {

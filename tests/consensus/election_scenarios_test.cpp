@@ -9,7 +9,7 @@
 
 #include <coterie/consensus/raft.hpp>
 
-#include "consensus/small_cluster.hpp"
+#include "consensus/raft_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/mutants.hpp"
 
@@ -21,15 +21,15 @@ using namespace std::chrono_literals;
 using coterie::test::letter_to;
 using coterie::test::mutant;
 using coterie::test::plain_elections;
-using coterie::test::small_cluster;
+using coterie::test::raft_cluster;
 using coterie::test::with_mutant;
 
-using letter = small_cluster<>::letter;
+using letter = raft_cluster<>::letter;
 
 namespace {
 
 /// What a node answers when it is asked for a vote.
-bool grants(small_cluster<>& c, const letter& request) {
+bool grants(raft_cluster<>& c, const letter& request) {
     (void)c.take([](const letter&) { return true; });
     CHECK(c.deliver(request));
     const auto answers =
@@ -46,7 +46,7 @@ letter vote_request(const char* from, const char* to, std::uint64_t term) {
 TEST_CASE("a node that steps down within a term remembers its vote") {
     const auto votes_again = [](mutant planted, bool leader_is_heard) {
         return with_mutant(planted, [&] {
-            small_cluster c({"a", "b", "c"});
+            raft_cluster c({"a", "b", "c"});
             CHECK(grants(c, vote_request("b", "a", 3)));
             CHECK(c.campaign("a").has_value());
             CHECK(c["a"].role() == raft_role::pre_candidate);
@@ -72,7 +72,7 @@ TEST_CASE("a node that steps down within a term remembers its vote") {
 TEST_CASE("a vote that is asked for twice is given twice, and counts once") {
     const auto leads_by_two = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
+            raft_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
             REQUIRE(c.elect("e"));
             CHECK(c.campaign("a").has_value());
             const auto requests = c.take([](const letter& l) { return l.to == "b"; });
@@ -95,7 +95,7 @@ TEST_CASE("a late vote and a repeated pre-vote make no leader") {
         return with_mutant(planted, [which] {
             raft_options options = plain_elections();
             options.pre_vote = std::string(which) == "pre_vote_is_vote";
-            small_cluster c({"a", "b", "c"}, options);
+            raft_cluster c({"a", "b", "c"}, options);
             REQUIRE(c.elect("c"));
             const std::uint64_t term = c["a"].term() + 1;
             CHECK(c.campaign("a").has_value());
@@ -120,7 +120,7 @@ TEST_CASE("a new cluster goes on where it stopped, whenever that was") {
     const std::vector<std::string> nodes{"a", "b", "c"};
     for (int steps = 0; steps < 30; ++steps) {
         CAPTURE(steps);
-        small_cluster c(nodes);
+        raft_cluster c(nodes);
         CHECK(c.campaign("a").has_value());
         for (int i = 0; i < steps && !c.mail().empty(); ++i) {
             const letter next = c.mail().front();
@@ -138,7 +138,7 @@ TEST_CASE("a new cluster goes on where it stopped, whenever that was") {
 }
 
 TEST_CASE("a cluster of one node leads at once, also after a restart") {
-    small_cluster c({"a"});
+    raft_cluster c({"a"});
     for (int lives = 0; lives < 3; ++lives) {
         c.run(1ms);
         CHECK(c["a"].role() == raft_role::leader);
@@ -153,7 +153,7 @@ TEST_CASE("a cluster of one node leads at once, also after a restart") {
 TEST_CASE("a vote is on the disk before anybody hears of it") {
     const auto two_lead = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a", "b", "c"}, plain_elections());
+            raft_cluster c({"a", "b", "c"}, plain_elections());
             REQUIRE(c.elect("c"));
             c.set_writing("c", false);
             c.cut("a", "b");
@@ -174,7 +174,7 @@ TEST_CASE("a vote is on the disk before anybody hears of it") {
 TEST_CASE("a candidate has written what it asks to be elected for") {
     const auto loses_entry = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a", "b", "c"}, plain_elections());
+            raft_cluster c({"a", "b", "c"}, plain_elections());
             REQUIRE(c.elect("c"));
             c.set_writing("a", false);
             CHECK(c.propose("c", 1).has_value());
@@ -205,7 +205,7 @@ TEST_CASE("a candidate has written what it asks to be elected for") {
 TEST_CASE("who elects itself leads once its vote is on the disk") {
     const auto states_differ = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a"}, plain_elections());
+            raft_cluster c({"a"}, plain_elections());
             c.add("b");
             c.run(1s);
             CHECK(c.change("a", {{change_kind::add_learner, "b"}}).has_value());
@@ -232,7 +232,7 @@ TEST_CASE("a node with a later term and a shorter log does not keep the other on
     raft_options with_pre_vote;
     raft_options without = with_pre_vote;
     without.pre_vote = false;
-    small_cluster c({"x", "y"}, with_pre_vote);
+    raft_cluster c({"x", "y"}, with_pre_vote);
     c.crash("x");
     c.set_options("x", without);
     c.start("x");
@@ -261,7 +261,7 @@ TEST_CASE("a node with a later term and a shorter log does not keep the other on
 }
 
 TEST_CASE("a leader that has lost its office is elected by whom it has led, and others are not") {
-    small_cluster c({"a", "b", "c"});
+    raft_cluster c({"a", "b", "c"});
     REQUIRE(c.elect("a"));
     c.run(500ms);
     c.crash("c");
@@ -276,7 +276,7 @@ TEST_CASE("a leader that has lost its office is elected by whom it has led, and 
 }
 
 TEST_CASE("who is handed the lead wins at once, whatever was promised to the old leader") {
-    small_cluster c({"a", "b", "c", "d", "e"});
+    raft_cluster c({"a", "b", "c", "d", "e"});
     REQUIRE(c.elect("a"));
     c.run(500ms);
     const std::uint64_t term = c["a"].term();

@@ -8,22 +8,22 @@
 
 #include <coterie/consensus/raft.hpp>
 
-#include "consensus/small_cluster.hpp"
+#include "consensus/raft_cluster.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
 using namespace coterie::consensus;
 using namespace std::chrono_literals;
-using coterie::test::small_cluster;
+using coterie::test::raft_cluster;
 
-using letter = small_cluster<>::letter;
+using letter = raft_cluster<>::letter;
 using commands = std::vector<std::int64_t>;
 
 namespace {
 
 /// Three nodes, of which "a" has led and then had nothing to do for a minute.
-struct sleeping_cluster : small_cluster<> {
-    sleeping_cluster() : small_cluster({"a", "b", "c"}, options()) {
+struct sleeping_cluster : raft_cluster<> {
+    sleeping_cluster() : raft_cluster({"a", "b", "c"}, options()) {
         while (!elect("a")) run(3s);
         CHECK(propose("a", 1).has_value());
         run(60s);
@@ -167,16 +167,16 @@ TEST_CASE("a member that its host meets again wakes the leader") {
 }
 
 TEST_CASE("a leader does not hibernate by agreements from before a command") {
-    small_cluster c({"a", "b", "c"}, {.hibernate_after = 3s});
+    raft_cluster c({"a", "b", "c"}, {.hibernate_after = 3s});
     REQUIRE(c.elect("a"));
-    std::vector<small_cluster<>::letter> agreements;
-    c.lose([&](const auto& l) {
+    std::vector<raft_cluster<>::letter> agreements;
+    c.lose_if([&](const auto& l) {
         if (l.what.kind == raft_kind::heartbeat_answer && l.what.yes) agreements.push_back(l);
         return !agreements.empty() && l.what.kind != raft_kind::heartbeat;
     });
     while (agreements.size() < 2) c.run(50ms);
     CHECK(c.propose("a", 1).has_value());
-    c.lose({});
+    c.lose_if({});
     for (const auto& l : agreements) CHECK(c.deliver(l));
     c.run(1s);
     CHECK(c.state("b") == std::vector<std::int64_t>{1});
@@ -184,12 +184,12 @@ TEST_CASE("a leader does not hibernate by agreements from before a command") {
 
 TEST_CASE("a removed node that goes on running does not depose a hibernating leader") {
     for (const bool pre_vote : {true, false}) {
-        small_cluster c({"a", "b", "c"}, {.hibernate_after = 2s, .pre_vote = pre_vote});
+        raft_cluster c({"a", "b", "c"}, {.hibernate_after = 2s, .pre_vote = pre_vote});
         REQUIRE(c.elect("a"));
         c.run(1s);
         // The node has the entry that removes it, and never hears that it is committed.
         const std::uint64_t committed = c["a"].committed();
-        c.lose([&](const auto& l) { return l.to == "c" && l.what.commit > committed; });
+        c.lose_if([&](const auto& l) { return l.to == "c" && l.what.commit > committed; });
         REQUIRE(c.change("a", {{change_kind::remove, "c"}}).has_value());
         const std::uint64_t term = c["a"].term();
         c.run(60s);

@@ -18,7 +18,7 @@
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 
-#include "consensus/small_cluster.hpp"
+#include "consensus/raft_cluster.hpp"
 #include "core/bytes.hpp"
 #include "support/catch.hpp"
 
@@ -32,7 +32,7 @@ using coterie::consensus::raft_kind;
 using coterie::consensus::raft_options;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-using cluster = coterie::test::small_cluster<coterie::consensus::raft<std::int64_t>>;
+using cluster = coterie::test::raft_cluster<coterie::consensus::raft<std::int64_t>>;
 using commands = std::vector<std::int64_t>;
 
 void commit(cluster& c, const std::string& leader, const commands& all) {
@@ -69,7 +69,7 @@ TEST_CASE("a node that began alone is refused, and both sides say so") {
     }
 
     c.crash("d");
-    c.empty_disk("d");
+    c.set_disk("d", {});
     c.add("d");
     c.run(seconds(5));
     CHECK(c["a"].members().counts("d"));
@@ -96,7 +96,7 @@ TEST_CASE("a cluster sends version 1 until its last member is upgraded, and then
     cluster c({"a", "b", "c"});
     hide_version(c, "c");
     bool has_sent_id = false;
-    c.lose([&](const cluster::letter& l) {
+    c.lose_if([&](const cluster::letter& l) {
         has_sent_id = has_sent_id || l.what.cluster_id != 0;
         return false;
     });
@@ -107,13 +107,13 @@ TEST_CASE("a cluster sends version 1 until its last member is upgraded, and then
 
     // Only its author learns the id. The next leader must take that one, and not draw its own.
     c.alter({});
-    c.lose([](const cluster::letter& l) { return l.what.cluster_id != 0; });
+    c.lose_if([](const cluster::letter& l) { return l.what.cluster_id != 0; });
     c.run(seconds(10));
     const std::uint64_t id = c["a"].cluster_id();
     REQUIRE(id != 0);
     REQUIRE(c.leader() != "a");
     CHECK(c[c.leader()].cluster_id() == 0);
-    c.lose({});
+    c.lose_if({});
     c.run(seconds(5));
     commit(c, c.leader(), {2});
     for (const char* name : {"a", "b", "c"}) {
@@ -129,12 +129,12 @@ TEST_CASE("an id that only a learner has got becomes that of the cluster") {
     c.add("d");
     change(c, change_kind::add_learner, "d");
     c.alter({});
-    c.lose([](const cluster::letter& l) { return l.what.cluster_id != 0 && l.to != "d"; });
+    c.lose_if([](const cluster::letter& l) { return l.what.cluster_id != 0 && l.to != "d"; });
     c.run(seconds(1));
     const std::uint64_t id = c["d"].cluster_id();
     REQUIRE(id != 0);
     c.crash("a");
-    c.lose({});
+    c.lose_if({});
     c.run(seconds(10));
     commit(c, c.leader(), {1});
     CHECK(c["b"].cluster_id() == id);
@@ -262,11 +262,11 @@ TEST_CASE("a lost disk is detected also if its node has campaigned into a later 
     cluster c({"a", "b", "c"}, {.pre_vote = false});
     REQUIRE(c.elect("a"));
     commit(c, "a", {1});
-    c.lose([](const cluster::letter& l) { return l.from == "b" || l.to == "b"; });
+    c.lose_if([](const cluster::letter& l) { return l.from == "b" || l.to == "b"; });
     c.lose_disk("b");
     c.run(seconds(10));
     REQUIRE(c["b"].term() > c["a"].term());
-    c.lose([](const cluster::letter& l) { return l.what.kind == raft_kind::vote; });
+    c.lose_if([](const cluster::letter& l) { return l.what.kind == raft_kind::vote; });
     c.run(seconds(1));
     CHECK(c.count("a", raft_event::disk_lost) == 1);
 }
@@ -293,11 +293,11 @@ TEST_CASE("a follower that knows of its loss elects nobody who lacks the lost en
     const auto restore = c.back_up("b");
     c.crash("c");
     commit(c, "a", {2});
-    c.lose([](const cluster::letter& l) { return l.what.kind == raft_kind::append; });
+    c.lose_if([](const cluster::letter& l) { return l.what.kind == raft_kind::append; });
     restore();
     c.run(milliseconds(300));
     c.crash("a");
-    c.lose({});
+    c.lose_if({});
     c.start("c");
     c.run(seconds(20));
     CHECK(c.leader().empty());
@@ -369,7 +369,7 @@ TEST_CASE(
     CHECK(c.change("a", {{change_kind::remove, "b"}}) == std::unexpected(raft_errc::bad_change));
     c.lose_disk("b");
     c.run(seconds(1));
-    c.lose(
+    c.lose_if(
         [](const cluster::letter& l) { return l.to == "b" && l.what.kind == raft_kind::append; });
     change(c, change_kind::remove, "b");
     CHECK(!c["a"].members().counts("b"));
@@ -380,7 +380,7 @@ TEST_CASE(
     c.run(milliseconds(1'500));
     CHECK(c.leader() != "a");
     c.heal();
-    c.lose({});
+    c.lose_if({});
     c.run(seconds(10));
     CHECK(c["a"].members().counts("b"));
     CHECK(c.state("b") == commands{1});

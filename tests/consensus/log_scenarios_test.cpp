@@ -11,7 +11,7 @@
 #include <coterie/consensus/raft.hpp>
 #include <coterie/core/random.hpp>
 
-#include "consensus/small_cluster.hpp"
+#include "consensus/raft_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/mutants.hpp"
 #include "support/seed.hpp"
@@ -25,19 +25,19 @@ using namespace std::chrono_literals;
 using coterie::test::letter_to;
 using coterie::test::mutant;
 using coterie::test::plain_elections;
-using coterie::test::small_cluster;
+using coterie::test::raft_cluster;
 using coterie::test::with_mutant;
 
-using letter = small_cluster<>::letter;
+using letter = raft_cluster<>::letter;
 
 namespace {
 
 /// Figure 8 of the paper, up to (c): "s1" has led, died and come back. Its entry 2 is of the first term, and is on four of five
 /// nodes. "s5" has another entry 2, of a later term.
-class old_entry_on_majority : public small_cluster<> {
+class old_entry_on_majority : public raft_cluster<> {
 public:
-    old_entry_on_majority() : small_cluster({"s1", "s2", "s3", "s4", "s5"}, one_entry_each()) {
-        small_cluster& c = *this;
+    old_entry_on_majority() : raft_cluster({"s1", "s2", "s3", "s4", "s5"}, one_entry_each()) {
+        raft_cluster& c = *this;
         REQUIRE(c.elect("s1"));
         for (const char* other : {"s3", "s4", "s5"}) c.cut("s1", other);
         CHECK(c.propose("s1", 1).value() == 2);
@@ -45,14 +45,14 @@ public:
         c.crash("s1");
         c.heal();
 
-        c.lose([](const letter& l) { return l.what.kind == raft_kind::append; });
+        c.lose_if([](const letter& l) { return l.what.kind == raft_kind::append; });
         CHECK(c.elect("s5"));
         CHECK(c["s5"].log().next() == 3);
         c.crash("s5");
 
         c.start("s1");
         // Nobody gets the first entry of the new term after the old one.
-        c.lose([&c](const letter& l) {
+        c.lose_if([&c](const letter& l) {
             return l.what.kind == raft_kind::append && !l.what.entries.empty() &&
                    l.what.entries.next() > 3 && c.is_running(l.to) && c[l.to].log().next() > 2;
         });
@@ -76,7 +76,7 @@ TEST_CASE("an entry of an earlier term is not committed because a majority has i
         return with_mutant(planted, [] {
             old_entry_on_majority c;
             const bool is_committed = c["s1"].committed() > 1;
-            c.lose({});
+            c.lose_if({});
             c.crash("s1");
             c.start("s5");
             for (int tries = 0; tries < 5 && c["s5"].role() != raft_role::leader; ++tries)
@@ -94,7 +94,7 @@ TEST_CASE("an entry of an earlier term is not committed because a majority has i
 
 TEST_CASE("an entry of an earlier term is committed with the next one") {
     old_entry_on_majority c;
-    c.lose({});
+    c.lose_if({});
     std::set<std::uint64_t> commits;
     for (int i = 0; i < 10; ++i) {
         c.run(30ms);
@@ -115,7 +115,7 @@ TEST_CASE("what was answered is there after nodes were killed again and again") 
     const auto goes_wrong = [&all_answered](std::uint64_t seed) {
         rng random(seed);
         const std::vector<std::string> nodes{"a", "b", "c"};
-        small_cluster c(nodes, plain_elections());
+        raft_cluster c(nodes, plain_elections());
         std::set<std::int64_t> answered;
         std::int64_t last = 0;
         const auto runs = [&c](const std::string& node) { return c.is_running(node); };
@@ -169,7 +169,7 @@ TEST_CASE("what was answered is there after nodes were killed again and again") 
 TEST_CASE("an entry that takes the place of a written one is written before it counts") {
     const auto is_committed_early = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
+            raft_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
             REQUIRE(c.elect("c"));
             for (const char* other : {"b", "d", "e"}) c.cut("c", other);
             CHECK(c.propose("c", 1).value() == 2);
@@ -178,7 +178,8 @@ TEST_CASE("an entry that takes the place of a written one is written before it c
             c.heal();
             c.isolate("c");
             c.isolate("a");
-            c.lose([](const letter& l) { return l.to == "e" && l.what.kind == raft_kind::append; });
+            c.lose_if(
+                [](const letter& l) { return l.to == "e" && l.what.kind == raft_kind::append; });
             CHECK(c.elect("b"));
             c.set_writing("a", false);
             c.heal();
@@ -192,7 +193,7 @@ TEST_CASE("an entry that takes the place of a written one is written before it c
             c.start("a");
             c.set_writing("a", true);
             c.heal();
-            c.lose({});
+            c.lose_if({});
             CHECK((c.elect("a") || c.elect("a")));
             CHECK(is_committed == !c.faults().empty());
             return is_committed;
@@ -205,7 +206,7 @@ TEST_CASE("an entry that takes the place of a written one is written before it c
 TEST_CASE("a leader that nobody answers refuses commands at a limit, and then steps down") {
     raft_options options;
     options.max_uncommitted_bytes = 10 * sizeof(std::int64_t);
-    small_cluster c({"a", "b", "c"}, options);
+    raft_cluster c({"a", "b", "c"}, options);
     REQUIRE(c.elect("a"));
     c.isolate("a");
     int taken = 0;
@@ -226,11 +227,11 @@ TEST_CASE("appends that come again after a snapshot change nothing") {
         return with_mutant(planted, [planted, kept] {
             raft_options options;
             options.kept_entries = kept;
-            small_cluster c({"a", "b", "c"}, options);
+            raft_cluster c({"a", "b", "c"}, options);
             // What was applied stays, even with the mistake.
             if (planted != nullptr) c.set_applying("b", false);
             std::vector<letter> appends;
-            c.lose([&appends](const letter& l) {
+            c.lose_if([&appends](const letter& l) {
                 if (l.to == "b" && l.what.kind == raft_kind::append) appends.push_back(l);
                 return false;
             });
@@ -262,7 +263,7 @@ TEST_CASE("a snapshot that comes late does not take back what was committed sinc
         return with_mutant(planted, [] {
             raft_options options;
             options.kept_entries = 0;
-            small_cluster c({"a", "b", "c"}, options);
+            raft_cluster c({"a", "b", "c"}, options);
             REQUIRE(c.elect("a"));
             c.run(200ms);
             // "b" is sent entries, and a state as well since nobody knows that they have arrived.
@@ -274,7 +275,7 @@ TEST_CASE("a snapshot that comes late does not take back what was committed sinc
                 n.stream_changed("b", stream_state::broken, now, out);
             });
             std::vector<letter> snapshots;
-            c.lose([&snapshots](const letter& l) {
+            c.lose_if([&snapshots](const letter& l) {
                 if (l.what.kind != raft_kind::snapshot) return false;
                 snapshots.push_back(l);
                 return true;
@@ -309,7 +310,7 @@ TEST_CASE("a leader that is elected again goes on to send the state that it was 
     raft_options options = test::plain_elections();
     options.snapshot_part_bytes = 20;
     options.kept_entries = 0;
-    small_cluster c({"a", "b", "c"}, options);
+    raft_cluster c({"a", "b", "c"}, options);
     REQUIRE(c.elect("a"));
     c.isolate("b");
     for (int i = 0; i < 20; ++i) REQUIRE(c.propose("a", i).has_value());
@@ -317,7 +318,7 @@ TEST_CASE("a leader that is elected again goes on to send the state that it was 
     c.save_snapshot("a");
     c.heal();
     // Three parts arrive.
-    c.lose(
+    c.lose_if(
         [](const letter& l) { return l.what.kind == raft_kind::snapshot && l.what.offset > 40; });
     c.run(500ms);
     const auto asked = [&c] { return c.count("a", raft_event::kind::snapshot_wanted); };
@@ -327,7 +328,7 @@ TEST_CASE("a leader that is elected again goes on to send the state that it was 
     REQUIRE(c["b"].committed() < 20);
     REQUIRE(c.elect("a"));
     std::size_t repeated = 0;
-    c.lose([&repeated](const letter& l) {
+    c.lose_if([&repeated](const letter& l) {
         repeated += l.what.kind == raft_kind::snapshot && l.what.offset > 0 && l.what.offset <= 40;
         return false;
     });
@@ -338,7 +339,7 @@ TEST_CASE("a leader that is elected again goes on to send the state that it was 
 }
 
 TEST_CASE("an application that applies in its own time hears of what was committed meanwhile") {
-    small_cluster c({"a", "b", "c"});
+    raft_cluster c({"a", "b", "c"});
     REQUIRE(c.elect("a"));
     c.set_applying("a", false);
     const std::uint64_t first = c.propose("a", 1).value();
@@ -351,10 +352,10 @@ TEST_CASE("an application that applies in its own time hears of what was committ
 }
 
 TEST_CASE("a leader whose appends never arrive sends few of them, and steps down") {
-    small_cluster c({"a", "b", "c"});
+    raft_cluster c({"a", "b", "c"});
     REQUIRE(c.elect("a"));
     int appends = 0;
-    c.lose([&](const auto& l) {
+    c.lose_if([&](const auto& l) {
         return l.from == "a" && l.what.kind == raft_kind::append && ++appends > 0;
     });
     CHECK(c.propose("a", 1).has_value());
@@ -367,7 +368,7 @@ TEST_CASE("a leader whose appends never arrive sends few of them, and steps down
 }
 
 TEST_CASE("a follower with a lower limit takes all that a new leader has inherited") {
-    small_cluster c({"a", "b"});
+    raft_cluster c({"a", "b"});
     REQUIRE(c.elect("a"));
     c.set_options("b", {.max_uncommitted_bytes = 100});
     c.crash("b");
@@ -379,7 +380,7 @@ TEST_CASE("a follower with a lower limit takes all that a new leader has inherit
 }
 
 TEST_CASE("a leader whose followers have slow disks does not step down") {
-    small_cluster c({"a", "b", "c"});
+    raft_cluster c({"a", "b", "c"});
     REQUIRE(c.elect("a"));
     for (const char* name : {"b", "c"}) c.set_writing(name, false);
     CHECK(c.propose("a", 1).has_value());
@@ -390,20 +391,21 @@ TEST_CASE("a leader whose followers have slow disks does not step down") {
 TEST_CASE("an acknowledgement of an earlier term does not count for the entry in its place") {
     const auto goes_wrong = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
+            raft_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
             REQUIRE(c.elect("a"));
-            std::vector<small_cluster<>::letter> late;
-            c.lose([&](const auto& l) {
+            std::vector<raft_cluster<>::letter> late;
+            c.lose_if([&](const auto& l) {
                 if (l.to == "a") late.push_back(l);
                 return l.to != "b";
             });
             for (const std::int64_t command : {1, 2, 3}) CHECK(c.propose("a", command).has_value());
             c.settle();
-            c.lose({});
+            c.lose_if({});
             c.isolate("b");
             REQUIRE(c.elect("c"));
             // Only "d" gets the first entry of this term, and two of five are no majority.
-            c.lose([](const auto& l) { return l.what.kind == raft_kind::append && l.to != "d"; });
+            c.lose_if(
+                [](const auto& l) { return l.what.kind == raft_kind::append && l.to != "d"; });
             REQUIRE(c.elect("a"));
             for (const auto& l : late) (void)c.deliver(l);
             return c["a"].committed() + 1 == c["a"].log().next();

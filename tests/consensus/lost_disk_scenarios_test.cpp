@@ -8,7 +8,7 @@
 
 #include <coterie/consensus/raft.hpp>
 
-#include "consensus/small_cluster.hpp"
+#include "consensus/raft_cluster.hpp"
 #include "support/catch.hpp"
 
 // What could go wrong when disks are lost while members change, or who leads is removed.
@@ -17,9 +17,9 @@ using namespace coterie;
 using namespace coterie::consensus;
 using namespace std::chrono_literals;
 using coterie::test::plain_elections;
-using coterie::test::small_cluster;
+using coterie::test::raft_cluster;
 
-using letter = small_cluster<>::letter;
+using letter = raft_cluster<>::letter;
 
 namespace {
 
@@ -30,8 +30,8 @@ constexpr auto removed = change_kind::remove;
 /// From now on nobody hears that a configuration is committed: the last one that is sent and of which `is_it` says so. `last`
 /// becomes its index.
 template <class IsIt>
-void hide_commit(small_cluster<>& c, std::uint64_t& last, IsIt is_it) {
-    c.lose([&last, is_it](const letter& l) {
+void hide_commit(raft_cluster<>& c, std::uint64_t& last, IsIt is_it) {
+    c.lose_if([&last, is_it](const letter& l) {
         for (const auto& mark : l.what.entries.marks())
             if (mark.kind == entry_kind::members && is_it(mark.members)) last = mark.index;
         return last != 0 && l.what.commit >= last;
@@ -39,7 +39,7 @@ void hide_commit(small_cluster<>& c, std::uint64_t& last, IsIt is_it) {
 }
 
 /// Whether a node was told that the configuration at this index counts.
-bool has_changed(const small_cluster<>& c, const char* node, std::uint64_t index) {
+bool has_changed(const raft_cluster<>& c, const char* node, std::uint64_t index) {
     return std::ranges::any_of(c.events(node), [index](const raft_event& e) {
         return e.what == raft_event::kind::members_changed && e.index == index;
     });
@@ -50,14 +50,14 @@ bool has_changed(const small_cluster<>& c, const char* node, std::uint64_t index
 // "c" has the removal in its log and does not know whether it is committed.
 TEST_CASE("a voter that loses its disk while it is removed takes no answered command with it") {
     for (const raft_options& options : {plain_elections(), raft_options()}) {
-        small_cluster c({"a", "b", "c"}, options);
+        raft_cluster c({"a", "b", "c"}, options);
         REQUIRE(c.elect("a"));
         c.run(500ms);
-        c.lose([](const letter& l) { return l.to == "a"; });
+        c.lose_if([](const letter& l) { return l.to == "a"; });
         CHECK(c.change("a", {{removed, "b"}}).has_value());
         c.settle();
         c.cut("a", "c");
-        c.lose({});
+        c.lose_if({});
         CHECK(c.propose("a", 1).has_value());
         c.run(200ms);
         CHECK(c.state("a") == std::vector<std::int64_t>{1});
@@ -75,7 +75,7 @@ TEST_CASE("a voter that loses its disk while it is removed takes no answered com
 TEST_CASE("a voter that is to learn anew does not vote twice in a term") {
     raft_options options = plain_elections();
     options.on_lost_disk = lost_disk::relearns;
-    small_cluster c({"a", "b", "c"}, options);
+    raft_cluster c({"a", "b", "c"}, options);
     REQUIRE(c.elect("a"));
     c.run(200ms);
     c.isolate("a");
@@ -97,7 +97,7 @@ TEST_CASE("a voter that is to learn anew does not vote twice in a term") {
 TEST_CASE("a member that was added again counts once its log says so") {
     raft_options options;
     options.max_message_bytes = 1;
-    small_cluster c({"a", "b", "c"}, options);
+    raft_cluster c({"a", "b", "c"}, options);
     REQUIRE(c.elect("a"));
     for (int i = 0; i < 5; ++i) CHECK(c.propose("a", i).has_value());
     c.run(200ms);
@@ -105,13 +105,13 @@ TEST_CASE("a member that was added again counts once its log says so") {
     CHECK(c.change("a", {{removed, "b"}}).has_value());
     c.run(200ms);
     // It is slow to take the log.
-    c.lose([&](const letter& l) {
+    c.lose_if([&](const letter& l) {
         return l.to == "b" && l.what.kind == raft_kind::append && c["b"].log().next() > 1;
     });
     CHECK(c.change("a", {{voter, "b"}}).has_value());
     c.run(500ms);
     CHECK_FALSE(c["c"].members().counts("b"));
-    c.lose({});
+    c.lose_if({});
     c.run(500ms);
     CHECK(c["c"].members().counts("b"));
     c.crash("a");
@@ -123,13 +123,13 @@ TEST_CASE("a member that was added again counts once its log says so") {
 // "c" has the first entry, and was away since then. "d" is to take the place of "b", and waits with an empty log. "c" starts again
 // with the new names, as docs/consensus.md says. No disk is lost.
 TEST_CASE("a node with data takes no notice of new first voters") {
-    small_cluster c({"a", "b", "c"}, plain_elections());
-    c.lose([](const letter& l) { return l.to == "c" && l.what.commit > 0; });
+    raft_cluster c({"a", "b", "c"}, plain_elections());
+    c.lose_if([](const letter& l) { return l.to == "c" && l.what.commit > 0; });
     REQUIRE(c.elect("a"));
     CHECK(c["c"].log().next() == 2);
     CHECK(c["c"].committed() == 0);
     c.crash("c");
-    c.lose({});
+    c.lose_if({});
     CHECK(c.propose("a", 1).has_value());
     c.settle();
     CHECK(c.state("b") == std::vector<std::int64_t>{1});
@@ -150,7 +150,7 @@ TEST_CASE("a new voter that loses its disk early begins anew") {
         CAPTURE(is_joint);
         raft_options options;
         if (is_joint) options.on_lost_disk = lost_disk::relearns;
-        small_cluster c(
+        raft_cluster c(
             is_joint ? std::vector<std::string>{"a", "b", "c"} : std::vector<std::string>{"a"},
             options);
         REQUIRE(c.elect("a"));
@@ -184,7 +184,7 @@ TEST_CASE("a new voter that loses its disk early begins anew") {
 
 // Nobody who stays has heard that the change is committed.
 TEST_CASE("members that were removed can be stopped when members_changed says so") {
-    small_cluster c({"a", "b", "c"});
+    raft_cluster c({"a", "b", "c"});
     REQUIRE(c.elect("a"));
     for (const char* node : {"d", "e", "f"}) c.add(node);
     CHECK(c.change("a", {{voter, "d"},
@@ -200,11 +200,11 @@ TEST_CASE("members that were removed can be stopped when members_changed says so
     });
     c.run(500ms);
     // Either nobody has said so yet, or it holds.
-    if (!has_changed(c, "a", last)) c.lose({});
+    if (!has_changed(c, "a", last)) c.lose_if({});
     c.run(1s);
     CHECK(has_changed(c, "a", last));
     for (const char* node : {"a", "b", "c"}) c.crash(node);
-    c.lose({});
+    c.lose_if({});
     c.run(60s);
     CHECK((c["d"].role() == raft_role::leader || c["e"].role() == raft_role::leader ||
            c["f"].role() == raft_role::leader));
@@ -212,7 +212,7 @@ TEST_CASE("members that were removed can be stopped when members_changed says so
 
 // Three voters count, and two of them live. Neither knows that the third one counts.
 TEST_CASE("a leader may die as soon as a third voter counts") {
-    small_cluster c({"a", "b"});
+    raft_cluster c({"a", "b"});
     REQUIRE(c.elect("a"));
     c.run(200ms);
     c.add("c");
@@ -220,12 +220,12 @@ TEST_CASE("a leader may die as soon as a third voter counts") {
     std::uint64_t last = 0;
     hide_commit(c, last, [](const configuration& members) { return members.disks.size() == 3; });
     c.run(300ms);
-    if (!has_changed(c, "a", last)) c.lose({});
+    if (!has_changed(c, "a", last)) c.lose_if({});
     c.run(100ms);
     CHECK(has_changed(c, "a", last));
     CHECK(c["a"].members().counts("c"));
     c.crash("a");
-    c.lose({});
+    c.lose_if({});
     c.run(60s);
     CHECK((c["b"].role() == raft_role::leader || c["c"].role() == raft_role::leader));
 }
@@ -234,7 +234,7 @@ TEST_CASE("a leader may die as soon as a third voter counts") {
 TEST_CASE("a voter that is left alone starts again without those who were removed") {
     for (const bool is_joint : {false, true}) {
         CAPTURE(is_joint);
-        small_cluster c({"a", "b"});
+        raft_cluster c({"a", "b"});
         REQUIRE(c.elect("a"));
         CHECK(c.propose("a", 1).has_value());
         c.run(500ms);
@@ -251,8 +251,8 @@ TEST_CASE("a voter that is left alone starts again without those who were remove
 
 // "a" has voted for the old "b", which had everything. The answer arrives when "b" has a new disk and has come to the same term.
 TEST_CASE("a late vote for a node that has lost its disk does not count") {
-    small_cluster c({"a", "b", "c"}, plain_elections());
-    c.lose([](const letter& l) { return l.to == "c" && l.what.kind == raft_kind::append; });
+    raft_cluster c({"a", "b", "c"}, plain_elections());
+    c.lose_if([](const letter& l) { return l.to == "c" && l.what.kind == raft_kind::append; });
     REQUIRE(c.elect("a"));
     CHECK(c.propose("a", 1).has_value());
     c.settle();
@@ -272,7 +272,7 @@ TEST_CASE("a late vote for a node that has lost its disk does not count") {
         }
     }
     c.lose_disk("b");
-    c.lose({});
+    c.lose_if({});
     c.heal();
     c.isolate("a");
     c.settle();
@@ -290,25 +290,25 @@ TEST_CASE("a late vote for a node that has lost its disk does not count") {
 TEST_CASE("nobody needs the vote of a leader that was removed") {
     for (const bool is_older : {false, true}) {
         CAPTURE(is_older);
-        small_cluster c({"a", "b", "c", "d"});
+        raft_cluster c({"a", "b", "c", "d"});
         REQUIRE(c.elect("a"));
         c.run(200ms);
         if (is_older) {
             // "d" begins a term, and nobody hears of it.
-            c.lose([](const letter& l) { return l.from == "d"; });
+            c.lose_if([](const letter& l) { return l.from == "d"; });
             CHECK(c.call("a", [](auto& n, steady_time now, auto& out) {
                        return n.transfer_to("d", now, out);
                    }).has_value());
             c.settle();
             CHECK(c["d"].term() == 2);
-            c.lose({});
+            c.lose_if({});
         }
         c.isolate("d");
         c.run(1500ms);
         REQUIRE(c["a"].role() == raft_role::leader);
         // "b" and "c" get the removal, and not what comes after it.
         const std::uint64_t removal = c["a"].log().next();
-        c.lose([=](const letter& l) {
+        c.lose_if([=](const letter& l) {
             return l.from == "a" &&
                    (l.what.commit >= removal || l.what.entries.next() > removal + 1);
         });
@@ -318,7 +318,7 @@ TEST_CASE("nobody needs the vote of a leader that was removed") {
         CHECK(to_string(c["a"].members()) == "voters=(b c d)");
         CHECK(c["c"].log().next() == removal + 1);
         c.crash("b");
-        c.lose({});
+        c.lose_if({});
         c.heal();
         c.isolate("a");
         c.run(10s);

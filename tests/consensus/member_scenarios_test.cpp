@@ -9,7 +9,7 @@
 
 #include <coterie/consensus/raft.hpp>
 
-#include "consensus/small_cluster.hpp"
+#include "consensus/raft_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/mutants.hpp"
 
@@ -21,10 +21,10 @@ using namespace std::chrono_literals;
 using coterie::test::letter_to;
 using coterie::test::mutant;
 using coterie::test::plain_elections;
-using coterie::test::small_cluster;
+using coterie::test::raft_cluster;
 using coterie::test::with_mutant;
 
-using letter = small_cluster<>::letter;
+using letter = raft_cluster<>::letter;
 
 namespace {
 
@@ -35,7 +35,7 @@ constexpr auto removed = change_kind::remove;
 bool is_append(const letter& l) { return l.what.kind == raft_kind::append; }
 
 /// How many configurations a node has in its log.
-std::size_t configurations(const small_cluster<>& c, const char* node) {
+std::size_t configurations(const raft_cluster<>& c, const char* node) {
     const auto& marks = c[node].log().marks();
     return static_cast<std::size_t>(std::count_if(
         marks.begin(), marks.end(), [](const auto& m) { return m.kind == entry_kind::members; }));
@@ -48,23 +48,23 @@ TEST_CASE(
     "other") {
     const auto goes_wrong = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
+            raft_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
             REQUIRE(c.elect("a"));
             // "a" begins to remove "e". Only "c" gets to know, and leads next.
             for (const char* node : {"b", "d", "e"}) c.cut("a", node);
-            c.lose([](const letter& l) { return l.to == "a"; });
+            c.lose_if([](const letter& l) { return l.to == "a"; });
             CHECK(c.change("a", {{removed, "e"}}).has_value());
             c.settle();
             CHECK(configurations(c, "c") == 2);
             c.crash("a");
             c.heal();
-            c.lose(is_append);
+            c.lose_if(is_append);
             CHECK(c.elect("c"));
             c.run(150ms);  // It hears who responds.
             const auto second = c.change("c", {{removed, "d"}});
             if (!second.has_value()) {
                 CHECK(second.error() == raft_errc::change_pending);
-                c.lose({});
+                c.lose_if({});
                 c.run(500ms);
                 CHECK(c.change("c", {{removed, "d"}}).has_value());
                 c.run(500ms);
@@ -73,10 +73,10 @@ TEST_CASE(
             }
             // "a" gets both changes. The others know of none.
             c.start("a");
-            c.lose([](const letter& l) { return is_append(l) && l.to != "a"; });
+            c.lose_if([](const letter& l) { return is_append(l) && l.to != "a"; });
             c.run(500ms);
             CHECK(configurations(c, "a") == 3);
-            c.lose({});
+            c.lose_if({});
             for (const char* one : {"a", "c"})
                 for (const char* other : {"b", "d", "e"}) c.cut(one, other);
             for (int tries = 0; tries < 5 && c["b"].role() != raft_role::leader; ++tries)
@@ -97,20 +97,20 @@ TEST_CASE(
 // The old leader commits by {a, b, c} and the new one would commit by {b, c, d}. Then {a, c} and {b, d} are both
 // majorities, although each change removes only one voter.
 TEST_CASE("a new leader whose whole log is applied still refuses a change until it has committed") {
-    small_cluster c({"a", "b", "c", "d"});
+    raft_cluster c({"a", "b", "c", "d"});
     REQUIRE(c.elect("a"));
     c.run(500ms);
     c.isolate("a");
     REQUIRE(c.change("a", {{removed, "d"}}).has_value());
     // The leases run out, and "b" wins the next election. Its first entry reaches nobody.
     c.wait(2s);
-    c.lose(is_append);
+    c.lose_if(is_append);
     REQUIRE(c.elect("b"));
     REQUIRE(c["b"].applied() + 2 == c["b"].log().next());
     c.heal();
     for (const char* one : {"a", "c"})
         for (const char* other : {"b", "d"}) c.cut(one, other);
-    c.lose({});
+    c.lose_if({});
 
     const auto early = c.change("b", {{removed, "a"}});
     CHECK((!early.has_value() && early.error() == raft_errc::change_pending));
@@ -127,12 +127,12 @@ TEST_CASE("a new leader whose whole log is applied still refuses a change until 
 }
 
 TEST_CASE("the first leader of a cluster accepts a change once its first entry is committed") {
-    small_cluster c({"a", "b", "c"});
-    c.lose(is_append);
+    raft_cluster c({"a", "b", "c"});
+    c.lose_if(is_append);
     REQUIRE(c.elect("a"));
     const auto early = c.change("a", {{removed, "c"}});
     CHECK((!early.has_value() && early.error() == raft_errc::change_pending));
-    c.lose({});
+    c.lose_if({});
     c.run(500ms);
     CHECK(c.change("a", {{removed, "c"}}).has_value());
     c.run(500ms);
@@ -140,22 +140,22 @@ TEST_CASE("the first leader of a cluster accepts a change once its first entry i
 }
 
 TEST_CASE("a node that starts again knows the members on which its entries build") {
-    small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
+    raft_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
     REQUIRE(c.elect("c"));
     c.isolate("e");
     // "b" has the first change, and hears that it is committed together with the second one.
-    c.lose([](const letter& l) { return l.to == "b" && l.what.commit > 1; });
+    c.lose_if([](const letter& l) { return l.to == "b" && l.what.commit > 1; });
     CHECK(c.change("c", {{removed, "e"}}).has_value());
     c.settle();
     CHECK(to_string(c["c"].members()) == "voters=(a b c d)");
     CHECK(to_string(c["b"].members()) == "voters=(a b c d e)");
     c.isolate("d");
     const std::uint64_t second = c["c"].log().next();
-    c.lose([&](const letter& l) { return l.to == "b" && c["b"].log().next() > second; });
+    c.lose_if([&](const letter& l) { return l.to == "b" && c["b"].log().next() > second; });
     CHECK(c.change("c", {{removed, "d"}}).value() == second);
     c.settle();
     CHECK(c["b"].log().next() == second + 1);
-    c.lose({});
+    c.lose_if({});
     c.isolate("b");
     CHECK(to_string(c["c"].members()) == "voters=(a b c)");
     CHECK(c.propose("c", 1).has_value());
@@ -171,18 +171,18 @@ TEST_CASE("a node that starts again knows the members on which its entries build
 TEST_CASE("a joint state is left once") {
     const auto leaves = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a", "b", "c"}, plain_elections());
+            raft_cluster c({"a", "b", "c"}, plain_elections());
             REQUIRE(c.elect("a"));
             c.add("d");
             const std::size_t before = configurations(c, "a");
             const std::uint64_t joint = c.change("a", {{voter, "d"}}, change_path::joint).value();
             // Nobody gets the entry that ends it, for a while. The one before it lets "d" count.
-            c.lose(
+            c.lose_if(
                 [&](const letter& l) { return is_append(l) && l.what.entries.next() > joint + 2; });
             c.run(1s);
             CHECK(to_string(c["a"].members()) == "voters=(a b c d)&&(a b c) autoleave");
             const std::size_t ends = configurations(c, "a") - before - 2;
-            c.lose({});
+            c.lose_if({});
             c.run(1s);
             for (const char* node : {"a", "b", "c", "d"})
                 CHECK(to_string(c[node].members()) == "voters=(a b c d)");
@@ -196,7 +196,7 @@ TEST_CASE("a joint state is left once") {
 
 TEST_CASE("a node that was removed while it was away does not disturb the others") {
     const auto is_disturbed = [](const raft_options& options) {
-        small_cluster c({"a", "b", "c"}, options);
+        raft_cluster c({"a", "b", "c"}, options);
         REQUIRE(c.elect("a"));
         c.run(500ms);
         c.isolate("c");
@@ -217,7 +217,7 @@ TEST_CASE("a node that was removed while it was away does not disturb the others
 }
 
 TEST_CASE("a learner does not ask to be elected, and votes when it is asked") {
-    small_cluster c({"a", "b"}, plain_elections());
+    raft_cluster c({"a", "b"}, plain_elections());
     REQUIRE(c.elect("a"));
     c.add("d");
     CHECK(c.change("a", {{learner, "d"}}).has_value());
@@ -244,7 +244,7 @@ TEST_CASE("a learner does not ask to be elected, and votes when it is asked") {
 TEST_CASE("a new voter that loses its disk at once takes no answered command with it") {
     const auto goes_wrong = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a", "b"}, plain_elections());
+            raft_cluster c({"a", "b"}, plain_elections());
             REQUIRE(c.elect("a"));
             c.add("c");
             // "b" hears of the change, and of nothing after it.
@@ -267,7 +267,7 @@ TEST_CASE("a new voter that loses its disk at once takes no answered command wit
 }
 
 TEST_CASE("a member that was away follows one whose disk was replaced meanwhile, and elects it") {
-    small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
+    raft_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
     REQUIRE(c.elect("a"));
     c.crash("c");
     c.lose_disk("b");
@@ -294,13 +294,13 @@ TEST_CASE("a member that was away follows one whose disk was replaced meanwhile,
 
 TEST_CASE("who is left of a lost majority can go on when it is told to, and others join it") {
     for (const raft_options& options : {raft_options(), plain_elections()}) {
-        small_cluster c({"a", "b", "c"}, options);
+        raft_cluster c({"a", "b", "c"}, options);
         REQUIRE(c.elect("a"));
         CHECK(c.propose("a", 1).has_value());
         c.run(500ms);
         for (const char* lost : {"a", "b"}) {
             c.crash(lost);
-            c.empty_disk(lost);
+            c.set_disk(lost, {});
         }
         c.run(10s);
         CHECK(c["c"].role() != raft_role::leader);
@@ -331,10 +331,10 @@ TEST_CASE("who is left of a lost majority can go on when it is told to, and othe
 
 TEST_CASE(
     "who is left alone by an entry that may not be committed waits for the end of the lease") {
-    small_cluster c({"a", "b"});
+    raft_cluster c({"a", "b"});
     REQUIRE(c.elect("b"));
     c.run(500ms);
-    c.lose([](const letter& l) { return l.to == "b"; });
+    c.lose_if([](const letter& l) { return l.to == "b"; });
     CHECK(c.change("b", {{removed, "b"}}).has_value());
     c.settle();
     CHECK(configurations(c, "a") == 2);
@@ -346,7 +346,7 @@ TEST_CASE(
 }
 
 TEST_CASE("two of four can commit where three have to elect") {
-    small_cluster c({"a", "b", "c", "d"}, plain_elections(), "choose(2, a, b, c, d)");
+    raft_cluster c({"a", "b", "c", "d"}, plain_elections(), "choose(2, a, b, c, d)");
     REQUIRE(c.elect("a"));
     for (const char* lonely : {"c", "d"})
         for (const char* other : {"a", "b"}) c.cut(lonely, other);
@@ -365,7 +365,7 @@ TEST_CASE("two of four can commit where three have to elect") {
 TEST_CASE("no change begins while another one is in flight") {
     const auto goes_wrong = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
+            raft_cluster c({"a", "b", "c", "d", "e"}, plain_elections());
             REQUIRE(c.elect("a"));
             for (const char* one : {"a", "b"})
                 for (const char* other : {"c", "d", "e"}) c.cut(one, other);

@@ -13,7 +13,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/wire.hpp>
 
-#include "consensus/small_cluster.hpp"
+#include "consensus/raft_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/option_rows.hpp"
 
@@ -85,7 +85,7 @@ TEST_CASE("options of raft") {
         // The old leader catches up by entries in the first run, and by a snapshot in the second.
         for (const std::uint64_t kept : {o.kept_entries, std::uint64_t{0}}) {
             o.kept_entries = kept;
-            test::small_cluster<> c({"a", "b", "c"}, o);
+            test::raft_cluster<> c({"a", "b", "c"}, o);
             c.run(5 * o.election_timeout);
             const std::string first = c["a"].leader();
             REQUIRE(!first.empty());
@@ -138,7 +138,7 @@ TEST_CASE("options of a replicated state machine") {
     SET_ALONE(good, max_state_bytes) = test::no_size_limit;
     SET_ALONE(good, tells_applied) = true;
     test::check_good(good, [](const replicated_options& o) {
-        test::small_cluster<node, replicated_options> c({"a", "b", "c"}, o);
+        test::raft_cluster<node, replicated_options> c({"a", "b", "c"}, o);
         c.run(seconds(5));
         const std::string leader = c["a"].log().leader();
         const std::string client = leader == "a" ? "b" : "a";

@@ -7,7 +7,7 @@
 
 #include <coterie/consensus/raft.hpp>
 
-#include "consensus/small_cluster.hpp"
+#include "consensus/raft_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/mutants.hpp"
 
@@ -18,21 +18,21 @@ using namespace coterie::consensus;
 using namespace std::chrono_literals;
 using coterie::test::mutant;
 using coterie::test::plain_elections;
-using coterie::test::small_cluster;
+using coterie::test::raft_cluster;
 using coterie::test::with_mutant;
 
-using letter = small_cluster<>::letter;
+using letter = raft_cluster<>::letter;
 using commands = std::vector<std::int64_t>;
 
 namespace {
 
 constexpr auto readable = raft_event::kind::readable;
 
-auto read(small_cluster<>& c, const char* node) {
+auto read(raft_cluster<>& c, const char* node) {
     return c.call(node, [](auto& n, steady_time now, auto& out) { return n.read(now, out); });
 }
 
-bool may_read_at_once(const small_cluster<>& c, const char* node) {
+bool may_read_at_once(const raft_cluster<>& c, const char* node) {
     return c[node].read_by_lease(c.now()).has_value();
 }
 
@@ -41,20 +41,20 @@ bool may_read_at_once(const small_cluster<>& c, const char* node) {
 TEST_CASE("a new leader allows no read before it has committed in its term") {
     const auto misses_write = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a", "b", "c"}, plain_elections());
+            raft_cluster c({"a", "b", "c"}, plain_elections());
             REQUIRE(c.elect("a"));
             // "a" answers for a write. That it is committed is not known to the others when "a" dies.
-            c.lose([](const letter& l) { return l.from == "a" && l.what.commit > 1; });
+            c.lose_if([](const letter& l) { return l.from == "a" && l.what.commit > 1; });
             CHECK(c.propose("a", 1).has_value());
             c.settle();
             CHECK(c.state("a") == commands{1});
             c.crash("a");
-            c.lose([](const letter& l) { return l.what.kind == raft_kind::append; });
+            c.lose_if([](const letter& l) { return l.what.kind == raft_kind::append; });
             CHECK(c.elect("b"));
             CHECK(read(c, "b").has_value());
             c.run(500ms);
             if (c.count("b", readable) > 0) return c.state("b") != commands{1};
-            c.lose({});
+            c.lose_if({});
             c.run(500ms);
             CHECK(c.count("b", readable) == 1);
             return c.state("b") != commands{1};
@@ -67,7 +67,7 @@ TEST_CASE("a new leader allows no read before it has committed in its term") {
 TEST_CASE("a leader has no lease any more once it hands over") {
     const auto reads_old_state = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a", "b", "c"});
+            raft_cluster c({"a", "b", "c"});
             REQUIRE(c.elect("a"));
             c.run(500ms);
             CHECK(may_read_at_once(c, "a"));
@@ -95,7 +95,7 @@ TEST_CASE("a leader has no lease any more once it hands over") {
 TEST_CASE("a leader that was cut off allows no read, though it has applied all that it knows") {
     const auto reads_old_state = [](mutant planted) {
         return with_mutant(planted, [] {
-            small_cluster c({"a", "b", "c"}, plain_elections());
+            raft_cluster c({"a", "b", "c"}, plain_elections());
             REQUIRE(c.elect("a"));
             c.run(500ms);
             c.isolate("a");
@@ -122,7 +122,7 @@ TEST_CASE("a leader that was cut off allows no read, though it has applied all t
 }
 
 TEST_CASE("a node that is to lead soon waits until its promise to the leader has ended") {
-    small_cluster c({"a", "b", "c"});
+    raft_cluster c({"a", "b", "c"});
     REQUIRE(c.elect("a"));
     c.isolate("c");  // it promises nothing any more
     c.run(3s);
@@ -139,7 +139,7 @@ TEST_CASE("a node that is to lead soon waits until its promise to the leader has
 }
 
 TEST_CASE("a promise holds also in a term that the follower has already heard of") {
-    small_cluster c({"a", "b", "c"});
+    raft_cluster c({"a", "b", "c"});
     REQUIRE(c.elect("a"));
     c.run(500ms);
     const std::uint64_t term = c["a"].term() + 1;
@@ -159,7 +159,7 @@ TEST_CASE("a lease ends with the promises of the followers, whatever their optio
     for (const raft_options& others :
          {quick, raft_options{.election_timeout = 200ms, .leases = false}}) {
         for (const bool restarts_late : {false, true}) {
-            small_cluster c({"a", "b", "c"}, {.election_timeout = 5s});
+            raft_cluster c({"a", "b", "c"}, {.election_timeout = 5s});
             REQUIRE(c.elect("a"));
             c.run(1s);
             if (restarts_late) c.isolate("a");
@@ -179,7 +179,7 @@ TEST_CASE("a lease ends with the promises of the followers, whatever their optio
 }
 
 TEST_CASE("the lease returns after a failed transfer, and the late order elects nobody") {
-    small_cluster c({"a", "b", "c"});
+    raft_cluster c({"a", "b", "c"});
     REQUIRE(c.elect("a"));
     c.run(500ms);
     CHECK(c.call("a", [](auto& n, steady_time now, auto& out) {
@@ -197,11 +197,11 @@ TEST_CASE("the lease returns after a failed transfer, and the late order elects 
 
 TEST_CASE("reads on a follower share their messages, and a lost request is repeated") {
     for (const int lost : {0, 1}) {
-        small_cluster c({"a", "b", "c"});
+        raft_cluster c({"a", "b", "c"});
         REQUIRE(c.elect("a"));
         c.run(550ms);
         int messages = 0;
-        c.lose([&](const auto&) { return ++messages <= lost; });
+        c.lose_if([&](const auto&) { return ++messages <= lost; });
         for (int i = 0; i < 1'000; ++i)
             REQUIRE(c.call("b", [](auto& n, steady_time now, auto& out) {
                          return n.read(now, out);
@@ -214,7 +214,7 @@ TEST_CASE("reads on a follower share their messages, and a lost request is repea
 }
 
 TEST_CASE("a read at a leader that is cut off fails, also without check_quorum") {
-    small_cluster c({"a", "b", "c"}, test::plain_elections());
+    raft_cluster c({"a", "b", "c"}, test::plain_elections());
     REQUIRE(c.elect("a"));
     c.isolate("a");
     CHECK(c.call("a", [](auto& n, steady_time now, auto& out) {

@@ -18,7 +18,7 @@
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -37,10 +37,10 @@ using operation = store_operation<std::string, text>;
 struct filled_store : small_texts {
     explicit filled_store(std::size_t count, std::size_t bytes = 10)
         : small_texts({"a", "b", "c"}, 3, {}) {
-        pass(seconds(3));
+        run(seconds(3));
         for (std::size_t i = 0; i < count; ++i)
             write("a", std::to_string(i), std::string(bytes, 'x'), {.w = 3});
-        pass(seconds(2));
+        run(seconds(2));
     }
 
     [[nodiscard]] replica_status status(const std::string& name) const {
@@ -82,7 +82,7 @@ TEST_CASE("an idle replica reads at its scan rate, whatever the size of its valu
     filled_store s(bytes < 1'000'000 ? 30 : 2, bytes);
     const std::size_t before = s.scanned_rows("a");
     const std::uint64_t passes = s.status("a").passes;
-    s.pass(seconds(20));
+    s.run(seconds(20));
     CHECK((s.scanned_rows("a") - before) * bytes <= 20 * replica_options().scan_rate + 2 * bytes);
     CHECK(s.status("a").passes > passes);
 }
@@ -91,7 +91,7 @@ TEST_CASE("a replica reads each value once to fill a new disk", "[background_wor
     filled_store s(40, 200'000);
     const std::size_t before = s.scanned_rows("a") + s.scanned_rows("b");
     s.replace_disk("c");
-    s.pass(std::chrono::milliseconds(1));
+    s.run(std::chrono::milliseconds(1));
     CHECK(s.keys("c").size() == 40);
     // The background scan of both peers may read a page meanwhile.
     CHECK(s.scanned_rows("a") + s.scanned_rows("b") - before <= 40 + 2 * 6);
@@ -113,11 +113,11 @@ TEST_CASE("a driver that knows only scans of a range still serves a fetch", "[ba
 
 TEST_CASE("a large hint for a dead node is retried with growing pauses", "[background_work]") {
     small_texts s({"a", "b", "c", "d"}, 3, {});
-    s.pass(seconds(3));
+    s.run(seconds(3));
     const names replicas = s.replicas("k");
     s.crash(replicas[2]);
     s.write(replicas[0], "k", std::string(std::size_t{2} << 20, 'x'));
-    s.pass(seconds(1));
+    s.run(seconds(1));
     int sent = 0;
     s.hold_back([&](const small_texts::letter& l) {
         sent += std::holds_alternative<write_request<std::string, text>>(l.what.what) &&
@@ -126,7 +126,7 @@ TEST_CASE("a large hint for a dead node is retried with growing pauses", "[backg
                     : 0;
         return false;
     });
-    s.pass(minutes(3));
+    s.run(minutes(3));
     CHECK(sent > 2);
     CHECK(sent < 12);
 }
@@ -137,11 +137,11 @@ TEST_CASE("copying into a full store backs off, and goes on when there is room",
     const int& failures =
         s.refuse_merges("c", store_errc::no_space, [](const std::string&) { return true; });
     s.replace_disk("c");
-    s.pass(minutes(5));
+    s.run(minutes(5));
     CHECK(failures < 25);
     CHECK(!s.is_complete("c"));
     s.fail_if("c", {});
-    s.pass(seconds(70));
+    s.run(seconds(70));
     CHECK(s.keys("c").size() == 1);
     CHECK(s.is_complete("c"));
 }
@@ -152,13 +152,13 @@ TEST_CASE("a key that cannot be copied blocks only itself", "[background_work]")
         const int& failures = s.refuse_merges("c", store_errc::too_large,
                                               [](const std::string& key) { return key == "7"; });
         s.replace_disk("c");
-        s.pass(minutes(20));
+        s.run(minutes(20));
         CHECK(failures <= 2 * 11);  // Each of two peers is asked after 1 s, 2 s, and so on.
     }
     SECTION("its peers cannot read it") {
         for (const char* name : {"a", "b"}) s.fail_scans_at(name, "7");
         s.replace_disk("c");
-        s.pass(minutes(20));
+        s.run(minutes(20));
         CHECK(s.status("a").store_failures + s.status("b").store_failures > 0);
     }
     CHECK(s.is_complete("c"));
@@ -169,13 +169,13 @@ TEST_CASE("a key that cannot be copied blocks only itself", "[background_work]")
 
     // A restart does not make it forget that the key is missing.
     s.start("c");
-    s.pass(seconds(5));
+    s.run(seconds(5));
     CHECK(s.read("c", "7", {.is_own = true}).result == outcome::partial);
 
     s.fail_if("c", {});
     for (const char* name : {"a", "b"}) s.fail_scans_at(name, std::nullopt);
     s.compare_now("c");
-    s.pass(seconds(2));
+    s.run(seconds(2));
     CHECK(s.status("c").blocked == 0);
     CHECK(s.read("c", "7", {.is_own = true}).value == s.at("a", "7"));
 }
@@ -185,7 +185,7 @@ TEST_CASE("a value from the future keeps no range from becoming complete", "[bac
     s.shift_clock("a", hours(1));
     s.write("a", "future", "v");
     s.replace_disk("c");
-    s.pass(seconds(10));
+    s.run(seconds(10));
     CHECK(s.is_complete("c"));
     CHECK(s.keys("c").size() == 20);
     CHECK(s.status("c").blocked == 1);
@@ -194,7 +194,7 @@ TEST_CASE("a value from the future keeps no range from becoming complete", "[bac
 TEST_CASE("a scan that fails again and again backs off", "[background_work]") {
     filled_store s(3);
     s.fail_scans_at("a", "1");
-    s.pass(minutes(5));
+    s.run(minutes(5));
     CHECK(s.status("a").store_failures > 0);
     CHECK(s.status("a").store_failures < 15);
 }
@@ -203,12 +203,12 @@ TEST_CASE("a key that vanishes from the store is copied again", "[background_wor
     filled_store s(20);
     s.isolate("a");
     s.lose_row("a", "7");
-    s.pass(seconds(1));
+    s.run(seconds(1));
     CHECK(s.status("a").damaged == 1);
     CHECK(s.read("a", "7", {.is_own = true}).result == outcome::partial);
     CHECK(s.read("a", "8", {.is_own = true}).result == outcome::ok);
     s.heal();
-    s.pass(seconds(30));
+    s.run(seconds(30));
     CHECK(s.read("a", "7", {.is_own = true}).value == s.at("b", "7"));
     CHECK(s.status("a").damaged == 1);
     CHECK(s.status("a").blocked == 0);
@@ -221,7 +221,7 @@ TEST_CASE("a requested verification reads the store once, without pauses", "[bac
     const std::size_t before = s.scanned_rows("a");
     s.call("a", [](auto& m, steady_time now, auto&) { m.verify_now(now); });
     CHECK(s.status("a").to_verify == 1'000'000);
-    s.pass(std::chrono::milliseconds(1));
+    s.run(std::chrono::milliseconds(1));
     CHECK(s.status("a").to_verify == 0);
     CHECK(s.status("a").damaged == 1);
     CHECK(s.scanned_rows("a") - before == 11);
@@ -237,10 +237,10 @@ TEST_CASE("a requested comparison is awaited until its keys are in the store",
         return std::holds_alternative<fetch_answer<std::string, text>>(l.what.what);
     });
     s.compare_now("c");
-    s.pass(minutes(2));
+    s.run(minutes(2));
     CHECK(s["c"].awaited_peers() == names{"a", "b"});
     s.lose_if({});
-    s.pass(seconds(40));
+    s.run(seconds(40));
     CHECK(s["c"].awaited_peers().empty());
     CHECK(s.keys("c").size() == 1);
 }
@@ -259,23 +259,23 @@ TEST_CASE("an operator accepts the loss of a dead replica", "[background_work]")
         s.crash("a");
         s.replace_disk("c");
         s.accept_loss("c", "a");
-        s.pass(minutes(1));
+        s.run(minutes(1));
         CHECK(!s.is_complete("c"));
     }
     if (s.is_running("a")) s.replace_disk("c");
-    s.pass(minutes(2));
+    s.run(minutes(2));
     CHECK(!s.is_complete("c"));
     for (const std::string& name : alive) s.accept_loss(name, "b");
-    s.pass(seconds(30));
+    s.run(seconds(30));
     for (const std::string& name : alive) CHECK(s.is_complete(name));
     CHECK(s.keys("c").size() == left);
 
     s.start("c");
-    s.pass(seconds(1));
+    s.run(seconds(1));
     CHECK(s.is_complete("c"));
     // What the node has is not lost if it comes back after all.
     s.start("b");
-    s.pass(minutes(2));
+    s.run(minutes(2));
     CHECK(s.keys("c").size() == 20);
 }
 

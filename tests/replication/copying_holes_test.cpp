@@ -26,7 +26,7 @@
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -59,7 +59,7 @@ bool has_all(const small_texts& s, const std::string& node) {
 
 /// Waits until a node says that it has all, or for some seconds.
 void wait_for(small_texts& s, const std::string& node) {
-    for (int i = 0; i < 500 && !has_all(s, node); ++i) s.pass(10ms);
+    for (int i = 0; i < 500 && !has_all(s, node); ++i) s.run(10ms);
 }
 
 /// A read that has succeeded knows of the key.
@@ -71,7 +71,7 @@ bool is_seen(const small_texts::answer& a) {
 /// while `meanwhile` runs.
 template <class F>
 void compare_while(small_texts& s, F&& meanwhile) {
-    s.pass(5s);
+    s.run(5s);
     const auto is_of_c = [](const letter& l) {
         return is<range_comparison>(l) && l.from == "c" && l.to == "a";
     };
@@ -87,7 +87,7 @@ void compare_while(small_texts& s, F&& meanwhile) {
         return c != nullptr && l.from == "b" && l.to == "a" && !c->part.is_answer &&
                ++questions > 1;
     });
-    s.pass(1ms);
+    s.run(1ms);
     REQUIRE(questions == 2);
     meanwhile();
     s.release();
@@ -135,17 +135,17 @@ TEST_CASE("a replica whose peer loses its disk before it sends its keys is not c
     auto options = comparing();
     options.copies.least_w = 3;
     small_texts s({"a", "b", "c"}, 3, options);
-    s.pass(5s);
+    s.run(5s);
     CHECK(s.write("a", "k", "v", {.w = 3, .dw = 3}).result == outcome::ok);
     s.wipe("b");
     s.start("b");
     s.lose_if([](const letter& l) { return l.from == "c" || l.to == "c"; });
     s.hold_back([](const letter& l) { return is<fetch_request>(l); });
-    s.pass(1ms);
+    s.run(1ms);
     s.wipe("a");
     s.start("a");
     s.release();
-    s.pass(1ms);
+    s.run(1ms);
     CHECK(is_seen(s.read("b", "k", {.r = 1})));
 }
 
@@ -153,27 +153,27 @@ TEST_CASE("keys that move between replicas are found", "[copying]") {
     auto options = comparing();
     options.copies.least_w = 3;
     small_texts s({"a", "b", "c"}, 3, options);
-    s.pass(10s);
+    s.run(10s);
     CHECK(s.write("a", "k", "v", {.w = 3, .dw = 3}).result == outcome::ok);
     s.wipe("a");
     s.wipe("c");
     s.part({{"a", "c"}, {"b"}});
     s.start("a");
     s.start("c");
-    s.pass(100ms);  // "c" finds nothing at "a"
+    s.run(100ms);  // "c" finds nothing at "a"
     s.part({{"a", "b"}, {"c"}});
-    s.pass(30s);
+    s.run(30s);
     REQUIRE(has_all(s, "a"));
     s.wipe("b");
     s.part({{"b", "c"}, {"a"}});
     s.start("b");
-    s.pass(30s);  // and nothing at "b"
+    s.run(30s);  // and nothing at "b"
     CHECK(is_seen(s.read("c", "k", {.r = 1})));
 }
 
 TEST_CASE("what a replica without its keys has says nothing of their age", "[copying]") {
     small_texts s({"a", "b", "c"}, 3, comparing());
-    s.pass(5s);
+    s.run(5s);
     s.write("a", "k", "old", {.w = 3, .dw = 3});
     s.isolate("c");
     s.write("a", "k", "new", {.w = 2, .dw = 2});
@@ -181,9 +181,9 @@ TEST_CASE("what a replica without its keys has says nothing of their age", "[cop
     s.crash("b");
     s.heal();
     s.start("a");
-    s.pass(3s);
+    s.run(3s);
     for (int i = 0; i < 50; ++i) {
-        s.pass(500ms);
+        s.run(500ms);
         const auto read = s.read("c", "k", {.max_age = 2s});
         CHECK((read.result != outcome::ok || *read.value.value() == "new"));
     }
@@ -248,17 +248,17 @@ TEST_CASE("a node that was a ring of its own copies the keys of the ring that it
     small_texts s({"a", "b"}, 3, comparing());
     s.view() = ring_view(ring_of({"b"}));
     s.tell_view({"b"});
-    s.pass(1s);
+    s.run(1s);
     s.view() = ring_view(ring_of({"a"}));
     s.tell_view({"a"});
-    s.pass(1s);
+    s.run(1s);
     s.isolate("b");
     s.view().begin_change(ring_of({"a", "b"}));
     s.tell_view();
-    s.pass(1s);
+    s.run(1s);
     CHECK(!s.is_ready("b"));
     s.heal();
-    s.pass(5s);
+    s.run(5s);
     CHECK(s.is_ready("b"));
 }
 
@@ -266,10 +266,10 @@ TEST_CASE("a node that leaves the ring and comes back copies what it has missed"
     small_texts s({"a", "b", "c", "d"}, 3, comparing());
     s.view() = ring_view(ring_of({"a", "b", "c"}));
     s.tell_view();
-    s.pass(1s);
+    s.run(1s);
     s.view().begin_change(ring_of({"b", "c", "d"}));
     s.tell_view();
-    s.pass(5s);
+    s.run(5s);
     REQUIRE(s.is_ready("d"));
     s.view().end_change();
     s.tell_view({"b", "c", "d"});
@@ -279,7 +279,7 @@ TEST_CASE("a node that leaves the ring and comes back copies what it has missed"
     s.lose_if({});
     s.view().begin_change(ring_of({"a", "b", "c"}));
     s.tell_view();  // "a" hears of two steps at once
-    s.pass(100ms);
+    s.run(100ms);
     CHECK(!s.is_ready("a"));
 }
 
@@ -287,10 +287,10 @@ TEST_CASE("a replica that is behind by a ring does not take itself for complete"
     small_texts s({"a", "b", "c", "d"}, 3, comparing());
     s.view() = ring_view(ring_of({"a", "b", "c"}));
     s.tell_view();
-    s.pass(1s);
+    s.run(1s);
     s.view().begin_change(ring_of({"a", "b", "d"}));
     s.tell_view();
-    s.pass(5s);
+    s.run(5s);
     REQUIRE(s.is_ready("d"));
     const ring_view before = s.view();
     s.view().end_change();
@@ -303,7 +303,7 @@ TEST_CASE("a replica that is behind by a ring does not take itself for complete"
     s.wipe("a");
     s.view() = before;
     s.start("a");
-    s.pass(5s);
+    s.run(5s);
     s.view() = after;
     s.tell_view({"a"});
     s.notice();
@@ -314,12 +314,12 @@ TEST_CASE("a dead node is replaced by another one", "[copying]") {
     small_texts s({"a", "b", "c", "d", "e", "f"}, 3, comparing());
     s.view() = ring_view(ring_of({"a", "b", "c", "d", "e"}));
     s.tell_view();
-    s.pass(10s);
+    s.run(10s);
     for (int i = 0; i < 50; ++i) s.write("a", "key " + std::to_string(i), "v");
     s.crash("e");
     s.view().begin_change(ring_of({"a", "b", "c", "d", "f"}));
     s.tell_view();
-    for (int i = 0; i < 600 && !s.is_ready("f"); ++i) s.pass(1s);
+    for (int i = 0; i < 600 && !s.is_ready("f"); ++i) s.run(1s);
     for (const char* name : {"a", "b", "c", "d", "f"}) CHECK(s.is_ready(name));
 }
 
@@ -327,12 +327,12 @@ TEST_CASE("a cluster grows from one node to three", "[copying]") {
     small_texts s({"a", "b", "c"}, 3, comparing());
     s.view() = ring_view(ring_of({"a"}));
     s.tell_view();
-    s.pass(1s);
+    s.run(1s);
     for (int i = 0; i < 50; ++i)
         CHECK(s.write("a", "key " + std::to_string(i), "v", {.dw = 1}).result == outcome::ok);
     s.view().begin_change(ring_of({"a", "b", "c"}));
     s.tell_view();
-    s.pass(5s);
+    s.run(5s);
     for (const char* name : {"a", "b", "c"}) REQUIRE(s.is_ready(name));
     s.view().end_change();
     s.tell_view();
@@ -361,11 +361,11 @@ TEST_CASE("a key that was held for others is on their disks before it is forgott
                         now, out);
     });
     s.hold_syncs("a");
-    s.pass(20s);
+    s.run(20s);
     s.crash("a");
     s.hold_syncs("a", false);
     s.start("a");
-    s.pass(20s);
+    s.run(20s);
     CHECK((s.at("a", key) != text() || s.at("b", key) != text()));
 }
 
@@ -375,7 +375,7 @@ TEST_CASE("a new disk is not trusted where the first ring has the number 0", "[c
     s.view() = ring_view(ring_of(all), 0);
     for (const std::string& n : all) s.wipe(n);
     for (const std::string& n : all) s.start(n);
-    s.pass(5s);
+    s.run(5s);
     s.lose_if([](const letter& l) { return l.to == "c" && is<put>(l); });
     CHECK(s.write("a", "k", "v", {.w = 2, .dw = 2}).result == outcome::ok);
     s.wipe("b");
@@ -388,7 +388,7 @@ TEST_CASE("a new disk is not trusted where the first ring has the number 0", "[c
 TEST_CASE("a ring shrinks", "[copying]") {
     const auto shrink = [](const names& before, const names& after, unsigned w) {
         small_texts s(before, 5, comparing());
-        s.pass(10s);
+        s.run(10s);
         // Only the last ones have it.
         s.lose_if([&](const letter& l) {
             return is<put>(l) && std::ranges::find(before, l.to) - before.begin() <
@@ -399,7 +399,7 @@ TEST_CASE("a ring shrinks", "[copying]") {
         s.tell_view();
         for (int i = 0; i < 5000; ++i) {
             if (std::ranges::all_of(after, [&](auto& n) { return s.is_ready(n); })) break;
-            s.pass(1ms);
+            s.run(1ms);
         }
         for (const std::string& n : after) CHECK(s.is_ready(n));
         s.view().end_change();
@@ -421,15 +421,15 @@ TEST_CASE("a node is ready though a sync has failed", "[copying]") {
     small_texts s({"a", "b", "c", "d"}, 3, comparing());
     s.view() = ring_view(ring_of({"a", "b", "c"}));
     s.tell_view();
-    s.pass(1s);
+    s.run(1s);
     s.view().begin_change(ring_of({"b", "c", "d"}));
     s.hold_syncs("d");
     s.tell_view();
-    s.pass(2s);
+    s.run(2s);
     s.finish_sync("d", std::unexpected(store_errc::no_space));
     s.hold_syncs("d", false);
     s.finish_sync("d");
-    s.pass(5s);
+    s.run(5s);
     CHECK(s.is_ready("d"));
 }
 
@@ -449,7 +449,7 @@ TEST_CASE("a store that fails to look up keys for others sends them later", "[co
 
 TEST_CASE("a ring that is told again changes nothing", "[copying]") {
     small_texts s({"a", "b", "c"}, 3, comparing());
-    s.pass(5s);
+    s.run(5s);
     s.write("a", "k", "v", {.w = 3});
     s.tell_view();
     s.isolate("c");
@@ -458,7 +458,7 @@ TEST_CASE("a ring that is told again changes nothing", "[copying]") {
 
 TEST_CASE("keys are copied though each answer takes longer than a retry", "[copying]") {
     small_texts s({"a", "b", "c"}, 3, comparing());
-    s.pass(1s);
+    s.run(1s);
     s.write("a", "k", "v", {.w = 3});
     s.wipe("b");
     s.start("b");
@@ -469,7 +469,7 @@ TEST_CASE("keys are copied though each answer takes longer than a retry", "[copy
             late.emplace_back(i + 3, l);
             return true;
         });
-        s.pass(500ms);
+        s.run(500ms);
         s.lose_if({});
         const auto all = std::exchange(late, {});
         for (const auto& [due, l] : all) {
@@ -485,13 +485,13 @@ TEST_CASE("keys are copied though each answer takes longer than a retry", "[copy
 TEST_CASE("replicas are repaired while another node is dead", "[copying]") {
     const names all{"a", "b", "c", "d", "e", "f"};
     small_texts s(all, 3, comparing());
-    s.pass(30s);
+    s.run(30s);
     s.crash("f");
     s.isolate("b");
     for (int i = 0; i < 50; ++i) (void)s.begin_write("a", "key " + std::to_string(i), "v");
-    s.pass(2s);
+    s.run(2s);
     s.heal();
-    s.pass(60s);  // 60 times the interval
+    s.run(60s);  // 60 times the interval
     int lacking = 0;
     for (int i = 0; i < 50; ++i) {
         const std::string key = "key " + std::to_string(i);
@@ -507,7 +507,7 @@ TEST_CASE("a new cluster answers before its last node comes", "[copying]") {
     options.copies.is_new_cluster = true;
     small_texts s({"a", "b", "c"}, 3, options);
     s.crash("c");
-    s.pass(60s);
+    s.run(60s);
     CHECK(s.write("a", "k", "v", {.w = 2}).result == outcome::ok);
     CHECK(s.read("a", "k").result == outcome::ok);
 }

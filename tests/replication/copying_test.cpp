@@ -12,7 +12,7 @@
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/replicated_map.hpp>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -53,20 +53,20 @@ bool is_in_place(const small_texts& s, const names& all, const std::string& k,
 
 TEST_CASE("replicas find out what they lack", "[copying]") {
     small_texts s({"a", "b", "c"}, 3, comparing());
-    s.pass(100ms);
+    s.run(100ms);
     write_some(s, "a", 20, "old");
     s.isolate("c");
     write_some(s, "a", 10, "new");
     s.heal();
     CHECK(*s.at("c", key(3)).value() == "old");
-    s.pass(5s);
+    s.run(5s);
     CHECK(*s.at("c", key(3)).value() == "new");
     CHECK(*s.at("c", key(13)).value() == "old");
 }
 
 TEST_CASE("a replica with a new disk answers when it has copied its keys", "[copying][slow]") {
     small_texts s({"a", "b", "c"}, 3, comparing());
-    s.pass(100ms);
+    s.run(100ms);
     write_some(s, "a", 300, "red");
     s.isolate("c");
     write_some(s, "a", 100, "blue");  // by "a" and "b" alone
@@ -77,7 +77,7 @@ TEST_CASE("a replica with a new disk answers when it has copied its keys", "[cop
     // "b" and "c" are a quorum, and neither has it.
     CHECK(s.read("c", key(1)).result != outcome::ok);
     s.heal();
-    s.pass(5s);
+    s.run(5s);
     CHECK(*s.read("c", key(1)).value.value() == "blue");
     for (int i = 0; i < 300; ++i)
         CHECK(is_in_place(s, {"a", "b", "c"}, key(i), i < 100 ? "blue" : "red"));
@@ -92,7 +92,7 @@ TEST_CASE("a ring changes while it is written", "[copying][slow]") {
     const names four{"a", "b", "c", "d"}, other{"a", "c", "d", "e", "f"};
     const names all{"a", "b", "c", "d", "e", "f"};
     small_texts s(four, 3, comparing());
-    s.pass(100ms);
+    s.run(100ms);
     write_some(s, "a", 100, "before");
     s.view().begin_change(ring_of(other));
     s.start("e");
@@ -101,7 +101,7 @@ TEST_CASE("a ring changes while it is written", "[copying][slow]") {
     write_some(s, "b", 50, "meanwhile");
     for (int i = 0;
          i < 50 && !std::ranges::all_of(other, [&](auto& n) { return s.is_ready(n); }); ++i)
-        s.pass(100ms);
+        s.run(100ms);
     for (const std::string& n : other) CHECK(s.is_ready(n));
     s.view().end_change();
     s.tell_view();
@@ -109,14 +109,14 @@ TEST_CASE("a ring changes while it is written", "[copying][slow]") {
     for (int i = 0; i < 100; ++i)
         CHECK(*s.read("e", key(i)).value.value() == (i < 50 ? "meanwhile" : "before"));
     s.heal();
-    s.pass(60s);
+    s.run(60s);
     for (int i = 0; i < 100; ++i)
         CHECK(is_in_place(s, all, key(i), i < 50 ? "meanwhile" : "before"));
 }
 
 TEST_CASE("copying can be stopped, and goes on where it was", "[copying][slow]") {
     small_texts s({"a", "b", "c"}, 3, comparing());
-    s.pass(100ms);
+    s.run(100ms);
     write_some(s, "a", 300, "red");
     s.view().begin_change(ring_of({"a", "b", "d"}));
     int answers = 0;
@@ -132,12 +132,12 @@ TEST_CASE("copying can be stopped, and goes on where it was", "[copying][slow]")
     };
     pause(true);
     s.lose_if({});
-    s.pass(10s);
+    s.run(10s);
     CHECK(!s.is_ready("d"));
     const auto stopped = s["d"].status().copies;
     CHECK(stopped.complete < stopped.ranges);
     pause(false);
-    s.pass(10s);
+    s.run(10s);
     CHECK(s.is_ready("d"));
     CHECK(s["d"].status().copies.complete == s["d"].status().copies.ranges);
     CHECK(s["d"].status().copies.copied < 310);  // nothing twice
@@ -145,10 +145,10 @@ TEST_CASE("copying can be stopped, and goes on where it was", "[copying][slow]")
 
 TEST_CASE("one replica is enough where some age is allowed", "[copying]") {
     small_texts s({"a", "b", "c"}, 3, comparing());
-    s.pass(5s);
+    s.run(5s);
     write_some(s, "a", 1, "old");
     s.isolate("c");
-    s.pass(3s);
+    s.run(3s);
     write_some(s, "a", 1, "new");
     // "c" knows how long it has heard nothing.
     CHECK(*s.wait_for(s.begin_read("c", key(0), {.max_age = 1min})).value.value() == "old");

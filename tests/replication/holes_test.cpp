@@ -24,7 +24,7 @@
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -61,7 +61,7 @@ std::size_t copies(const Store& s, const names& nodes, const std::string& key) {
 bool has(const names& all, const std::string& one) { return std::ranges::count(all, one) > 0; }
 
 replicated_map_options with_pages() {
-    auto options = small_store<text>::plain();
+    auto options = map_cluster<text>::plain();
     options.copies.page_interval = 200ms;
     return options;
 }
@@ -78,7 +78,7 @@ void begin_with(Store& s, const names& replicas) {
 // --- acknowledged data ---------------------------------------------------------------------------------
 
 TEST_CASE("a replica that lost an update does not reuse its name", "[replicated_map]") {
-    small_store<texts> s({"a", "b", "c"});
+    map_cluster<texts> s({"a", "b", "c"});
     s.write("a", "cart", {.value = "apples"});
     s.hold_syncs("a");
     (void)s.begin_write("a", "cart", {.value = "pears"});
@@ -92,9 +92,9 @@ TEST_CASE("a replica that lost an update does not reuse its name", "[replicated_
 }
 
 TEST_CASE("a replica that was restarted takes no answer to its earlier life", "[replicated_map]") {
-    small_store<text> s(four);
+    map_cluster<text> s(four);
     const names keys = keys_without(s, "d", 2);
-    std::optional<small_store<text>::letter> late;
+    std::optional<map_cluster<text>::letter> late;
     s.lose_if([&](const auto& l) {
         if (l.from != "a" || l.to != "d" || late.has_value()) return false;
         late = l;
@@ -107,12 +107,12 @@ TEST_CASE("a replica that was restarted takes no answer to its earlier life", "[
     };
     write(keys[0]);
     s.heal();
-    s.pass(1s);
+    s.run(1s);
     REQUIRE(late.has_value());  // "a" has the first key
     s.crash("d");
     s.start("d");
     write(keys[1]);
-    s.pass(1s);  // the second one is on its way, and gets lost
+    s.run(1s);  // the second one is on its way, and gets lost
     s.heal();
     s.deliver(*late);
     s.settle();
@@ -120,11 +120,11 @@ TEST_CASE("a replica that was restarted takes no answer to its earlier life", "[
 }
 
 TEST_CASE("a write that began before the ring changed needs the new replicas", "[replicated_map]") {
-    small_store<texts> s(six);
+    map_cluster<texts> s(six);
     begin_with(s, {"a", "b", "c"});
     const auto id = s.begin_write("a", "k", {.value = "v"});
-    const auto first = s.letters().front();
-    s.letters().pop_front();
+    const auto first = s.mail().front();
+    s.mail().pop_front();
     s.deliver(first);  // one replica has made the update
     s.view().begin_change(ring_of({"d", "e", "f"}));
     s.tell_view();
@@ -136,20 +136,20 @@ TEST_CASE("a write that began before the ring changed needs the new replicas", "
 
 TEST_CASE("a node keeps what it got as a replica before it knows that it is one",
           "[replicated_map]") {
-    small_store<text> s(six, 3, with_pages());
+    map_cluster<text> s(six, 3, with_pages());
     begin_with(s, {"a", "b", "c"});
     s.view().begin_change(ring_of({"d", "e", "f"}));
     s.tell_view({"a", "b", "c"});
     CHECK(s.write("a", "k", "v", {.w = 3}).result == outcome::ok);
     CHECK(copies(s, six, "k") == 6);
-    s.pass(10s);
+    s.run(10s);
     CHECK(copies(s, six, "k") == 6);
 }
 
 TEST_CASE("what is held for a node that left the ring goes to who came for it",
           "[replicated_map]") {
     const names before{"a", "b", "c"}, after{"b", "c", "e"};
-    small_store<text> s({"a", "b", "c", "e"}, 1, with_pages());
+    map_cluster<text> s({"a", "b", "c", "e"}, 1, with_pages());
     const auto old_ring = ring_of(before, 1), new_ring = ring_of(after, 1);
     std::string key;
     for (int i = 0; key.empty(); ++i) {
@@ -166,10 +166,10 @@ TEST_CASE("what is held for a node that left the ring goes to who came for it",
     s.crash("a");  // for good
     s.view().begin_change(new_ring);
     s.tell_view();
-    s.pass(10s);
+    s.run(10s);
     s.view().end_change();
     s.tell_view();
-    s.pass(10s);
+    s.run(10s);
     CHECK(copies(s, {"e"}, key) == 1);
 }
 
@@ -177,7 +177,7 @@ TEST_CASE("a key is forgotten when all who need it have it, however little room 
           "[replicated_map]") {
     auto options = with_pages();
     options.copies.max_hint_bytes = 150;
-    small_store<text> s(six, 3, options);
+    map_cluster<text> s(six, 3, options);
     const names r = s.replicas("k");
     for (const std::string& name : r) s.isolate(name);
     s.notice();
@@ -191,14 +191,14 @@ TEST_CASE("a key is forgotten when all who need it have it, however little room 
     }
     s.heal();
     s.notice();
-    s.pass(20s);
+    s.run(20s);
     CHECK(copies(s, six, "k") >= 3);
 }
 
 TEST_CASE("a node that has no room for a hint does not say that it stands in", "[replicated_map]") {
-    auto options = small_store<text>::plain();
+    auto options = map_cluster<text>::plain();
     options.copies.max_hint_bytes = 150;
-    small_store<text> s(four, 3, options);
+    map_cluster<text> s(four, 3, options);
     const names keys = keys_without(s, "d", 2);
     s.isolate("a");
     s.notice();
@@ -208,9 +208,9 @@ TEST_CASE("a node that has no room for a hint does not say that it stands in", "
 }
 
 TEST_CASE("a hint stays when the value has changed on its way", "[replicated_map]") {
-    small_store<text> s(four);
+    map_cluster<text> s(four);
     const std::string key = keys_without(s, "d", 1)[0];
-    std::optional<small_store<text>::letter> late;
+    std::optional<map_cluster<text>::letter> late;
     s.lose_if([&](const auto& l) {
         if (l.from != "a" || l.to != "d" || late.has_value()) return false;
         late = l;
@@ -223,11 +223,11 @@ TEST_CASE("a hint stays when the value has changed on its way", "[replicated_map
         s.heal();
     };
     write("one");
-    s.pass(1s);
+    s.run(1s);
     REQUIRE(late.has_value());
     write("two");
     s.deliver(*late);
-    s.pass(20s);
+    s.run(20s);
     CHECK(*s.at("a", key).value() == "two");
 }
 
@@ -236,20 +236,20 @@ TEST_CASE("a hint stays when the value has changed on its way", "[replicated_map
 TEST_CASE("old values survive a change of the ring", "[replicated_map]") {
     auto options = with_pages();
     options.copies.grace = 10s;
-    small_store<text> s(six, 3, options);
+    map_cluster<text> s(six, 3, options);
     begin_with(s, {"a", "b", "c"});
     s.write("a", "k", "v", {.w = 3, .dw = 3});
-    s.pass(20s);
+    s.run(20s);
     s.view().begin_change(ring_of({"d", "e", "f"}));
     s.tell_view();
     s.view().end_change();
     s.tell_view();
-    s.pass(20s);
+    s.run(20s);
     CHECK(copies(s, six, "k") >= 3);
 }
 
 TEST_CASE("an update that a disk may have kept is not made again elsewhere", "[replicated_map]") {
-    small_store<texts> s({"a", "b", "c"});
+    map_cluster<texts> s({"a", "b", "c"});
     s.hold_syncs("a");
     const auto id = s.begin_write("a", "cart", {.value = "apples"});
     s.settle();
@@ -260,21 +260,21 @@ TEST_CASE("an update that a disk may have kept is not made again elsewhere", "[r
 
 TEST_CASE("a replica that refuses a write after it has succeeded gets it later",
           "[replicated_map]") {
-    small_store<text> s(four);
+    map_cluster<text> s(four);
     const std::string key = keys_without(s, "d", 1)[0];
     const names r = s.replicas(key);
     s.shift_clock(r[2], -1h);
     CHECK(s.write(r[0], key, "v", {.w = 1}).result == outcome::ok);
     CHECK(copies(s, {r[2]}, key) == 0);
     s.shift_clock(r[2], 0s);
-    s.pass(20s);
+    s.run(20s);
     CHECK(copies(s, {r[2]}, key) == 1);
 }
 
 TEST_CASE("an update that comes twice is made once", "[replicated_map]") {
-    small_store<texts> s({"a", "b", "c"});
+    map_cluster<texts> s({"a", "b", "c"});
     const auto id = s.begin_write("a", "cart", {.value = "apples"});
-    const auto letter = s.letters().front();
+    const auto letter = s.mail().front();
     s.deliver(letter);
     s.settle();
     CHECK(s.wait_for(id).result == outcome::ok);
@@ -284,7 +284,7 @@ TEST_CASE("an update that comes twice is made once", "[replicated_map]") {
 // "a" is 300 ms ahead, as its clock may be. The second write begins after the first one has ended, and still loses. Somebody who wants
 // a register needs a first round trip: a quorum tells its latest times, and the write is stamped later than these.
 TEST_CASE("a write is later than one that had ended before", "[replicated_map]") {
-    small_store<text> s(four);
+    map_cluster<text> s(four);
     const std::string key = keys_without(s, "d", 1)[0];
     s.shift_clock("a", 300ms);
     CHECK(s.write("a", key, "one", {.w = 3, .is_atomic = true}).result == outcome::ok);
@@ -295,13 +295,13 @@ TEST_CASE("a write is later than one that had ended before", "[replicated_map]")
 // The clock of a node that stands in steps ahead by more than the grace, and the only copy is erased. `forgotten_before` should not
 // go on faster than the steady clock since the start, or a node should erase only what a replica has taken.
 TEST_CASE("a clock that steps ahead erases nothing", "[replicated_map]") {
-    small_store<text> s(four);
+    map_cluster<text> s(four);
     const std::string key = keys_without(s, "d", 1)[0];
     for (const char* name : {"a", "b", "c"}) s.isolate(name);
     s.notice();
     CHECK(s.write("d", key, "v", {.w = 1, .dw = 1, .is_sloppy = true}).result == outcome::ok);
     s.shift_clock("d", 264h);
-    s.pass(10s);
+    s.run(10s);
     s.shift_clock("d", 0s);
     CHECK(copies(s, four, key) == 1);
 }
@@ -311,7 +311,7 @@ TEST_CASE("a clock that steps ahead erases nothing", "[replicated_map]") {
 // A replica answers reads with what is not on its disk yet. When it crashes, a later read sees less, though all writes ask for DW =
 // W. An atomic read should count replicas that have the value on disk: `state_answer` should say so, and a write-back ask for it.
 TEST_CASE("an atomic read is not undone by the crash of one replica", "[replicated_map]") {
-    small_store<text> s({"a", "b", "c"});
+    map_cluster<text> s({"a", "b", "c"});
     s.write("a", "k", "old", {.w = 3, .dw = 3});
     for (const char* name : {"a", "b", "c"}) s.hold_syncs(name);
     s.lose_if([](const auto& l) { return l.to == "c" && l.from == "a"; });
@@ -328,7 +328,7 @@ TEST_CASE("an atomic read is not undone by the crash of one replica", "[replicat
 }
 
 TEST_CASE("a reader that is two rings behind a writer is refused", "[replicated_map]") {
-    small_store<text> s({"a", "b", "c", "d", "e", "f", "g"});
+    map_cluster<text> s({"a", "b", "c", "d", "e", "f", "g"});
     begin_with(s, {"a", "b", "c"});
     s.view().begin_change(ring_of({"d", "e", "f"}));
     s.tell_view(six);
@@ -341,11 +341,11 @@ TEST_CASE("a reader that is two rings behind a writer is refused", "[replicated_
 
 TEST_CASE("a read by fingerprints goes on when who should send the value refuses",
           "[replicated_map]") {
-    small_store<text> s({"a", "b", "c"});
+    map_cluster<text> s({"a", "b", "c"});
     s.write("a", "k", "v");
     const auto id = s.begin_read("a", "k", {.r = 2, .by_fingerprint = true});
-    auto asked = s.letters().front();
-    s.letters().pop_front();
+    auto asked = s.mail().front();
+    s.mail().pop_front();
     std::swap(asked.from, asked.to);
     asked.what.what = refusal_answer{refusal::overloaded};
     s.deliver(asked);
@@ -359,10 +359,10 @@ TEST_CASE("a read by fingerprints goes on when who should send the value refuses
 TEST_CASE("who has seen a deletion can read after it is forgotten", "[replicated_map]") {
     auto options = with_pages();
     options.copies.grace = 10s;
-    small_store<text> s({"a", "b", "c"}, 3, options);
+    map_cluster<text> s({"a", "b", "c"}, 3, options);
     s.write("a", "k", "v");
     const auto seen = s.write("a", "k", std::nullopt).value;
-    s.pass(30s);
+    s.run(30s);
     const auto id = s.call("a", [&](auto& n, steady_time now, auto& out) {
         return n.read_since("k", seen, {}, now, out);
     });
@@ -372,7 +372,7 @@ TEST_CASE("who has seen a deletion can read after it is forgotten", "[replicated
 // --- requests and levels -------------------------------------------------------------------------------
 
 TEST_CASE("a write-back that cannot succeed ends its request once", "[replicated_map]") {
-    small_store<text> s({"a", "b", "c"});
+    map_cluster<text> s({"a", "b", "c"});
     s.write("a", "k", "v");
     s.isolate("b");
     s.isolate("c");
@@ -389,7 +389,7 @@ TEST_CASE("a write-back that cannot succeed ends its request once", "[replicated
 TEST_CASE("there may be more zones than a level can tell apart", "[replicated_map]") {
     names nodes;
     for (int i = 0; i < 12; ++i) nodes.push_back("zone" + std::to_string(i) + "/node");
-    small_store<text> s(nodes);
+    map_cluster<text> s(nodes);
     for (int i = 0; i < 20; ++i) {
         const std::string key = "k" + std::to_string(i);
         const auto id = s.begin_write(nodes[0], key, "v");
@@ -400,7 +400,7 @@ TEST_CASE("there may be more zones than a level can tell apart", "[replicated_ma
 }
 
 TEST_CASE("a node outside the ring has no local replicas", "[replicated_map]") {
-    small_store<text> s({"x/1", "x/2", "x/3", "y/1", "y/2", "y/3"}, 3);
+    map_cluster<text> s({"x/1", "x/2", "x/3", "y/1", "y/2", "y/3"}, 3);
     begin_with(s, {"x/1", "x/2", "x/3", "y/1", "y/2"});
     CHECK(s.begin_write("x/1", "k", "v", {.level = quorum::consistency_level::local_one})
               .has_value());
@@ -411,7 +411,7 @@ TEST_CASE("a node outside the ring has no local replicas", "[replicated_map]") {
 // --- what must not stop, and what must have an end -----------------------------------------------------
 
 TEST_CASE("one key that cannot be handed over does not hold back the others", "[replicated_map]") {
-    small_store<text> s(four);
+    map_cluster<text> s(four);
     const names keys = keys_without(s, "d", 3);
     s.isolate("a");
     s.notice();
@@ -422,11 +422,11 @@ TEST_CASE("one key that cannot be handed over does not hold back the others", "[
         const auto* w = std::get_if<write_request<std::string, text>>(&l.what.what);
         return w != nullptr && w->key == keys[0];
     });
-    s.pass(60s);
+    s.run(60s);
     CHECK(copies(s, {"a"}, keys[1]) == 1);
     CHECK(copies(s, {"a"}, keys[2]) == 1);
     s.lose_if({});
-    s.pass(60s);
+    s.run(60s);
     CHECK(copies(s, {"a"}, keys[0]) == 1);
 }
 
@@ -436,7 +436,7 @@ using copy = replica<std::string, text>;
 constexpr steady_time start{1h};
 
 copy make_copy(const replica_options& options) {
-    return copy({.name = "d", .boot = 1, .token_of = small_store<text>::token_of},
+    return copy({.name = "d", .boot = 1, .token_of = map_cluster<text>::token_of},
                 ring_view(ring_of({"a", "b", "c"})), options);
 }
 
@@ -472,9 +472,9 @@ TEST_CASE("a replica does not ask for the time again while its store is busy", "
 }
 
 TEST_CASE("answers that wait for a disk are bounded", "[replicated_map]") {
-    auto options = small_store<text>::plain();
+    auto options = map_cluster<text>::plain();
     options.copies.max_waiting = 8;
-    small_store<text> s({"a"}, 1, options);
+    map_cluster<text> s({"a"}, 1, options);
     s.hold_syncs("a");
     for (int i = 0; i < 100; ++i) {
         (void)s.begin_write("a", "k", "v", {.w = 1, .dw = 1});
@@ -522,17 +522,17 @@ TEST_CASE("a replica sends keys again after its store has failed", "[replicated_
 TEST_CASE("a replica says that it is ready although a sync has failed", "[replicated_map]") {
     auto options = with_pages();
     options.copies.compare_interval = 1s;
-    small_store<text> s({"a", "b", "c"}, 3, options);
-    s.pass(1s);
+    map_cluster<text> s({"a", "b", "c"}, 3, options);
+    s.run(1s);
     s.write("a", "k", "v", {.w = 3});
     s.view().begin_change(ring_of({"a", "b", "d"}));
     s.start("d");
     s.tell_view();
     s.hold_syncs("d");
-    s.pass(10s);
+    s.run(10s);
     CHECK(!s.is_ready("d"));
     s.hold_syncs("d", false);
     s.finish_sync("d", std::unexpected(store_errc::failed));
-    s.pass(10s);
+    s.run(10s);
     CHECK(s.is_ready("d"));
 }

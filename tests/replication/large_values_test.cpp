@@ -14,7 +14,7 @@
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -28,17 +28,17 @@ namespace {
 constexpr std::size_t limit = 40'000;
 
 /// Three nodes with the default options and 20 small keys. Each has taken one sibling of "large" while it was alone.
-struct diverged_store : small_store<texts> {
-    diverged_store() : small_store<texts>({"a", "b", "c"}, 3, {}) {
+struct diverged_store : map_cluster<texts> {
+    diverged_store() : map_cluster<texts>({"a", "b", "c"}, 3, {}) {
         limit_messages(limit);
         for (const char* name : {"a", "b", "c"}) start(name);
-        pass(seconds(3));
+        run(seconds(3));
         for (int i = 0; i < 20; ++i) write("a", std::to_string(i), {.value = "small"});
         part({{"a"}, {"b"}, {"c"}});
         for (const char* name : {"a", "b", "c"})
             write(name, "large", {.value = std::string(limit * 2 / 3, name[0])}, {.w = 1});
         heal();
-        pass(minutes(3));
+        run(minutes(3));
     }
 
     void check_has_all(const std::string& name) const {
@@ -75,7 +75,7 @@ TEST_CASE("a new disk gets a value above the message limit", "[large_values]") {
     }
     s.wipe("c");
     s.start("c");
-    s.pass(minutes(1));
+    s.run(minutes(1));
     s.check_has_all("c");
 }
 
@@ -84,7 +84,7 @@ TEST_CASE("a value above the message limit can be read and resolved", "[large_va
     SECTION("after it was merged") {}
     SECTION("after it was found on the disk") {
         for (const char* name : {"a", "b", "c"}) s.start(name);
-        s.pass(seconds(3));
+        s.run(seconds(3));
     }
     s.crash("b");
     const auto all = s.read("a", "large");
@@ -102,7 +102,7 @@ TEST_CASE("a node that has left the ring hands over a value above the message li
     s.view() = ring_view(ring_of({"d"}, 1), 3);
     s.start("d");
     s.tell_view();
-    s.pass(minutes(1));
+    s.run(minutes(1));
     s.check_has_all("d");
     CHECK(s.keys("a").size() == 0);
 }

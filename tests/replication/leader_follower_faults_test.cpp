@@ -19,7 +19,7 @@
 #include <coterie/replication/leader_follower_message.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 
-#include "replication/shipping_cluster.hpp"
+#include "replication/leader_follower_cluster.hpp"
 #include "support/catch.hpp"
 
 namespace coterie::test {
@@ -30,23 +30,24 @@ using replication::leader_follower_errc;
 using replication::leader_follower_options;
 using replication::shipping_mode;
 using std::chrono::seconds;
-using kind = shipping_cluster::kind;
+using kind = leader_follower_cluster::kind;
 using strings = std::vector<std::string>;
 
-void write(shipping_cluster& c, const std::string& leader, const strings& commands) {
+void write(leader_follower_cluster& c, const std::string& leader, const strings& commands) {
     for (const std::string& command : commands) REQUIRE(c.append(leader, command).has_value());
     c.run(seconds(3));
 }
 
 /// Returns three nodes that have applied the commands of "a", the leader of epoch 1.
-shipping_cluster three_with(const strings& commands, const leader_follower_options& options = {}) {
-    shipping_cluster c({"a", "b", "c"}, options);
+leader_follower_cluster three_with(const strings& commands,
+                                   const leader_follower_options& options = {}) {
+    leader_follower_cluster c({"a", "b", "c"}, options);
     REQUIRE(c.lead("a", 1).has_value());
     write(c, "a", commands);
     return c;
 }
 
-bool admit(shipping_cluster& c, const std::string& name) {
+bool admit(leader_follower_cluster& c, const std::string& name) {
     return c.call("a", [&](auto& n, steady_time now, auto& out) {
         return n.admit(name, now, out).has_value();
     });
@@ -89,7 +90,7 @@ TEST_CASE("a follower with the log of another cluster is refused and keeps it") 
 TEST_CASE("a leader is told of another cluster number, also before it sends version 2") {
     auto c = three_with({"x"});
     REQUIRE(c.append("a", "y").has_value());
-    shipping_cluster::letter append = in_version_1(c.mail().front());
+    leader_follower_cluster::letter append = in_version_1(c.mail().front());
     c.mail().clear();
     replication::leader_follower other({.name = append.to, .cluster = 8, .members = c.members()});
     replication::leader_follower::output out;
@@ -128,7 +129,7 @@ TEST_CASE("a leader from a backup cannot lead in the same epoch again") {
 }
 
 TEST_CASE("nodes that exchange only version 1 replicate and fail over") {
-    shipping_cluster c({"a", "b", "c"});
+    leader_follower_cluster c({"a", "b", "c"});
     c.set_host({});
     c.restart("a");
     for (const auto& [leader, epoch] : {std::pair("a", 1U), std::pair("b", 2U)}) {
@@ -169,7 +170,7 @@ TEST_CASE("version 2 of log shipping has the documented bytes") {
 }
 
 TEST_CASE("a follower stores a tag that comes after the first entry of its epoch") {
-    shipping_cluster c({"a", "b"});
+    leader_follower_cluster c({"a", "b"});
     REQUIRE(c.lead("a", 1).has_value());
     c.mail().front() = in_version_1(c.mail().front());
     c.run(seconds(1));
@@ -252,7 +253,7 @@ TEST_CASE("a follower that is admitted before its lost disk is noticed counts ag
 
 TEST_CASE("commands, batches and parts of a state stay within the limits of the host") {
     const auto host = GENERATE(host_traits{.max_message = 1'000}, host_traits{.max_record = 1'000});
-    shipping_cluster c({"a", "b", "c"}, {.kept_bytes = 0});
+    leader_follower_cluster c({"a", "b", "c"}, {.kept_bytes = 0});
     c.set_host(host);
     for (const char* name : {"a", "b", "c"}) c.restart(name);
     REQUIRE(c.lead("a", 1).has_value());
@@ -289,7 +290,7 @@ TEST_CASE("a cluster that restarts with a lower max_log_bytes asks for snapshots
     auto c = three_with(strings(20, std::string(100, 'x')));
     c.set_options({.max_waiting_bytes = 250, .max_log_bytes = 1'000, .kept_bytes = 0});
     for (const char* name : {"a", "b", "c"}) c.restart(name);
-    c.on_event([&](const std::string& name, const shipping_cluster::event& e) {
+    c.on_event([&](const std::string& name, const leader_follower_cluster::event& e) {
         if (e.what == kind::snapshot_due) c.save_snapshot(name);
     });
     REQUIRE(c.lead("a", 2).has_value());

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "replication/shipping_cluster.hpp"
+#include "replication/leader_follower_cluster.hpp"
 #include "replication/shipping_storm.hpp"
 #include "support/catch.hpp"
 #include "support/mutants.hpp"

@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <string>
 
-#include "replication/shipping_cluster.hpp"
+#include "replication/leader_follower_cluster.hpp"
 #include "replication/shipping_storm.hpp"
 #include "support/catch.hpp"
 #include "support/scenarios/seeds.hpp"
@@ -31,7 +31,7 @@ shipping_storm::tally run_swarm(std::uint64_t first, std::uint64_t count) {
 TEST_CASE("log shipping is safe and live in a swarm", "[slow]") {
     auto tally = run_swarm(1, 200);
     CHECK(tally.troubles.size() == shipping_storm::trouble_kinds);
-    using enum shipping_cluster::kind;
+    using enum leader_follower_cluster::kind;
     CHECK(tally.events[acknowledged] > 1'000);
     for (const auto what : {unknown, fenced, discarded, state_lost, snapshot_due, snapshot_wanted,
                             in_sync, other_cluster, log_reverted}) {
@@ -46,7 +46,8 @@ TEST_CASE("log shipping is safe and live in a large swarm", "[.swarm][.sweep]") 
     auto tally = run_swarm(first, count);
     std::uint64_t faults = 0;
     for (const auto& [what, number] : tally.troubles) faults += number;
-    const std::uint64_t acknowledgements = tally.events[shipping_cluster::kind::acknowledged];
+    const std::uint64_t acknowledgements =
+        tally.events[leader_follower_cluster::kind::acknowledged];
     std::puts((std::to_string(count) + " seeds from " + std::to_string(first) + ": " +
                std::to_string(faults) + " faults, " + std::to_string(acknowledgements) +
                " acknowledgements")

@@ -13,7 +13,7 @@
 #include <coterie/core/protocol.hpp>
 #include <coterie/replication/leader_follower.hpp>
 
-#include "replication/shipping_cluster.hpp"
+#include "replication/leader_follower_cluster.hpp"
 #include "support/catch.hpp"
 
 using namespace std::chrono_literals;
@@ -26,7 +26,7 @@ using replication::leader_follower_errc;
 using replication::leader_follower_options;
 using replication::log_position;
 using replication::shipping_mode;
-using kind = shipping_cluster::kind;
+using kind = leader_follower_cluster::kind;
 using strings = std::vector<std::string>;
 
 static_assert(persistent_protocol<replication::leader_follower>);
@@ -35,7 +35,7 @@ static_assert(hostable_protocol<replication::leader_follower>);
 
 const strings three = {"a", "b", "c"};
 
-void check_equal(const shipping_cluster& c, const strings& expected) {
+void check_equal(const leader_follower_cluster& c, const strings& expected) {
     for (const std::string& name : c.members()) {
         CAPTURE(name);
         CHECK(c.state(name) == expected);
@@ -51,7 +51,7 @@ leader_follower_options small_parts(shipping_mode mode) {
 }  // namespace
 
 TEST_CASE("a leader ships its log, and all nodes apply it in order") {
-    shipping_cluster c(three);
+    leader_follower_cluster c(three);
     REQUIRE(c.lead("a", 1).has_value());
     CHECK(c.append("a", "x") == 2);  // the first entry begins the epoch
     CHECK(c.append("a", "y") == 3);
@@ -67,7 +67,7 @@ TEST_CASE("an append is acknowledged when it is where the mode wants it") {
     const auto mode = GENERATE(shipping_mode::asynchronous, shipping_mode::semi_synchronous,
                                shipping_mode::synchronous);
     CAPTURE(describe(mode));
-    shipping_cluster c(three, {.mode = mode});
+    leader_follower_cluster c(three, {.mode = mode});
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     for (const std::string& name : three) c.set_writing(name, false);
@@ -95,7 +95,8 @@ TEST_CASE("an append is acknowledged when it is where the mode wants it") {
 }
 
 TEST_CASE("an asynchronous leader may acknowledge before anything is written") {
-    shipping_cluster c(three, {.mode = shipping_mode::asynchronous, .acknowledges_at_once = true});
+    leader_follower_cluster c(three,
+                              {.mode = shipping_mode::asynchronous, .acknowledges_at_once = true});
     REQUIRE(c.lead("a", 1).has_value());
     c.set_writing("a", false);
     const std::uint64_t index = c.append("a", "x").value();
@@ -103,7 +104,7 @@ TEST_CASE("an asynchronous leader may acknowledge before anything is written") {
 }
 
 TEST_CASE("semi-synchronous leaders count k followers, and others do not matter") {
-    shipping_cluster c({"a", "b", "c", "d", "e"}, {.acknowledging_followers = 2});
+    leader_follower_cluster c({"a", "b", "c", "d", "e"}, {.acknowledging_followers = 2});
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     c.isolate("b");
@@ -121,7 +122,7 @@ TEST_CASE("semi-synchronous leaders count k followers, and others do not matter"
 }
 
 TEST_CASE("a leader that was cut off is fenced, and what it had alone is discarded") {
-    shipping_cluster c(three);
+    leader_follower_cluster c(three);
     REQUIRE(c.lead("a", 1).has_value());
     (void)c.append("a", "x");
     c.run(200ms);
@@ -148,7 +149,7 @@ TEST_CASE("a leader that was cut off is fenced, and what it had alone is discard
 }
 
 TEST_CASE("a leader that slept learns of its successor by its first message") {
-    shipping_cluster c(three);
+    leader_follower_cluster c(three);
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     CHECK(c.fail_over(2, {"b", "c"}) == "b");
@@ -164,7 +165,7 @@ TEST_CASE("a leader that slept learns of its successor by its first message") {
 }
 
 TEST_CASE("an epoch has one leader, and never the same one twice") {
-    shipping_cluster c(three);
+    leader_follower_cluster c(three);
     CHECK(c.lead("a", 0).error() == leader_follower_errc::outdated);
     REQUIRE(c.lead("a", 5).has_value());
     c.settle();
@@ -183,7 +184,7 @@ TEST_CASE("an epoch has one leader, and never the same one twice") {
 }
 
 TEST_CASE("nothing leaves in an epoch that is not on the disk") {
-    shipping_cluster c(three);
+    leader_follower_cluster c(three);
     c.set_writing("a", false);
     REQUIRE(c.lead("a", 1).has_value());
     (void)c.append("a", "x");
@@ -201,7 +202,7 @@ TEST_CASE("nothing leaves in an epoch that is not on the disk") {
 }
 
 TEST_CASE("a follower that has applied what is discarded gets the new leader's state") {
-    shipping_cluster c(three, {.mode = shipping_mode::asynchronous});
+    leader_follower_cluster c(three, {.mode = shipping_mode::asynchronous});
     REQUIRE(c.lead("a", 1).has_value());
     (void)c.append("a", "x");
     c.run(200ms);
@@ -231,7 +232,7 @@ TEST_CASE("a follower that has applied what is discarded gets the new leader's s
 }
 
 TEST_CASE("an application that has undone discarded entries needs no other state") {
-    shipping_cluster c(three, {.mode = shipping_mode::asynchronous});
+    leader_follower_cluster c(three, {.mode = shipping_mode::asynchronous});
     REQUIRE(c.lead("a", 1).has_value());
     (void)c.append("a", "x");
     c.run(200ms);
@@ -240,7 +241,7 @@ TEST_CASE("an application that has undone discarded entries needs no other state
     CHECK(c.state("a") == strings{"x", "lost"});
     CHECK(c.fail_over(2, {"b", "c"}) == "b");
     c.settle();
-    c.on_event([&](const std::string& name, const shipping_cluster::event& e) {
+    c.on_event([&](const std::string& name, const leader_follower_cluster::event& e) {
         if (e.what != kind::state_lost) return;
         CHECK(e.index == 2);
         c.undo_after(name, e.index);
@@ -258,7 +259,7 @@ TEST_CASE("an application that has undone discarded entries needs no other state
 }
 
 TEST_CASE("a node whose snapshot holds discarded entries replaces it") {
-    shipping_cluster c(three, small_parts(shipping_mode::asynchronous));
+    leader_follower_cluster c(three, small_parts(shipping_mode::asynchronous));
     REQUIRE(c.lead("a", 1).has_value());
     (void)c.append("a", "x");
     c.run(200ms);
@@ -283,7 +284,7 @@ TEST_CASE("a node whose snapshot holds discarded entries replaces it") {
 TEST_CASE("a follower catches up by the log, or by a snapshot where that is gone") {
     const bool is_saved = GENERATE(false, true);
     CAPTURE(is_saved);
-    shipping_cluster c(three, small_parts(shipping_mode::semi_synchronous));
+    leader_follower_cluster c(three, small_parts(shipping_mode::semi_synchronous));
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     c.crash("c");
@@ -310,7 +311,7 @@ TEST_CASE("a follower catches up by the log, or by a snapshot where that is gone
 }
 
 TEST_CASE("a snapshot survives lost parts, and a leader that changes") {
-    shipping_cluster c(three, small_parts(shipping_mode::semi_synchronous));
+    leader_follower_cluster c(three, small_parts(shipping_mode::semi_synchronous));
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     c.isolate("c");
@@ -352,7 +353,7 @@ TEST_CASE("a snapshot survives lost parts, and a leader that changes") {
 }
 
 TEST_CASE("a crash loses what was not written, and nothing that was acknowledged") {
-    shipping_cluster c(three);
+    leader_follower_cluster c(three);
     REQUIRE(c.lead("a", 1).has_value());
     (void)c.append("a", "x");
     c.run(200ms);
@@ -372,7 +373,7 @@ TEST_CASE("a crash loses what was not written, and nothing that was acknowledged
 }
 
 TEST_CASE("a synchronous leader waits for all, until the outside drops one") {
-    shipping_cluster c(three, {.mode = shipping_mode::synchronous});
+    leader_follower_cluster c(three, {.mode = shipping_mode::synchronous});
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     c.isolate("c");
@@ -403,7 +404,7 @@ TEST_CASE("a synchronous leader waits for all, until the outside drops one") {
 }
 
 TEST_CASE("a new node gets everything when it is admitted") {
-    shipping_cluster c(three, small_parts(shipping_mode::semi_synchronous));
+    leader_follower_cluster c(three, small_parts(shipping_mode::semi_synchronous));
     REQUIRE(c.lead("a", 1).has_value());
     for (const char* word : {"x", "y", "z"}) (void)c.append("a", word);
     c.run(200ms);
@@ -417,7 +418,7 @@ TEST_CASE("a new node gets everything when it is admitted") {
 }
 
 TEST_CASE("a follower that has lost its disk starts from nothing") {
-    shipping_cluster c(three);
+    leader_follower_cluster c(three);
     REQUIRE(c.lead("a", 1).has_value());
     for (const char* word : {"x", "y", "z"}) (void)c.append("a", word);
     c.run(200ms);
@@ -427,7 +428,7 @@ TEST_CASE("a follower that has lost its disk starts from nothing") {
 }
 
 TEST_CASE("the greatest position among n - k nodes has every acknowledged entry") {
-    shipping_cluster c({"a", "b", "c", "d", "e"}, {.acknowledging_followers = 2});
+    leader_follower_cluster c({"a", "b", "c", "d", "e"}, {.acknowledging_followers = 2});
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     c.isolate("b");
@@ -449,7 +450,7 @@ TEST_CASE("the greatest position among n - k nodes has every acknowledged entry"
 
 TEST_CASE("an entry of an earlier epoch is safe when one of the new epoch is") {
     // As in figure 8 of the paper on Raft.
-    shipping_cluster c(three, {.max_message_bytes = 1});
+    leader_follower_cluster c(three, {.max_message_bytes = 1});
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     c.isolate("a");
@@ -484,7 +485,7 @@ TEST_CASE("an entry of an earlier epoch is safe when one of the new epoch is") {
 }
 
 TEST_CASE("what is appended together travels together") {
-    shipping_cluster c(three);
+    leader_follower_cluster c(three);
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     c.set_writing("a", false);
@@ -502,7 +503,7 @@ TEST_CASE("what waits and what is under way is bounded") {
                                           .max_waiting_bytes = 1'000,
                                           .max_log_bytes = 4'000,
                                           .kept_bytes = 0};
-    shipping_cluster c(three, options);
+    leader_follower_cluster c(three, options);
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     CHECK(c.append("a", std::string(101, 'x')).error() == leader_follower_errc::too_large);
@@ -532,7 +533,7 @@ TEST_CASE("what waits and what is under way is bounded") {
 }
 
 TEST_CASE("a stream that is full or breaks loses nothing") {
-    shipping_cluster c(three);
+    leader_follower_cluster c(three);
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     const auto change = [&](stream_state state) {
@@ -556,11 +557,11 @@ TEST_CASE("a stream that is full or breaks loses nothing") {
 }
 
 TEST_CASE("messages that no correct node sends are refused") {
-    shipping_cluster c(three);
+    leader_follower_cluster c(three);
     REQUIRE(c.lead("a", 1).has_value());
     c.run(200ms);
     using replication::shipping_kind;
-    const shipping_cluster::message good{
+    const leader_follower_cluster::message good{
         .kind = shipping_kind::taken, .cluster = 7, .epoch = 1, .index = 1};
     CHECK(c.deliver({"b", "a", good}));
     auto bad = good;

@@ -13,7 +13,7 @@
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/siblings.hpp>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -24,7 +24,7 @@ using namespace std::chrono_literals;
 namespace {
 
 using text = last_writer_wins<std::string>;
-using store = small_store<text>;
+using store = map_cluster<text>;
 using names = std::vector<std::string>;
 
 const names three{"a", "b", "c"}, five{"a", "b", "c", "d", "e"};
@@ -71,7 +71,7 @@ TEST_CASE("a sloppy read misses a sloppy write though R + W > N", "[lost_updates
         const auto seen = s.read(r[1], "k", {.r = 2, .pr = primaries, .is_sloppy = true});
         s.heal();
         s.notice();
-        s.pass(10s);
+        s.run(10s);
         CHECK(text_of(s.read(r[1], "k", {.r = 2})) == "new");  // they have met
         return text_of(seen);
     };
@@ -94,7 +94,7 @@ TEST_CASE("a later write loses where clocks disagree and the last writer wins", 
 }
 
 TEST_CASE("siblings keep both writes where clocks disagree", "[lost_updates]") {
-    small_store<siblings<std::string>> s(five);
+    map_cluster<siblings<std::string>> s(five);
     const names others = others_than(s.replicas("k"));
     for (const std::string& name : s.replicas("k")) s.shift_clock(name, 400ms);
     s.write(others[0], "k", {.value = "old"});
@@ -129,15 +129,15 @@ TEST_CASE("a write that only others hold is lost after the grace", "[lost_update
         options.copies.page_interval = 1min;
         store s(five, 3, options);
         s.write("a", "k", "old", {.w = 3});
-        s.pass(1s);
+        s.run(1s);
         const names r = s.replicas("k"), others = others_than(r);
         s.part({r, others});
         s.notice();
         CHECK(s.write(others[0], "k", "new", {.w = 2, .is_sloppy = true}).result == outcome::ok);
-        s.pass(away);
+        s.run(away);
         s.heal();
         s.notice();
-        s.pass(1min);
+        s.run(1min);
         return text_of(s.read(r[0], "k", {.r = 3}));
     };
     CHECK(write_while_all_are_away(30min) == "new");

@@ -30,7 +30,7 @@
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_operation.hpp>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 
 namespace coterie::test {
@@ -44,7 +44,7 @@ using map_tally = std::map<std::string, std::uint64_t>;
 
 template <class Value>
 class map_swarm {
-    using cluster = small_store<Value>;
+    using cluster = map_cluster<Value>;
     using milliseconds = std::chrono::milliseconds;
     static constexpr bool has_siblings = std::same_as<Value, texts>;
 
@@ -69,13 +69,12 @@ public:
         INFO(setup_);
         const bool is_new_cluster = chance(0.3);
         for (node& n : nodes_) start(n, is_new_cluster, false);
-        s_.pass(milliseconds(10));
+        s_.run(milliseconds(10));
         if (has("loss")) s_.lose_if([this](const auto&) { return counted("loss", chance(0.05)); });
         for (unsigned step = 0; step < 100; ++step) {
             for (unsigned i = between(0, 2); i > 0; --i) begin_request(any_node(), between(0, 2));
             // A fault may strike between any two messages.
-            for (unsigned i = between(0, 12); i > 0 && !s_.letters().empty(); --i)
-                s_.deliver_next();
+            for (unsigned i = between(0, 12); i > 0 && !s_.mail().empty(); --i) s_.deliver_next();
             if (check_responses() && strikes_at_events_) strike();
             if (chance(0.2)) strike();
             if (chance(0.2)) mend(any_node());
@@ -184,7 +183,7 @@ private:
 
     void pass(unsigned ms) {
         for (const node& n : nodes_) s_.drift(n.name, std::chrono::microseconds(10 * ms * n.drift));
-        s_.pass(milliseconds(ms));
+        s_.run(milliseconds(ms));
         check_responses();
     }
 
@@ -274,8 +273,8 @@ private:
     /// Returns whether the fault could occur.
     bool inject(const std::string& fault, node& n) {
         if (fault == "duplication") {
-            if (s_.letters().empty()) return false;
-            late_.push_back(s_.letters().front());
+            if (s_.mail().empty()) return false;
+            late_.push_back(s_.mail().front());
         } else if (fault == "delay") {
             s_.hold_back([this, to = n.name](const auto& l) { return l.to == to && chance(0.5); });
         } else if (fault == "partition") {

@@ -8,7 +8,7 @@
 #include <cstdio>
 #include <string>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/scenarios/seeds.hpp"
 #include "support/seed.hpp"

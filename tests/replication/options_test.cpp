@@ -16,9 +16,9 @@
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/store_event.hpp>
 
+#include "replication/leader_follower_cluster.hpp"
+#include "replication/map_cluster.hpp"
 #include "replication/reconciled.hpp"
-#include "replication/shipping_cluster.hpp"
-#include "replication/small_store.hpp"
 #include "support/catch.hpp"
 #include "support/option_rows.hpp"
 
@@ -36,16 +36,16 @@ namespace {
 void outage(const replicated_map_options& o) {
     test::small_texts s({"a", "b", "c", "d"}, 3, o);
     const std::string writer = s.replicas("k").front(), away = s.replicas("k").back();
-    s.pass(seconds(5));
+    s.run(seconds(5));
     s.isolate(away);
     CHECK(s.write(writer, "k", "v").result == outcome::ok);
-    s.pass(seconds(10));
+    s.run(seconds(10));
     s.heal();
-    s.pass(minutes(2));
+    s.run(minutes(2));
     CHECK(s.at(away, "k").value() != nullptr);
     s.isolate(writer);
     const auto alone = s.begin_write(writer, "k", "w");
-    s.pass(o.requests.timeout);
+    s.run(o.requests.timeout);
     CHECK(s.answer_to(alone).value_or(test::small_texts::answer()).result == outcome::timeout);
 }
 
@@ -154,7 +154,7 @@ TEST_CASE("options of a read") {
         s.write("a", "k", "v");
         s.isolate("c");
         const auto read = s.begin_read("a", "k", o);
-        s.pass(seconds(1));
+        s.run(seconds(1));
         const auto answer = s.answer_to(read).value_or(test::small_texts::answer());
         // Without speculation, a read that has asked the silent replica can only wait.
         CHECK((answer.result == outcome::timeout || answer.value.value() != nullptr));
@@ -259,7 +259,7 @@ TEST_CASE("options of log shipping") {
         // The follower catches up by entries in the first run, and by a snapshot in the second.
         for (const std::size_t kept : {o.kept_bytes, std::size_t{0}}) {
             o.kept_bytes = kept;
-            test::shipping_cluster c({"a", "b", "c"}, o);
+            test::leader_follower_cluster c({"a", "b", "c"}, o);
             REQUIRE(c.lead("a", 1).has_value());
             c.run(seconds(2));
             c.isolate("c");
@@ -288,5 +288,6 @@ TEST_CASE("options of log shipping") {
     SET_ALONE(bad, kept_bytes) = test::no_size_limit;
     SET_ALONE(bad, max_snapshot_bytes) = 0;
     SET_ALONE(bad, snapshot_part_bytes) = 0;
-    test::check_aborts(bad, [](const options& o) { (void)test::shipping_cluster({"a"}, o); });
+    test::check_aborts(bad,
+                       [](const options& o) { (void)test::leader_follower_cluster({"a"}, o); });
 }

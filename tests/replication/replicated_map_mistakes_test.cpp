@@ -12,7 +12,7 @@
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/store_message.hpp>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/mutants.hpp"
 
@@ -29,12 +29,12 @@ std::size_t copied_after_a_change() {
     replicated_map_options options = small_texts::plain();
     options.copies.compare_interval = 1s;
     small_texts s({"a", "b", "c"}, 3, options);
-    s.pass(100ms);
+    s.run(100ms);
     s.isolate("c");
     s.write("a", "k", "old", {.w = 2});
     s.heal();
     s.write("a", "k", "new", {.w = 3});
-    s.pass(60s);
+    s.run(60s);
     return s["c"].status().copies.copied;
 }
 
@@ -51,9 +51,9 @@ std::ptrdiff_t copies_after_lost_handovers() {
         return std::holds_alternative<write_request<std::string, text>>(l.what.what);
     });
     s.notice();
-    s.pass(1s);
+    s.run(1s);
     s.lose_if({});
-    s.pass(30s);
+    s.run(30s);
     return std::ranges::count_if(r, [&](const std::string& n) { return s.at(n, "k") != text(); });
 }
 

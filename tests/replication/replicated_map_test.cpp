@@ -14,7 +14,7 @@
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/siblings.hpp>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -38,7 +38,7 @@ std::size_t copies(const Store& s, const names& nodes, const std::string& key) {
 }  // namespace
 
 TEST_CASE("a write can be read at every node", "[replicated_map]") {
-    small_store<text> s(five);
+    map_cluster<text> s(five);
     CHECK(s.write("a", "colour", "red").result == outcome::ok);
     for (const std::string& name : five) {
         const auto read = s.read(name, "colour");
@@ -55,7 +55,7 @@ TEST_CASE("a write can be read at every node", "[replicated_map]") {
 }
 
 TEST_CASE("what cannot succeed is not sent", "[replicated_map]") {
-    small_store<text> s(five);
+    map_cluster<text> s(five);
     CHECK(s.begin_write("a", "k", "v", {.w = 4}).error() == not_sent::invalid_option);
     CHECK(s.begin_read("a", "k", {.is_atomic = true, .is_sloppy = true}).error() ==
           not_sent::invalid_option);
@@ -69,7 +69,7 @@ TEST_CASE("what cannot succeed is not sent", "[replicated_map]") {
         five, [&](const std::string& n) { return std::ranges::count(r, n) == 0; });
     CHECK(s.begin_write(other, "k", "v").error() == not_sent::unavailable);
     CHECK(s.begin_read(other, "k").error() == not_sent::unavailable);
-    CHECK(s.letters().empty());
+    CHECK(s.mail().empty());
     // With one replica and two that stand in it can be written; later the others get it.
     CHECK(s.begin_write(other, "k", "v", {.pw = 2, .is_sloppy = true}).error() ==
           not_sent::unavailable);
@@ -77,13 +77,13 @@ TEST_CASE("what cannot succeed is not sent", "[replicated_map]") {
     CHECK(copies(s, r, "k") == 1);
     s.heal();
     s.notice();
-    s.pass(10s);
+    s.run(10s);
     CHECK(copies(s, r, "k") == 3);
     CHECK(copies(s, five, "k") == 3);  // and those that stood in have forgotten it
 }
 
 TEST_CASE("a write that too few replicas take has an unknown end", "[replicated_map]") {
-    small_store<text> s({"a", "b", "c"});
+    map_cluster<text> s({"a", "b", "c"});
     s.isolate("b");
     s.isolate("c");
     const auto written = s.write("a", "k", "v");
@@ -95,7 +95,7 @@ TEST_CASE("a write that too few replicas take has an unknown end", "[replicated_
 }
 
 TEST_CASE("a read repairs replicas that are behind", "[replicated_map]") {
-    small_store<text> s({"a", "b", "c"});
+    map_cluster<text> s({"a", "b", "c"});
     s.write("a", "k", "old");
     s.isolate("c");
     s.write("a", "k", "new", {.w = 2});
@@ -106,16 +106,16 @@ TEST_CASE("a read repairs replicas that are behind", "[replicated_map]") {
 }
 
 TEST_CASE("a read whose repair cannot begin ends once", "[replicated_map]") {
-    small_store<text> s({"a", "b", "c"});
+    map_cluster<text> s({"a", "b", "c"});
     s.isolate("c");
     s.write("a", "k", "v", {.w = 2});
-    s.pass(1s);
+    s.run(1s);
     s.heal();
     const auto read = s.begin_read("a", "k", {.r = 3, .repair = read_repair::blocking});
-    std::deque<small_store<text>::letter> late;
-    while (!s.letters().empty()) {
-        const auto l = s.letters().front();
-        s.letters().pop_front();
+    std::deque<map_cluster<text>::letter> late;
+    while (!s.mail().empty()) {
+        const auto l = s.mail().front();
+        s.mail().pop_front();
         if (l.from == "b")
             late.push_back(l);
         else
@@ -133,7 +133,7 @@ TEST_CASE("a read whose repair cannot begin ends once", "[replicated_map]") {
 }
 
 TEST_CASE("fingerprints stand for values that are the same", "[replicated_map]") {
-    small_store<text> s({"a", "b", "c"});
+    map_cluster<text> s({"a", "b", "c"});
     s.write("a", "k", "old");
     s.isolate("c");
     s.write("a", "k", "new", {.w = 2});
@@ -145,7 +145,7 @@ TEST_CASE("fingerprints stand for values that are the same", "[replicated_map]")
 }
 
 TEST_CASE("writes that do not know of each other both stay", "[replicated_map]") {
-    small_store<texts> s(five);
+    map_cluster<texts> s(five);
     s.write("a", "cart", {.value = "apples"});
     s.write("b", "cart", {.value = "pears"});
     const auto both = s.read("c", "cart").value;
@@ -157,7 +157,7 @@ TEST_CASE("writes that do not know of each other both stay", "[replicated_map]")
 }
 
 TEST_CASE("a replica that is slow to make an update does not hold it up", "[replicated_map]") {
-    small_store<texts> s(five);
+    map_cluster<texts> s(five);
     const names r = s.replicas("cart");
     const std::string other = *std::ranges::find_if(
         five, [&](const std::string& n) { return std::ranges::count(r, n) == 0; });
@@ -193,14 +193,14 @@ struct coterie::codec<add> {
 
 TEST_CASE("a CRDT is a value", "[replicated_map]") {
     using basket = lattice_value<crdt::or_set<std::string>, add>;
-    small_store<basket> s(five);
+    map_cluster<basket> s(five);
     s.write("a", "cart", {"apples"});
     s.write("b", "cart", {"pears"});
     CHECK(s.read("c", "cart").value.state().size() == 2);
 }
 
 TEST_CASE("an answer that must be durable waits for the disk", "[replicated_map]") {
-    small_store<text> s({"a", "b", "c"});
+    map_cluster<text> s({"a", "b", "c"});
     for (const char* name : {"a", "b", "c"}) s.hold_syncs(name);
     const auto id = s.begin_write("a", "k", "v", {.w = 2, .dw = 2});
     const auto quick = s.begin_write("a", "k2", "v", {.w = 3});
@@ -217,9 +217,9 @@ TEST_CASE("an answer that must be durable waits for the disk", "[replicated_map]
 }
 
 TEST_CASE("a read finds a quorum also where several replicas are silent", "[replicated_map]") {
-    auto options = small_store<text>::plain();
+    auto options = map_cluster<text>::plain();
     options.requests.speculate_at = 990;
-    small_store<text> s({"a", "b", "c", "d", "e"}, 5, options);
+    map_cluster<text> s({"a", "b", "c", "d", "e"}, 5, options);
     s.write("a", "colour", "red", {.w = 5});
     // The two that are asked first, and nobody has noticed it.
     std::vector<std::string> others = s.replicas("colour");
@@ -232,7 +232,7 @@ TEST_CASE("a read finds a quorum also where several replicas are silent", "[repl
 }
 
 TEST_CASE("a node can show its own copy alone", "[replicated_map]") {
-    small_store<text> s({"a", "b", "c", "d"});
+    map_cluster<text> s({"a", "b", "c", "d"});
     const std::string key = "k";
     const auto replicas = s.replicas(key);
     s.isolate(replicas[2]);
@@ -249,55 +249,55 @@ TEST_CASE("a node can show its own copy alone", "[replicated_map]") {
 }
 
 TEST_CASE("replicas compare all keys at once when they are asked to", "[replicated_map]") {
-    auto options = small_store<text>::plain();
+    auto options = map_cluster<text>::plain();
     options.copies.compare_interval = 1000h;
     options.copies.is_new_cluster = true;
     options.requests.hint_after = 0s;
-    small_store<text> s({"a", "b", "c"}, 3, options);
-    s.pass(1min);
+    map_cluster<text> s({"a", "b", "c"}, 3, options);
+    s.run(1min);
     s.isolate("c");
     s.write("a", "k", "v", {.w = 2});
-    s.pass(1min);
+    s.run(1min);
     s.heal();
-    s.pass(10min);
+    s.run(10min);
     CHECK(s.at("c", "k") == text());
     s.call("c", [](auto& n, steady_time now, auto&) { n.compare_now(now); });
     CHECK(s["c"].status().copies.to_compare > 0);
-    s.pass(1min);
+    s.run(1min);
     CHECK(*s.at("c", "k").value() == "v");
     CHECK(s["c"].status().copies.to_compare == 0);
 }
 
 TEST_CASE("compare_now reaches a replica that does not answer at first", "[replicated_map]") {
-    auto options = small_store<text>::plain();
+    auto options = map_cluster<text>::plain();
     options.copies.compare_interval = 1000h;
     options.copies.is_new_cluster = true;
     options.requests.hint_after = 0s;
     const std::vector<std::string> all{"a", "b", "c", "d", "e"};
-    small_store<text> s(all, 3, options);
+    map_cluster<text> s(all, 3, options);
     const auto compare_everywhere = [&] {
         for (const std::string& name : all)
             s.call(name, [](auto& n, steady_time now, auto&) { n.compare_now(now); });
     };
-    s.pass(1min);
+    s.run(1min);
     s.isolate("c");
     for (int i = 0; i < 100; ++i) s.write("a", std::to_string(i), "v", {.w = 2});
     compare_everywhere();
     SECTION("it is back much later") {
-        s.pass(1min);
+        s.run(1min);
         // Nobody waits for a replica that is down.
         for (const std::string& name : all) CHECK(s[name].status().copies.to_compare == 0);
         const auto compared = s["a"].status().copies.compared;
-        s.pass(10min);
+        s.run(10min);
         CHECK(s["a"].status().copies.compared == compared);
         s.heal();
     }
     SECTION("the call is repeated just after a comparison has timed out") {
-        s.pass(6s);
+        s.run(6s);
         s.heal();
         compare_everywhere();
     }
-    s.pass(1min);
+    s.run(1min);
     int missing = 0;
     for (int i = 0; i < 100; ++i) {
         const std::string key = std::to_string(i);

@@ -20,7 +20,7 @@
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -42,13 +42,13 @@ std::string text_in(const small_texts::answer& a) {
 
 /// Three nodes with the default options.
 struct three_nodes : small_texts {
-    three_nodes() : small_texts({"a", "b", "c"}, 3, {}) { pass(seconds(3)); }
+    three_nodes() : small_texts({"a", "b", "c"}, 3, {}) { run(seconds(3)); }
 
     /// Writes "new" to the disks of a and b alone.
     void write_without_c() {
         isolate("c");
         CHECK(write("a", "k", "new", {.dw = 2}).result == outcome::ok);
-        pass(seconds(1));
+        run(seconds(1));
         heal();
     }
 };
@@ -61,17 +61,17 @@ TEST_CASE("a map answers reads when boot is left out and no host gives one", "[r
     s.wipe("b");
     s.drop_hosts();
     s.start("b", 0, s.view(), {});
-    s.pass(seconds(5));
+    s.run(seconds(5));
     CHECK(text_in(s.read("b", "k", {.is_own = true})) == "new");
 }
 
 TEST_CASE("a node that repeats its boot number reuses no dot and no request number",
           "[replicated_map]") {
     for (const std::uint64_t boot : {0U, 7U}) {
-        small_store<texts> s({"a", "b", "c"});
+        map_cluster<texts> s({"a", "b", "c"});
         if (boot != 0) s.drop_hosts();
         for (const char* value : {"first", "second"}) {
-            s.pass(milliseconds(1));
+            s.run(milliseconds(1));
             s.wipe("a");
             s.start("a", boot, s.view(), small_texts::plain());
             CHECK(s.write("a", "k", {.value = value}).result == outcome::ok);
@@ -107,13 +107,13 @@ TEST_CASE("a store is complete only for the ring that it was filled by", "[copyi
     s.wipe("b");
     s.isolate("b");
     s.start("b", 0, ring_of({"b"}), {});
-    s.pass(seconds(3));
+    s.run(seconds(3));
     s.heal();
     s.isolate("a");
     s.start("b");
     CHECK(text_in(s.read("b", "k")) == "failed");
     s.heal();
-    s.pass(seconds(10));
+    s.run(seconds(10));
     CHECK(text_in(s.read("b", "k", {.is_own = true})) == "new");
 }
 
@@ -129,14 +129,14 @@ TEST_CASE("a store that a release has marked with the number of its ring is comp
 
 TEST_CASE("a disk that went back in time is repaired at the start", "[copying]") {
     small_texts s({"a", "b", "c", "d"}, 3, {});
-    s.pass(seconds(3));
+    s.run(seconds(3));
     const small_texts::store backup = s.disk("b");
     for (int i = 0; i < 20; ++i) s.write("a", std::to_string(i), "v", {.dw = 3});
     const std::size_t keys = s.keys("b").size();
     REQUIRE(keys > 0);
     s.disk("b") = backup;
     s.start("b");
-    s.pass(milliseconds(1));
+    s.run(milliseconds(1));
     CHECK(s.keys("b").size() == keys);
 }
 
@@ -151,7 +151,7 @@ TEST_CASE("a restored disk counts as a lost one, also after another restart", "[
     s.start("b");
     CHECK(text_in(s.read("b", "k")) == "failed");
     s.heal();
-    s.pass(seconds(10));
+    s.run(seconds(10));
     CHECK(text_in(s.read("b", "k", {.is_own = true})) == "new");
 }
 
@@ -165,7 +165,7 @@ TEST_CASE("a write that counts the acknowledgement of a lost disk reaches the ne
     s.settle();
     s.wipe("b");
     s.start("b");
-    s.pass(milliseconds(500));
+    s.run(milliseconds(500));
     s.isolate("c");
     s.release();
     CHECK(s.wait_for(write).result == outcome::ok);
@@ -173,13 +173,13 @@ TEST_CASE("a write that counts the acknowledgement of a lost disk reaches the ne
     s.isolate("a");
     CHECK(text_in(s.read("b", "k")) == "failed");
     s.heal();
-    s.pass(seconds(10));
+    s.run(seconds(10));
     CHECK(text_in(s.read("b", "k", {.is_own = true})) == "new");
 }
 
 TEST_CASE("what an atomic read has returned survives the loss of one disk", "[copying]") {
     small_texts s({"a", "b"}, 2, {});
-    s.pass(seconds(3));
+    s.run(seconds(3));
     s.isolate("b");
     CHECK(s.write("a", "k", "new", {.dw = 2}).result == outcome::timeout);
     s.heal();
@@ -187,7 +187,7 @@ TEST_CASE("what an atomic read has returned survives the loss of one disk", "[co
     CHECK(text_in(s.read("a", "k", atomic)) == "new");
     s.wipe("a");
     s.start("a");
-    s.pass(seconds(3));
+    s.run(seconds(3));
     CHECK(text_in(s.read("a", "k", atomic)) == "new");
 }
 
@@ -195,12 +195,12 @@ TEST_CASE("a change during a slow sync is synced afterwards", "[replicated_map]"
     three_nodes s;
     s.hold_syncs("a");
     s.write("a", "k", "old");
-    s.pass(seconds(2));
+    s.run(seconds(2));
     s.write("a", "k", "new");
-    s.pass(seconds(2));
+    s.run(seconds(2));
     s.hold_syncs("a", false);
     s.finish_sync("a");
-    s.pass(seconds(2));
+    s.run(seconds(2));
     s.start("a");
     CHECK(s.at("a", "k") == s.at("b", "k"));
 }
@@ -215,7 +215,7 @@ TEST_CASE("the status of a replica says what is so", "[replicated_map]") {
         s.call("a", [](auto& m, steady_time now, auto&) { m.compare_now(now); });
         s.view() = ring_view(ring_of({"b", "c"}), 3);
         s.tell_view();
-        s.pass(seconds(3));
+        s.run(seconds(3));
         CHECK(s["a"].status().copies.to_compare == 0);
     }
     SECTION("a full disk is named") {

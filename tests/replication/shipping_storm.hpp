@@ -21,7 +21,7 @@
 #include <coterie/replication/leader_follower_event.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 
-#include "replication/shipping_cluster.hpp"
+#include "replication/leader_follower_cluster.hpp"
 #include "support/catch.hpp"
 
 namespace coterie::test {
@@ -53,7 +53,7 @@ public:
     /// How often each fault and each event has occurred.
     struct tally {
         std::map<trouble, std::uint64_t> troubles;
-        std::map<shipping_cluster::kind, std::uint64_t> events;
+        std::map<leader_follower_cluster::kind, std::uint64_t> events;
     };
 
     /// With a tally, the run is one of a swarm: it also draws the options, the clock and the host of each start.
@@ -96,8 +96,8 @@ private:
     using leader_follower_options = replication::leader_follower_options;
     using log_position = replication::log_position;
     using shipping_mode = replication::shipping_mode;
-    using event = shipping_cluster::event;
-    using kind = shipping_cluster::kind;
+    using event = leader_follower_cluster::event;
+    using kind = leader_follower_cluster::kind;
     using milliseconds = std::chrono::milliseconds;
     using seconds = std::chrono::seconds;
     using names = std::vector<std::string>;
@@ -237,7 +237,7 @@ private:
             }
             case trouble::restore_backup: return change_disk(name, backups_[name]);
             case trouble::foreign_disk: {
-                shipping_cluster other({name}, {.mode = shipping_mode::asynchronous});
+                leader_follower_cluster other({name}, {.mode = shipping_mode::asynchronous});
                 CHECK(other.lead(name, 1).has_value());
                 for (std::uint64_t left = below(20); left > 0; --left)
                     CHECK(other.append(name, "foreign").has_value());
@@ -274,7 +274,7 @@ private:
         auto& mail = c_.mail();
         for (std::uint64_t left = 1 + below(4); left > 0 && !mail.empty(); --left) {
             const std::size_t at = one_in(4) ? below(mail.size()) : 0;
-            const shipping_cluster::letter l = mail[at];
+            const leader_follower_cluster::letter l = mail[at];
             if (!one_in(10)) mail.erase(mail.begin() + static_cast<std::ptrdiff_t>(at));
             if (!one_in(10))
                 (void)c_.deliver(old_.contains(l.from) || old_.contains(l.to) ? in_version_1(l)
@@ -370,7 +370,7 @@ private:
         return in_sync_.size() - in_sync_.count(name) >= least_asked_;
     }
     // The outside follows "A disk that is lost or goes back" in docs/leader_follower.md.
-    void change_disk(const std::string& name, const shipping_cluster::disk& disk) {
+    void change_disk(const std::string& name, const leader_follower_cluster::disk_image& disk) {
         crash(name);
         in_sync_.erase(name);
         admitted_.erase(name);
@@ -480,7 +480,7 @@ private:
     rng random_;
     tally* swarm_;
     leader_follower_options options_;
-    shipping_cluster c_;
+    leader_follower_cluster c_;
     std::uint64_t rarity_ = 5 + below(30);  // of troubles
     std::vector<trouble> troubles_ = draw_troubles();
     std::uint64_t slowness_ = 1 + below(4);  // of disks
@@ -501,7 +501,7 @@ private:
     std::optional<host_traits> host_;
     std::set<std::string> old_;  // they exchange version 1 until a restart upgrades them
     std::set<std::string> foreign_;
-    std::map<std::string, shipping_cluster::disk> backups_;
+    std::map<std::string, leader_follower_cluster::disk_image> backups_;
     std::map<std::string, std::string> starts_;
     bool strikes_at_events_ = false;
     std::string struck_;  // it has just had an event, and gets the next fault

@@ -17,7 +17,7 @@
 #include <coterie/replication/store_event.hpp>
 
 #include "replication/even_number.hpp"
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -31,11 +31,11 @@ constexpr std::size_t limit = 40'000;
 
 /// Three nodes with the default options, whose messages have up to `limit` bytes.
 template <class Value>
-struct narrow_store : small_store<Value> {
-    narrow_store() : small_store<Value>({"a", "b", "c"}, 3, {}) {
+struct narrow_store : map_cluster<Value> {
+    narrow_store() : map_cluster<Value>({"a", "b", "c"}, 3, {}) {
         this->limit_messages(limit);
         for (const char* name : {"a", "b", "c"}) this->start(name);
-        this->pass(seconds(3));
+        this->run(seconds(3));
     }
 };
 
@@ -49,7 +49,7 @@ TEST_CASE("a key or a value above the message limit is refused at the call", "[r
     CHECK(s.begin_write("a", "k", large, {.is_atomic = true}) == too_large);
     CHECK(s.begin_write("a", large, "v") == too_large);
     CHECK(s.begin_read("a", large) == too_large);
-    CHECK(s.letters().empty());
+    CHECK(s.mail().empty());
     CHECK(s["a"].status().requests.under_way == 0);
     CHECK(s.write("a", "k", large.substr(500)).result == outcome::ok);
     CHECK(s.read("b", "k").result == outcome::ok);
@@ -79,7 +79,7 @@ TEST_CASE("keys are copied in messages that the host carries", "[copying]") {
     for (int i = 0; i < 20; ++i) s.write("a", std::to_string(i), std::string(limit / 3, 'x'));
     s.wipe("b");
     s.start("b");
-    s.pass(seconds(5));
+    s.run(seconds(5));
     CHECK(s.keys("b").size() == 20);
     CHECK(s["b"].status().copies.complete == s["b"].status().copies.ranges);
 }
@@ -95,7 +95,7 @@ TEST_CASE("copies that are too large together keep no other key from being copie
     s.crash("c");
     s.start("b");  // It has forgotten its hints.
     s.heal();
-    s.pass(seconds(300));
+    s.run(seconds(300));
     CHECK(s.at("a", "large").values().size() == 2);
     CHECK(s.keys("a").size() == 21);
 }

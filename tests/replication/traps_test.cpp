@@ -17,7 +17,7 @@
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/ring_view.hpp>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/mutants.hpp"
 
@@ -29,7 +29,7 @@ using quorum::consistency_level;
 
 namespace {
 
-using store = small_store<text>;
+using store = map_cluster<text>;
 using names = std::vector<std::string>;
 
 const names three{"a", "b", "c"}, five{"a", "b", "c", "d", "e"};
@@ -114,7 +114,7 @@ TEST_CASE("EACH_QUORUM needs each data centre, LOCAL_QUORUM its own", "[traps]")
         const auto id = s.begin_write("west/a", "k", "v", {.level = level});
         if (!id.has_value()) {
             CHECK(id.error() == not_sent::unavailable);
-            CHECK(s.letters().empty());
+            CHECK(s.mail().empty());
             return false;
         }
         return s.wait_for(id).result == outcome::ok;
@@ -166,7 +166,7 @@ names read_before_and_after_a_disk_is_lost(const read_options& options) {
     CHECK(s.write("a", "k", "new").result == outcome::timeout);
     s.heal();
     const std::string first = text_of(s.read_and_stop("a", "k", options));
-    s.letters().clear();
+    s.mail().clear();
     s.wipe("a");
     s.start("a");
     return {first, text_of(s.read("b", "k", {.r = 3}))};
@@ -194,7 +194,7 @@ TEST_CASE("a repair does not need all replicas", "[traps]") {
         s.isolate("c");
         if (is_known) s.notice();
         const auto id = s.begin_read("b", "k", how);
-        s.pass(500ms);
+        s.run(500ms);
         CHECK(text_of(s.answer_to(id).value()) == "new");
         CHECK(*s.at("b", "k").value() == "new");
     };
@@ -214,7 +214,7 @@ TEST_CASE("a slow replica costs a read one question more", "[traps]") {
     const auto id = s.begin_read("a", "k", {.r = 2});
     s.settle();
     CHECK(!s.answer_to(id).has_value());
-    s.pass(50ms);
+    s.run(50ms);
     CHECK(text_of(s.answer_to(id).value()) == "v");
     CHECK(s["a"].status().requests.speculative == 1);
     s.release();
@@ -305,10 +305,10 @@ TEST_CASE("who has too much to do says so at once", "[traps]") {
     store s(three, 3, options);
     const auto first = s.begin_read("a", "k");
     const auto second = s.begin_write("a", "k", "v");
-    const std::size_t sent = s.letters().size();
+    const std::size_t sent = s.mail().size();
     CHECK(s.begin_read("a", "k").error() == not_sent::overloaded);
     CHECK(s.begin_write("a", "k", "w").error() == not_sent::overloaded);
-    CHECK(s.letters().size() == sent);
+    CHECK(s.mail().size() == sent);
     CHECK(s["a"].status().requests.unavailable == 2);
     CHECK(s.wait_for(first).result == outcome::ok);
     CHECK(s.wait_for(second).result == outcome::ok);
@@ -346,11 +346,11 @@ TEST_CASE("a fingerprint that comes after the answer still leads to a repair", "
     const std::string slow = all_but(s.replicas("k"), {"a"})[0];
     s.isolate(slow);
     s.write("a", "k", "new", {.w = 2});
-    s.pass(1s);
+    s.run(1s);
     s.heal();
     s.hold_back([&](const store::letter& l) { return l.from == slow; });
     const auto id = s.begin_read("a", "k", {.r = 2, .by_fingerprint = true});
-    s.pass(50ms);
+    s.run(50ms);
     CHECK(text_of(s.answer_to(id).value()) == "new");
     s.release();
     s.settle();
@@ -363,7 +363,7 @@ TEST_CASE("somebody stands in for a replica that refuses after the answer", "[tr
     const names r = s.replicas("k");
     make_refuse(s, r[2]);
     CHECK(s.write(r[0], "k", "v", {.w = 2}).result == outcome::ok);
-    s.pass(10s);
+    s.run(10s);
     CHECK(text_of(s.read(r[0], "k", {.r = 2})) == "v");
     CHECK(s.at(r[2], "k") != text());
 }
@@ -385,7 +385,7 @@ std::string read_after_a_missed_deletion(std::chrono::nanoseconds away) {
     s.write("a", "k", "v", {.w = 3});
     s.isolate("c");
     s.write("a", "k", std::nullopt, {.w = 2});
-    s.pass(away);
+    s.run(away);
     s.heal();
     return text_of(s.read("a", "k", {.r = 3}));
 }
@@ -405,13 +405,13 @@ TEST_CASE("a hint does not bring back what was deleted", "[traps]") {
         const names r = s.replicas("k");
         s.isolate(r[2]);
         s.write(r[0], "k", "v", {.w = 2});
-        s.pass(1s);
+        s.run(1s);
         for (const std::string& name : all_but(five, r))  // who stands in
             if (s.at(name, "k") != text()) s.isolate(name);
         s.write(r[0], "k", std::nullopt, {.w = 2});
-        s.pass(2min);
+        s.run(2min);
         s.heal();
-        s.pass(1min);
+        s.run(1min);
         return text_of(s.read(r[0], "k", {.r = 3}));
     };
     CHECK(read_after_an_old_hint() == "nothing");
@@ -435,7 +435,7 @@ struct late_handover {
         s.hold_back([this](const store::letter& l) { return l.from == home; });
         s.heal();
         s.notice();
-        s.pass(100ms);
+        s.run(100ms);
         CHECK(*s.at(home, "k").value() == "first");
         s.lose_if([this](const store::letter& l) { return l.to == home; });
         CHECK(s.write(other, "k", "second", to_one_disk).result == outcome::ok);
@@ -445,7 +445,7 @@ struct late_handover {
         s.release();
         s.settle();
         s.lose_if({});
-        s.pass(1min);
+        s.run(1min);
         return text_of(s.read(other, "k"));
     }
 };
@@ -456,7 +456,7 @@ TEST_CASE("an answer to a node that was restarted does not make it forget", "[tr
     late_handover l(with_grace(10min));
     l.s.crash(l.other);
     l.s.start(l.other);
-    l.s.pass(3s);
+    l.s.run(3s);
     CHECK(l.read_later() == "second");
 }
 

@@ -20,7 +20,7 @@
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/value.hpp>
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -128,7 +128,7 @@ struct coterie::codec<visits> {
 
 namespace {
 
-using store = test::small_store<visits>;
+using store = test::map_cluster<visits>;
 
 replication::replicated_map_options with_pages() {
     auto options = store::plain();
@@ -158,7 +158,7 @@ TEST_CASE("each update says whether it depends on the state", "[replicated_map]"
         store s({"a", "b", "c"});
         (void)s.begin_write("a", "k", {what, 1});
         return std::holds_alternative<replication::update_request<std::string, visits>>(
-            s.letters().front().what.what);
+            s.mail().front().what.what);
     };
     CHECK(!asks_for_update(act::reset));
     CHECK(asks_for_update(act::add));
@@ -172,13 +172,13 @@ TEST_CASE("each update says whether it may be made twice", "[replicated_map]") {
 TEST_CASE("what ends by itself is forgotten after the grace", "[replicated_map]") {
     store s({"a", "b", "c"}, 3, with_pages());
     s.write("a", "k", {act::add, 1});
-    s.pass(2min);
+    s.run(2min);
     CHECK(s.keys("a").size() == 1);
     const std::uint64_t soon = s.at("a", "k").changed().word() + (std::uint64_t{180'000} << 16);
     s.write("a", "k", {act::end_at, soon});
-    s.pass(90s);
+    s.run(90s);
     CHECK(s.keys("a").size() == 1);
-    s.pass(1min);
+    s.run(1min);
     CHECK(s.keys("a").size() == 0);
 }
 
@@ -188,11 +188,11 @@ TEST_CASE("a deletion that some have forgotten takes nothing along", "[replicate
     s.shift_clock("c", -450ms);
     s.write("a", "k", {act::add, 5}, {.w = 3});
     s.write("a", "k", {act::reset}, {.w = 3});
-    s.pass(1min);
-    while (s.keys("a").size() + s.keys("b").size() > 0) s.pass(50ms);
+    s.run(1min);
+    while (s.keys("a").size() + s.keys("b").size() > 0) s.run(50ms);
     REQUIRE(s.keys("c").size() == 1);
     CHECK(s.write("a", "k", {act::add, 1}).result == outcome::ok);
-    s.pass(1min);
+    s.run(1min);
     CHECK(s.read("a", "k", {.r = 3}).value.count() == 1);
     CHECK(s.at("c", "k").count() == 1);
 }

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// A few nodes of a replicated store in memory, to which only happens what a test says. Messages wait until they are delivered, and
-// can be lost, held back or delivered twice. Disks sync at once, or when they are told to. Time stands still until it is moved.
+// A test_cluster (support/test_cluster.hpp) of `replicated_map`. Its stores sync at once, or when they are told to.
 //
-//   small_store<last_writer_wins<std::string>> s({"a", "b", "c"});
+//   map_cluster<last_writer_wins<std::string>> s({"a", "b", "c"});
 //   s.write("a", "colour", "red");                       // ends all that follows from it
 //   CHECK(*s.read("b", "colour").value.value() == "red");
 //   s.isolate("c");
@@ -13,12 +12,10 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <expected>
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -36,6 +33,7 @@
 #include <coterie/replication/siblings.hpp>
 
 #include "support/catch.hpp"
+#include "support/test_cluster.hpp"
 
 namespace coterie::test {
 
@@ -51,25 +49,43 @@ namespace coterie::test {
 }
 
 template <class Value>
-class small_store {
-public:
-    using map = replication::replicated_map<std::string, Value>;
-    using message = typename map::message;
-    using output = typename map::output;
-    using answer = replication::answered<Value>;
+struct map_application {
     using store = replication::memory_store<std::string, Value>;
-    using names = std::vector<std::string>;
-    using fault = std::function<std::optional<replication::store_errc>(
+    using failure = std::function<std::optional<replication::store_errc>(
         const replication::store_operation<std::string, Value>&)>;
 
-    struct letter {
-        std::string from, to;
-        message what;
-    };
+    store seen, durable;
+    std::optional<store> syncing;
+    bool holds = false;
+    std::chrono::nanoseconds ahead{0};
+    failure fails;
+    std::optional<std::string> unreadable;
+    std::size_t scanned_rows = 0;
+};
 
-    explicit small_store(const names& all, std::uint32_t copies = 3,
+template <class Value>
+class map_cluster
+    : public test_cluster<replication::replicated_map<std::string, Value>, map_application<Value>> {
+    using base =
+        test_cluster<replication::replicated_map<std::string, Value>, map_application<Value>>;
+    using base::machines_;
+    using typename base::machine;
+
+public:
+    using base::call;
+    using typename base::letter;
+    using typename base::message;
+    using typename base::output;
+    using map = replication::replicated_map<std::string, Value>;
+    using answer = replication::answered<Value>;
+    using store = map_application<Value>::store;
+    using names = std::vector<std::string>;
+
+    explicit map_cluster(const names& all, std::uint32_t copies = 3,
                          replication::replicated_map_options options = plain())
-        : view_(ring_of(all, copies)), options_(options) {
+        : base(std::chrono::hours(1), loses::on_delivery),
+          view_(ring_of(all, copies)),
+          options_(options) {
         for (const std::string& name : all) start(name);
     }
 
@@ -85,8 +101,7 @@ public:
 
     // --- nodes -------------------------------------------------------------------------------------
 
-    /// Starts a node with what is on its disk.
-    void start(const std::string& name) { start(name, ++boots_, view_, options_); }
+    void start(const std::string& name) override { start(name, ++boots_, view_, options_); }
     /// Starts a node with its own settings. Its host has a new boot number each time.
     void start(const std::string& name, std::uint64_t boot, const replication::ring_view& view,
                const replication::replicated_map_options& options) {
@@ -98,22 +113,17 @@ public:
                 .name = name, .boot = boot, .token_of = token_of, .secret = secret},
             view, options, wall{this, &m});
         if (has_hosts_) m.node->run_on({.boot = ++boots_, .max_message = max_message_});
-        call(name, [](map& n, steady_time now, output& out) { n.start(now, out); });
+        this->launch(name);
     }
     /// Nodes that start from now on learn nothing from a host.
     void drop_hosts() { has_hosts_ = false; }
-    /// The node ends. What was not synced is lost.
-    void crash(const std::string& name) { machines_.at(name).node.reset(); }
-    /// It ends, and its disk is empty.
+    /// Stops a node and empties its store.
     void wipe(const std::string& name) {
-        crash(name);
+        this->crash(name);
         machines_.at(name).durable = store();
     }
     /// Returns what a node has synced. Assign to it to restore a backup.
     [[nodiscard]] store& disk(const std::string& name) { return machines_.at(name).durable; }
-    [[nodiscard]] bool is_running(const std::string& name) const {
-        return machines_.contains(name) && machines_.at(name).node.has_value();
-    }
     /// Syncs of this node end only when `finish_sync` is called.
     void hold_syncs(const std::string& name, bool held = true) { machines_.at(name).holds = held; }
     void finish_sync(const std::string& name,
@@ -127,9 +137,6 @@ public:
     [[nodiscard]] const store& keys(const std::string& name) const {
         return machines_.at(name).seen;
     }
-    [[nodiscard]] const map& operator[](const std::string& name) const {
-        return *machines_.at(name).node;
-    }
     /// What a node has of a key.
     [[nodiscard]] Value at(const std::string& name, const std::string& key) const {
         replication::stored<Value> found;
@@ -137,7 +144,9 @@ public:
         return found.value;
     }
     /// An operation of a node's store fails if `f` returns an error for it.
-    void fail_if(const std::string& name, fault f) { machines_.at(name).fails = std::move(f); }
+    void fail_if(const std::string& name, map_application<Value>::failure f) {
+        machines_.at(name).fails = std::move(f);
+    }
     /// The scans of a node's store fail when they reach this key.
     void fail_scans_at(const std::string& name, std::optional<std::string> key) {
         machines_.at(name).unreadable = std::move(key);
@@ -174,112 +183,26 @@ public:
         return r != ready_.end() && r->second == view_.number();
     }
 
-    // --- the network -------------------------------------------------------------------------------
+    // --- the network and the clocks ---------------------------------------------------------------
 
-    /// From now on nothing goes from or to it.
-    void isolate(const std::string& name) { isolated_.insert(name); }
-    /// Only nodes of the same group hear of each other. What is under way is lost.
-    void part(const std::vector<names>& groups) {
-        groups_ = groups;
-        letters_.clear();
-    }
-    void heal() {
-        isolated_.clear();
-        groups_.clear();
-    }
     /// All nodes on the same side know which others are out of reach.
     void notice() {
         for (auto& [name, m] : machines_)
             for (auto& [other, o] : machines_)
                 call(name, [&](map& n, steady_time now, output&) {
-                    n.set_reachable(other, o.node.has_value() && is_connected(name, other), now);
+                    n.set_reachable(other, o.node.has_value() && this->is_connected(name, other),
+                                    now);
                 });
-    }
-    [[nodiscard]] std::deque<letter>& letters() { return letters_; }
-    /// Letters for which it says true are lost.
-    void lose_if(std::function<bool(const letter&)> f) { is_lost_ = std::move(f); }
-    /// Letters for which it says true wait until `release` is called.
-    void hold_back(std::function<bool(const letter&)> f) { is_held_ = std::move(f); }
-    void release() {
-        is_held_ = nullptr;
-        letters_.insert(letters_.end(), held_.begin(), held_.end());
-        held_.clear();
     }
     /// Larger letters are lost. Nodes that start from now on know the limit.
     void limit_messages(std::size_t bytes) { max_message_ = bytes; }
-    /// Each letter comes so many times.
-    void repeat(unsigned times) { times_ = times; }
-    void deliver(const letter& l) {
-        if (is_held_ && is_held_(l)) return held_.push_back(l);
-        if (!machines_.contains(l.to) || !machines_.at(l.to).node.has_value()) return;
-        if (!is_connected(l.from, l.to) || (is_lost_ && is_lost_(l))) return;
-        const auto bytes = encode(l.what);
-        if (bytes.size() > max_message_) return;
-        const auto m = decode<message>(bytes);
-        if (!m.has_value() || !(*m == l.what)) FAIL("the codec changes a message");
-        call(l.to,
-             [&](map& n, steady_time now, output& out) { (void)n.receive(l.from, *m, now, out); });
-    }
-    /// Delivers all letters, and those that follow.
-    void settle() {
-        for (std::size_t i = 0; !letters_.empty(); ++i) {
-            if (i > 100'000) FAIL("the letters never end");
-            deliver_next();
-        }
-    }
-    void deliver_next() {
-        const letter l = std::move(letters_.front());
-        letters_.pop_front();
-        for (unsigned i = 0; i < times_; ++i) deliver(l);
-    }
-    /// Moves time on, with all that is due in between.
-    void pass(std::chrono::nanoseconds d) {
-        const steady_time end = now_ + d;
-        for (;;) {
-            settle();
-            std::optional<steady_time> next;
-            for (auto& [name, m] : machines_)
-                if (const auto due = deadline(m);
-                    due.has_value() && (!next.has_value() || *due < *next))
-                    next = due;
-            if (!next.has_value() || *next > end) break;
-            now_ = std::max(now_, *next);
-            for (auto& [name, m] : machines_)
-                if (deadline(m).value_or(steady_time::max()) <= now_)
-                    call(name, [](map& n, steady_time now, output& out) {
-                        n.tick(now, out);
-                        if (n.next_deadline().value_or(steady_time::max()) <= now)
-                            FAIL("a tick leaves a deadline in the past");
-                    });
-        }
-        now_ = end;
-    }
     /// A node's wall clock is so much ahead.
     void shift_clock(const std::string& name, std::chrono::nanoseconds by) {
         machines_.at(name).ahead = by;
     }
-    /// The steady clock of a node gains this time, which must not be negative.
-    void drift(const std::string& name, std::chrono::nanoseconds by) {
-        machines_.at(name).gained += by;
-    }
 
     // --- requests ----------------------------------------------------------------------------------
 
-    /// Calls `f(node, now, out)` and carries out what the node asks for. Returns: what `f` does.
-    template <class F>
-    auto call(const std::string& name, F&& f) {
-        machine& m = machines_.at(name);
-        if (!m.node.has_value()) FAIL(name << " does not run");
-        output out;
-        if constexpr (std::is_void_v<decltype(f(*m.node, now_, out))>) {
-            f(*m.node, now_ + m.gained, out);
-            carry_out(name, out);
-        } else {
-            auto result = f(*m.node, now_ + m.gained, out);
-            carry_out(name, out);
-            return result;
-        }
-    }
     [[nodiscard]] auto begin_write(const std::string& node_name, const std::string& key,
                                    const typename Value::update& u,
                                    const replication::write_options& options = {}) {
@@ -311,8 +234,8 @@ public:
     }
     answer wait_for(const std::expected<std::uint64_t, replication::not_sent>& id) {
         if (!id.has_value()) FAIL("not sent: " << describe(id.error()));
-        settle();
-        if (!answers_.contains(*id)) pass(std::chrono::seconds(1));
+        this->settle();
+        if (!answers_.contains(*id)) this->run(std::chrono::seconds(1));
         return answer_to(id).value();
     }
 
@@ -320,7 +243,7 @@ public:
     answer read_and_stop(const std::string& node_name, const std::string& key,
                          const replication::read_options& options = {}) {
         const auto id = begin_read(node_name, key, options);
-        while (!answer_to(id).has_value() && !letters_.empty()) deliver_next();
+        while (!answer_to(id).has_value() && !this->mail().empty()) this->deliver_next();
         return answer_to(id).value();
     }
 
@@ -330,16 +253,6 @@ public:
     static constexpr hash_key secret{.k0 = 3, .k1 = 4};
 
 private:
-    struct machine {
-        std::optional<map> node;
-        store seen, durable;
-        std::optional<store> syncing;
-        bool holds = false;
-        std::chrono::nanoseconds ahead{0}, gained{0};
-        fault fails;
-        std::optional<std::string> unreadable;
-        std::size_t scanned_rows = 0;
-    };
     /// The store of a machine, whose scans are counted and may fail.
     struct watched_store {
         machine* m;
@@ -375,75 +288,55 @@ private:
         }
     };
     struct wall {
-        small_store* all;
+        map_cluster* all;
         machine* m;
         [[nodiscard]] wall_time now() const {
-            return wall_time(std::chrono::hours(500'000) + all->now_.time_since_epoch() + m->ahead);
+            return wall_time(std::chrono::hours(500'000) + all->now().time_since_epoch() +
+                             m->ahead);
         }
     };
 
-    /// Returns when a node is due, by the common clock.
-    [[nodiscard]] std::optional<steady_time> deadline(const machine& m) const {
-        const auto due = m.node.has_value() ? m.node->next_deadline() : std::nullopt;
-        if (!due.has_value()) return std::nullopt;
-        return std::max(*due, now_ + m.gained) - m.gained;
-    }
-    [[nodiscard]] bool is_connected(const std::string& a, const std::string& b) const {
-        if (a == b) return true;
-        if (isolated_.contains(a) || isolated_.contains(b)) return false;
-        if (groups_.empty()) return true;
-        return std::ranges::any_of(groups_, [&](const names& g) {
-            return std::ranges::count(g, a) > 0 && std::ranges::count(g, b) > 0;
-        });
+    bool admit(letter& l) override {
+        const auto bytes = encode(l.what);
+        if (bytes.size() > max_message_) return false;
+        if (!(base::template decoded<message>(bytes) == l.what))
+            FAIL("the codec changes a message");
+        return true;
     }
 
-    void carry_out(const std::string& name, output& out) {
-        for (auto& m : out.messages) letters_.push_back({name, m.to, std::move(m.message)});
-        auto events = std::move(out.events);
+    void react(const std::string& name, map::event& e) override {
         machine& m = machines_.at(name);
-        for (auto& e : events) {
-            if (auto* a = std::get_if<answer>(&e.event)) {
-                if (!answers_.emplace(a->request, *a).second) FAIL("two answers have one number");
-            } else if (auto* o = std::get_if<replication::store_operation<std::string, Value>>(
-                           &e.event)) {
-                replication::store_result<std::string, Value> result;
-                watched_store watched{&m};
-                if (const auto failure = m.fails ? m.fails(*o) : std::nullopt)
-                    result.outcome = std::unexpected(*failure);
-                else
-                    replication::carry_out(watched, *o, secret, result);
-                call(name,
-                     [&](map& n, steady_time now, output& more) { n.done(result, now, more); });
-            } else if (auto* r = std::get_if<replication::ready_for_change>(&e.event)) {
-                ready_[name] = r->ring;
-            } else {
-                m.syncing = m.seen;
-                if (!m.holds) finish_sync(name);
-            }
+        if (auto* a = std::get_if<answer>(&e)) {
+            if (!answers_.emplace(a->request, *a).second) FAIL("two answers have one number");
+        } else if (auto* o = std::get_if<replication::store_operation<std::string, Value>>(&e)) {
+            replication::store_result<std::string, Value> result;
+            watched_store watched{&m};
+            if (const auto failure = m.fails ? m.fails(*o) : std::nullopt)
+                result.outcome = std::unexpected(*failure);
+            else
+                replication::carry_out(watched, *o, secret, result);
+            call(name, [&](map& n, steady_time now, output& more) { n.done(result, now, more); });
+        } else if (auto* r = std::get_if<replication::ready_for_change>(&e)) {
+            ready_[name] = r->ring;
+        } else {
+            m.syncing = m.seen;
+            if (!m.holds) finish_sync(name);
         }
     }
 
     replication::ring_view view_;
     replication::replicated_map_options options_;
-    std::map<std::string, machine> machines_;
-    std::deque<letter> letters_;
     std::map<std::uint64_t, answer> answers_;
     std::map<std::string, std::uint64_t> ready_;
-    std::set<std::string> isolated_;
-    std::vector<names> groups_;
-    std::function<bool(const letter&)> is_lost_, is_held_;
-    std::vector<letter> held_;
     bool has_hosts_ = true;
-    unsigned times_ = 1;
     std::size_t max_message_ = host_traits().max_message;
-    steady_time now_{std::chrono::hours(1)};
     std::uint64_t boots_ = 0;
 };
 
-/// The values that most tests use. What they instantiate is compiled once, in small_store.cpp.
+/// The values that most tests use. What they instantiate is compiled once, in map_cluster.cpp.
 using text = replication::last_writer_wins<std::string>;
 using texts = replication::siblings<std::string>;
-using small_texts = small_store<text>;
+using small_texts = map_cluster<text>;
 
 }  // namespace coterie::test
 
@@ -452,7 +345,10 @@ using small_texts = small_store<text>;
     extern_or_not template class coterie::replication::basic_coordinator<std::string, value>; \
     extern_or_not template class coterie::replication::basic_replica<std::string, value>;     \
     extern_or_not template class coterie::replication::replicated_map<std::string, value>;    \
-    extern_or_not template class coterie::test::small_store<value>;
+    extern_or_not template class coterie::test::test_cluster<                                 \
+        coterie::replication::replicated_map<std::string, value>,                             \
+        coterie::test::map_application<value>>;                                               \
+    extern_or_not template class coterie::test::map_cluster<value>;
 // NOLINTEND(bugprone-macro-parentheses)
 
 COTERIE_TEST_STORES(extern, coterie::test::text)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-#include "replication/small_store.hpp"
+#include "replication/map_cluster.hpp"
 
 COTERIE_TEST_STORES(, coterie::test::text)
 COTERIE_TEST_STORES(, coterie::test::texts)
