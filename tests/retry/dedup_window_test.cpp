@@ -208,3 +208,14 @@ TEST_CASE("the bytes of a snapshot, and what is not one") {
     const dedup_window<std::string> twice({}, {{{2ns, "a"}, {1ns, "a"}}, {}}, start);
     CHECK(twice.size() == 1);
 }
+
+TEST_CASE("a window that was moved keeps its keys and their order") {
+    dedup_window<std::string> first({.capacity = 2});
+    for (const char* key : {"a", "b", "c"}) CHECK(first.insert(key, start));
+    dedup_window<std::string> second = std::move(first);
+    CHECK(!second.insert("b", start));
+    CHECK(second.insert("d", start));
+    first = std::move(second);
+    CHECK(!first.insert("c", start));
+    CHECK(first.insert("b", start));
+}

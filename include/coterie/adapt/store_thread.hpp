@@ -30,6 +30,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/hosted.hpp>
+#include <coterie/replication/detail/leaderless/event_dispatcher.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_operation.hpp>
 
@@ -58,8 +59,7 @@ public:
                  callback<void(const answer&)> on_answer = {}, callback<void(outcome)> on_disk = {},
                  callback<void(const replication::ready_for_change&)> on_ready = {})
         : link_(std::make_shared<link>(map, std::move(on), std::move(on_disk))),
-          on_answer_(std::move(on_answer)),
-          on_ready_(std::move(on_ready)),
+          dispatch_{std::move(on_answer), std::move(on_ready)},
           thread_([link = link_, store = std::move(store)]() mutable { link->run(store); }) {}
     store_thread(store_thread&&) noexcept = default;
     store_thread& operator=(store_thread&&) = delete;
@@ -72,17 +72,16 @@ public:
 
     /// Does what an event of the map asks for.
     void operator()(const event& e) {
-        if (const auto* a = std::get_if<answer>(&e)) {
-            if (on_answer_) on_answer_(*a);
-        } else if (const auto* o = std::get_if<operation>(&e)) {
-            link_->asked.push_back(*o);
-            link_->hand_over_soon();
-        } else if (const auto* r = std::get_if<replication::ready_for_change>(&e)) {
-            if (on_ready_) on_ready_(*r);
-        } else {
-            link_->is_sync_asked = true;
-            link_->hand_over_soon();
-        }
+        dispatch_(
+            e,
+            [this](const operation& o) {
+                link_->asked.push_back(o);
+                link_->hand_over_soon();
+            },
+            [this] {
+                link_->is_sync_asked = true;
+                link_->hand_over_soon();
+            });
     }
 
 private:
@@ -124,8 +123,7 @@ private:
     };
 
     std::shared_ptr<link> link_;
-    callback<void(const answer&)> on_answer_;
-    callback<void(const replication::ready_for_change&)> on_ready_;
+    replication::detail::event_dispatcher<event> dispatch_;
     std::thread thread_;
 };
 

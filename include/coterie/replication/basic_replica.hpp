@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <expected>
 #include <optional>
 #include <set>
@@ -40,6 +39,7 @@
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
+#include <coterie/retry/dedup_window.hpp>
 
 namespace coterie::inline v0::replication {
 
@@ -410,10 +410,9 @@ private:
     static constexpr std::uint64_t tolerance = 1000;
     std::uint64_t life_ = 0;  // of this start
     std::uint64_t lives_ = 0;
-    // The last updates that it was asked for.
-    static constexpr std::size_t most_updates = 4096;
-    std::set<std::uint64_t> updates_;
-    std::deque<std::uint64_t> latest_updates_;
+    // The last updates that it was asked for, however long ago.
+    retry::dedup_window<std::uint64_t> updates_{
+        {.remember_for = std::chrono::nanoseconds::max(), .capacity = 4096}, identity_.secret};
 
     hint_queue<Key> hints_;
     std::vector<handover> handovers_;  // one a node

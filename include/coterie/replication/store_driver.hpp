@@ -14,6 +14,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/hosted.hpp>
+#include <coterie/replication/detail/leaderless/event_dispatcher.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_operation.hpp>
 
@@ -36,30 +37,24 @@ public:
                  callback<void(const ready_for_change&)> on_ready = {})
         : map_(&map),
           store_(std::move(store)),
-          on_answer_(std::move(on_answer)),
-          wait_for_sync_(std::move(wait_for_sync)),
-          on_ready_(std::move(on_ready)) {}
+          dispatch_{std::move(on_answer), std::move(on_ready)},
+          wait_for_sync_(std::move(wait_for_sync)) {}
 
     /// Carries out what the event asks for.
     void operator()(const event& e) {
-        if (const auto* a = std::get_if<answer>(&e)) {
-            if (on_answer_) on_answer_(*a);
-        } else if (const auto* o = std::get_if<operation>(&e)) {
-            carry_out(store_, *o, map_->protocol().secret(), result_);
-            map_->call([this](Map& m, steady_time now, auto& out) { m.done(result_, now, out); });
-        } else if (const auto* r = std::get_if<ready_for_change>(&e)) {
-            if (on_ready_) on_ready_(*r);
-        } else if (wait_for_sync_) {
-            wait_for_sync_([this] { sync(); });
-        } else {
-            sync();
-        }
+        dispatch_(
+            e, [this](const operation& o) { perform(o); },
+            [this] { wait_for_sync_ ? wait_for_sync_([this] { sync(); }) : sync(); });
     }
 
     /// Returns the store.
     [[nodiscard]] const Store& store() const noexcept { return store_; }
 
 private:
+    void perform(const operation& o) {
+        carry_out(store_, o, map_->protocol().secret(), result_);
+        map_->call([this](Map& m, steady_time now, auto& out) { m.done(result_, now, out); });
+    }
     void sync() {
         const auto done = store_.sync();
         map_->call([&](Map& m, steady_time now, auto& out) { m.synced(done, now, out); });
@@ -68,9 +63,8 @@ private:
     hosted<Map>* map_;
     Store store_;
     result result_;
-    callback<void(const answer&)> on_answer_;
+    detail::event_dispatcher<event> dispatch_;
     callback<void(callback<void()>)> wait_for_sync_;
-    callback<void(const ready_for_change&)> on_ready_;
 };
 
 }  // namespace coterie::inline v0::replication

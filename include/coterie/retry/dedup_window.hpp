@@ -79,9 +79,12 @@ public:
         }
     }
 
-    // The order points into the table.
+    // The order points into the table, whose elements stay in place when it moves.
     dedup_window(const dedup_window&) = delete;
     dedup_window& operator=(const dedup_window&) = delete;
+    /// A window that was moved from may only be assigned to, or destroyed.
+    dedup_window(dedup_window&&) noexcept = default;
+    dedup_window& operator=(dedup_window&&) noexcept = default;
 
     /// Remembers a key. Returns: whether the key is new. A repetition does not make the key younger.
     [[nodiscard]] bool insert(const Key& key, steady_time now) {

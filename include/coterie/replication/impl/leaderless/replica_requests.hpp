@@ -254,13 +254,7 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
             out);
     } else if (const auto* update = std::get_if<update_request<Key, Value>>(&m.what)) {
         // A message may come twice. An update must not be made twice.
-        const std::uint64_t id = hash_of(identity_.secret, from, m.request);
-        if (!updates_.insert(id).second) return {};
-        latest_updates_.push_back(id);
-        if (latest_updates_.size() > most_updates) {
-            updates_.erase(latest_updates_.front());
-            latest_updates_.pop_front();
-        }
+        if (!updates_.insert(hash_of(identity_.secret, from, m.request), now)) return {};
         ++counts_.writes;
         const auto time = clock_.now();
         if (!time.has_value()) {
