@@ -8,14 +8,6 @@
 #include <coterie/check/causal_order.hpp>
 #include <coterie/check/convergence.hpp>
 #include <coterie/check/counter_model.hpp>
-#include <coterie/check/detail/configurations.hpp>
-#include <coterie/check/detail/edn_reader.hpp>
-#include <coterie/check/detail/held_bytes.hpp>
-#include <coterie/check/detail/linearization_search.hpp>
-#include <coterie/check/detail/recorded_calls.hpp>
-#include <coterie/check/detail/state_table.hpp>
-#include <coterie/check/detail/text_of.hpp>
-#include <coterie/check/detail/timeline.hpp>
 #include <coterie/check/history.hpp>
 #include <coterie/check/independent.hpp>
 #include <coterie/check/key_value_model.hpp>

@@ -7,8 +7,6 @@
 #include <coterie/coordination/client_event.hpp>
 #include <coterie/coordination/client_options.hpp>
 #include <coterie/coordination/configuration.hpp>
-#include <coterie/coordination/detail/registration.hpp>
-#include <coterie/coordination/detail/watch.hpp>
 #include <coterie/coordination/election.hpp>
 #include <coterie/coordination/fencing_token.hpp>
 #include <coterie/coordination/keyspace.hpp>

@@ -5,18 +5,9 @@
 
 #include <coterie/membership/basic_swim.hpp>
 #include <coterie/membership/cluster_view.hpp>
-#include <coterie/membership/detail/broadcast_queue.hpp>
-#include <coterie/membership/detail/deadline_heap.hpp>
-#include <coterie/membership/detail/message_body.hpp>
-#include <coterie/membership/detail/news_filter.hpp>
-#include <coterie/membership/detail/rumor_queue.hpp>
-#include <coterie/membership/detail/suspicion_table.hpp>
 #include <coterie/membership/failure_detector.hpp>
 #include <coterie/membership/heartbeat_detector.hpp>
 #include <coterie/membership/heartbeat_monitor.hpp>
-#include <coterie/membership/impl/gossip.hpp>
-#include <coterie/membership/impl/lifecycle.hpp>
-#include <coterie/membership/impl/probes.hpp>
 #include <coterie/membership/interval_window.hpp>
 #include <coterie/membership/local_health.hpp>
 #include <coterie/membership/member_list.hpp>

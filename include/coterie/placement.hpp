@@ -4,8 +4,6 @@
 // Everything in placement/: where the copies of a key belong.
 
 #include <coterie/placement/bounded_loads.hpp>
-#include <coterie/placement/detail/next_nodes.hpp>
-#include <coterie/placement/detail/spread.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/jump_hash.hpp>
 #include <coterie/placement/ketama.hpp>

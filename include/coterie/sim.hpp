@@ -4,11 +4,8 @@
 // The whole simulated world, with the sweep of seeds, which has threads. Not a part of coterie.hpp: it is for
 // tests and experiments. Including just what you use compiles faster.
 
-#include <coterie/sim/detail/fault_operand_text.hpp>
-#include <coterie/sim/detail/message_text.hpp>
-#include <coterie/sim/detail/slot_table.hpp>
-#include <coterie/sim/detail/world_events.hpp>
 #include <coterie/sim/disk.hpp>
+#include <coterie/sim/draw_script.hpp>
 #include <coterie/sim/duration_text.hpp>
 #include <coterie/sim/event_queue.hpp>
 #include <coterie/sim/explore.hpp>

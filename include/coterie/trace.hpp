@@ -4,16 +4,6 @@
 // Everything that records what happened and shows it. A service can write traces as well as a simulated world.
 // Not a part of coterie.hpp. Including just what you use compiles faster.
 
-#include <coterie/trace/detail/diagram_arrows.hpp>
-#include <coterie/trace/detail/diagram_canvas.hpp>
-#include <coterie/trace/detail/diagram_divisions.hpp>
-#include <coterie/trace/detail/diagram_lanes.hpp>
-#include <coterie/trace/detail/diagram_legend.hpp>
-#include <coterie/trace/detail/diagram_marks.hpp>
-#include <coterie/trace/detail/label_space.hpp>
-#include <coterie/trace/detail/svg_writer.hpp>
-#include <coterie/trace/detail/time_axis.hpp>
-#include <coterie/trace/detail/time_text.hpp>
 #include <coterie/trace/diagram_layout.hpp>
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/shiviz.hpp>

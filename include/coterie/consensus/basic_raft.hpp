@@ -2,8 +2,7 @@
 #pragma once
 
 // The class behind `raft`. Include consensus/raft.hpp, which describes it. The functions are defined in
-// raft_details.hpp (calls, roles, disk), raft_elections.hpp, raft_replication.hpp, raft_reads.hpp, raft_members.hpp,
-// raft_snapshots.hpp, raft_hibernation.hpp and detail/raft_cluster.hpp.
+// impl/raft/.
 
 #include <algorithm>
 #include <chrono>

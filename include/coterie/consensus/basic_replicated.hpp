@@ -2,7 +2,7 @@
 #pragma once
 
 // The class behind `replicated`. Include consensus/replicated.hpp, which describes it. The functions are defined in
-// replicated_details.hpp.
+// impl/replicated/.
 
 #include <chrono>
 #include <concepts>

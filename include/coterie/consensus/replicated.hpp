@@ -23,6 +23,8 @@
 
 #include <coterie/consensus/basic_replicated.hpp>           // IWYU pragma: export
 #include <coterie/consensus/impl/replicated/lifecycle.hpp>  // IWYU pragma: export
+#include <coterie/consensus/impl/replicated/state_machine.hpp>  // IWYU pragma: export
+#include <coterie/consensus/impl/replicated/client.hpp>  // IWYU pragma: export
 
 namespace coterie::inline v0::consensus {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 // The class behind `swim`. Include membership/swim.hpp, which says what it is for. Its functions are defined in
-// swim_details.hpp, swim_probes.hpp and swim_gossip.hpp.
+// impl/.
 
 #include <array>
 #include <chrono>

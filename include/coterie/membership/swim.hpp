@@ -24,6 +24,9 @@
 #include <coterie/membership/basic_swim.hpp>      // IWYU pragma: export
 #include <coterie/membership/impl/gossip.hpp>     // IWYU pragma: export
 #include <coterie/membership/impl/lifecycle.hpp>  // IWYU pragma: export
+#include <coterie/membership/impl/announcements.hpp>  // IWYU pragma: export
+#include <coterie/membership/impl/updates.hpp>  // IWYU pragma: export
+#include <coterie/membership/impl/suspicion.hpp>  // IWYU pragma: export
 #include <coterie/membership/impl/probes.hpp>     // IWYU pragma: export
 
 namespace coterie::inline v0::membership {

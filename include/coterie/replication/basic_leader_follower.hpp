@@ -2,8 +2,7 @@
 #pragma once
 
 // The class behind `leader_follower`. Include replication/leader_follower.hpp, which says what it is for. Its functions
-// are defined in leader_follower_details.hpp (calls, epochs, disk), leader_follower_shipping.hpp (entries),
-// leader_follower_states.hpp (snapshots) and detail/leader_follower_peers.hpp (foreign and reverted disks).
+// are defined in impl/leader_follower/.
 
 #include <concepts>
 #include <cstddef>

@@ -24,7 +24,11 @@
 // Robustly in Message-Passing Systems", JACM 1995, for atomic reads.
 
 #include <coterie/replication/basic_coordinator.hpp>                     // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/coordinator_placement.hpp>  // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/coordinator_quorums.hpp>  // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/coordinator_requests.hpp>  // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/coordinator_responses.hpp>  // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/coordinator_completion.hpp>  // IWYU pragma: export
 #include <coterie/replication/value.hpp>
 
 namespace coterie::inline v0::replication {

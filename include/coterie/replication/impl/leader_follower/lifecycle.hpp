@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// What `basic_leader_follower` (replication/basic_leader_follower.hpp) does: how calls are taken, who leads, and what is written to
-// disk. replication/leader_follower.hpp includes it.
+// How `basic_leader_follower` takes the calls of its host, and validates messages.
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,7 +12,6 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/start_number.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/replication/basic_leader_follower.hpp>
@@ -24,8 +21,6 @@
 #include <coterie/replication/leader_follower_options.hpp>
 
 namespace coterie::inline v0::replication {
-
-// --- details: calls --------------------------------------------------------------------------------
 
 template <class M>
 basic_leader_follower<M>::basic_leader_follower(leader_follower_identity identity,
@@ -201,205 +196,6 @@ leader_follower_status basic_leader_follower<M>::status() const {
                                .needs_state = f.wants_state,
                                .is_other_cluster = f.is_foreign});
     return s;
-}
-
-// --- details: epochs -------------------------------------------------------------------------------
-
-template <class M>
-auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output& out)
-    -> result<void> {
-    if (epoch < epoch_ || epoch == 0) return no(error::outdated);
-    if (epoch > max_log_number) return no(error::contradiction);
-    // After a restart it may have lost entries that others have of it. New ones would take their numbers.
-    if (epoch == epoch_ && (!leader_.empty() || position().epoch == epoch)) return no(error::taken);
-    // A node with an unreadable snapshot may have the only complete log, so it must be able to ship it.
-    if (is_state_lost_ && !is_unreadable_) return no(error::no_state);
-    if (is_leader_) step_down(epoch, out);
-    if (!arriving_.is_own) arriving_ = {};
-    epoch_ = epoch;
-    leader_ = identity_.name;
-    is_leader_ = true;
-    state_asked_at_.reset();
-    tag_ = coterie::detail::start_number(identity_.name, host_.has_value() ? host_->boot : 0, now);
-    sequence_ = doubted_at_ = 0;
-    // A leader from a backup must not repeat the number of a state.
-    last_state_ = tag_ >> 32;
-    log_.begin_epoch(epoch);
-    log_.set_tag(epoch, tag_);
-    begin_ = log_.last();
-    durable_ = 0;
-    write_entries(begin_ - 1, out);
-    epoch_token_ = last_token_;
-    heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
-    for (const std::string& member : identity_.members)
-        if (member != identity_.name && find(member) == nullptr)
-            followers_.push_back(
-                {.name = member, .next = begin_, .progress_at = now, .heard_at = now});
-    for (follower& f : followers_) send_entries(f, now, out);
-    return {};
-}
-
-template <class M>
-auto basic_leader_follower<M>::follow(std::uint64_t epoch, const std::string& leader,
-                                      steady_time /*now*/, output& out) -> result<void> {
-    if (epoch < epoch_ || epoch == 0) return no(error::outdated);
-    if (epoch > max_log_number || leader == identity_.name) return no(error::contradiction);
-    if (epoch > epoch_) {
-        join(epoch, leader, out);
-        return {};
-    }
-    if (is_leader_ || (!leader_.empty() && !leader.empty() && leader_ != leader))
-        return no(error::taken);
-    if (!leader.empty()) leader_ = leader;
-    tell_joined(out);
-    return {};
-}
-
-template <class M>
-void basic_leader_follower<M>::join(std::uint64_t epoch, const std::string& leader, output& out) {
-    if (is_leader_) step_down(epoch, out);
-    // It may hold what the new leader does not have.
-    if (!arriving_.is_own) arriving_ = {};
-    epoch_ = epoch;
-    leader_ = leader;
-    tag_ = 0;
-    write_entries(log_.last(), out);
-    epoch_token_ = last_token_;
-    tell_joined(out);
-}
-
-template <class M>
-void basic_leader_follower<M>::tell_joined(output& out) const {
-    tell({.what = kind::joined, .index = epoch_}, out, last_token_);
-}
-
-template <class M>
-void basic_leader_follower<M>::step_down(std::uint64_t epoch, output& out) {
-    is_leader_ = false;
-    followers_.clear();
-    writes_.clear();
-    leaving_ = {};
-    tell({.what = kind::fenced, .index = epoch}, out);
-    const std::uint64_t first = std::max(commit_, begin_) + 1;
-    if (first <= log_.last())
-        tell({.what = kind::unknown, .first = first, .index = log_.last()}, out);
-}
-
-template <class M>
-auto basic_leader_follower<M>::drop(std::string_view node, steady_time /*now*/, output& out)
-    -> result<void> {
-    if (!is_leader_) return no(error::not_leader);
-    if (options_.mode != shipping_mode::synchronous) return no(error::other_mode);
-    follower* const f = find(node);
-    if (f == nullptr) return no(error::unknown_node);
-    f->counts = f->is_admitted = false;
-    advance(out);
-    return {};
-}
-
-template <class M>
-auto basic_leader_follower<M>::admit(const std::string& node, steady_time now, output& out)
-    -> result<void> {
-    if (!is_leader_) return no(error::not_leader);
-    if (node == identity_.name) return no(error::unknown_node);
-    follower* f = find(node);
-    if (f == nullptr) {
-        followers_.push_back({.name = node,
-                              .next = log_.last() + 1,
-                              .counts = false,
-                              .progress_at = now,
-                              .heard_at = now});
-        f = &followers_.back();
-    }
-    f->is_admitted = true;
-    f->is_doubted = false;
-    // The node may have got another disk since its last response.
-    f->ignored_until = sequence_;
-    send_heartbeat(*f, out);
-    return {};
-}
-
-template <class M>
-void basic_leader_follower<M>::stream_changed(const std::string& peer, stream_state state,
-                                              steady_time now, output& out) {
-    follower* const f = find(peer);
-    if (f == nullptr) return;
-    if (state == stream_state::too_large) warn(kind::undeliverable, peer, now, out);
-    f->is_full = state == stream_state::full;
-    // What was sent may be lost.
-    if (!f->is_probed) f->next = f->matched + 1;
-    f->is_probed = true;
-    f->is_asked = false;
-    f->part_of = 0;
-    if (state != stream_state::ready) return;
-    send_entries(*f, now, out);
-    serve_states(now, out);
-}
-
-// --- details: the disk -----------------------------------------------------------------------------
-
-// Writes the epoch, and the entries after one.
-template <class M>
-void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
-    const bool is_covered = installed_token_ > durable_token_ && out.snapshot.has_value() &&
-                            out.snapshot->covers == last_token_;
-    const auto takes_more = [&](const record& r) {
-        const epoch_log& e = r.entries;
-        if (r.epoch != epoch_ || e.last() != after ||
-            e.tag_of(e.epoch_at(after)) != log_.tag_of(e.epoch_at(after)))
-            return false;
-        const std::size_t memory = e.memory(e.base(), after) + log_.memory(after, log_.last());
-        return !host_.has_value() || memory + header_bytes <= host_->max_record / 2;
-    };
-    const bool is_open = !out.snapshot.has_value() && !out.records.empty() &&
-                         out.records.back().token == last_token_ &&
-                         takes_more(out.records.back().record);
-    if (is_covered) {
-        // A record would come before the state that it follows.
-        out.snapshot->snapshot.epoch = epoch_;
-        out.snapshot->snapshot.log = log_;
-    } else if (is_open) {
-        out.records.back().record.entries.add(log_, after, log_.last());
-    } else {
-        out.records.push_back(
-            {.token = ++last_token_,
-             .record = {.epoch = epoch_, .entries = log_.part(after, log_.last())}});
-    }
-    if (!is_leader_) return;
-    // Where too many writes are under way, an entry counts a little later.
-    if (writes_.size() == most_writes || (!writes_.empty() && writes_.back().token == last_token_))
-        writes_.back() = {last_token_, log_.last()};
-    else
-        writes_.push_back({last_token_, log_.last()});
-}
-
-template <class M>
-void basic_leader_follower<M>::restore(persist_token token, const snapshot& s) {
-    last_token_ = durable_token_ = token;
-    epoch_ = s.epoch;
-    log_ = s.log;
-    saved_ = applied_ = commit_ = s.index;
-    arriving_ = {.number = 1, .starts = {}, .bytes = s.state, .is_ready = true, .is_own = true};
-}
-
-template <class M>
-void basic_leader_follower<M>::replay(persist_token token, const record& r) {
-    last_token_ = durable_token_ = token;
-    epoch_ = r.epoch;
-    if (!r.entries.empty()) {
-        log_.truncate(r.entries.base());
-        log_.add(r.entries, r.entries.base(), r.entries.last());
-    }
-    log_.set_tag(r.epoch, r.entries.tag_of(r.epoch));
-}
-
-template <class M>
-void basic_leader_follower<M>::persisted(persist_token token, steady_time /*now*/, output& out) {
-    durable_token_ = std::max(durable_token_, token);
-    std::size_t done = 0;
-    while (done < writes_.size() && writes_[done].token <= token) durable_ = writes_[done++].last;
-    writes_.erase(writes_.begin(), writes_.begin() + static_cast<std::ptrdiff_t>(done));
-    if (done > 0) advance(out);
 }
 
 }  // namespace coterie::inline v0::replication

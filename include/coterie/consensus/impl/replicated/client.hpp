@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How `basic_replicated` submits the commands of its own node, and retries them until they are applied.
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include <coterie/consensus/basic_replicated.hpp>
+#include <coterie/consensus/raft.hpp>  // IWYU pragma: keep
+#include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/raft_options.hpp>
+#include <coterie/consensus/session_table.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/random.hpp>
+
+namespace coterie::inline v0::consensus {
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
+                                    output& out) -> result<std::uint64_t> {
+    if (stopped_by_) return std::unexpected(*stopped_by_);
+    const std::size_t before = requests_.size();
+    if (commands.size() > options_.max_under_way) return std::unexpected(raft_errc::too_large);
+    if (snapshot_bytes_ > options_.max_state_bytes && !has_room_for(commands, now, out))
+        return std::unexpected(raft_errc::state_too_large);
+    std::size_t bytes = under_way_bytes_;
+    for (const auto& c : commands) {
+        const std::size_t size = bytes_of(c);
+        if (size > options_.raft.max_command_bytes) return std::unexpected(raft_errc::too_large);
+        if (const result<void> good = check_(c); !good.has_value())
+            return std::unexpected(good.error());
+        bytes += size;
+    }
+    if (before - begin_ + commands.size() > options_.max_under_way ||
+        (under_way_bytes_ > 0 && bytes > options_.raft.max_uncommitted_bytes))
+        return std::unexpected(raft_errc::busy);
+    const std::uint64_t number = first_ + (before - begin_);
+    for (const auto& c : commands) requests_.push_back({c});
+    const auto take_back = [&](raft_errc why) {
+        requests_.resize(before, request{{}, true});
+        return std::unexpected(why);
+    };
+    if (session_ == 0) {
+        must_send_ = must_send_ || asked_by_ == 0;
+    } else if (!must_send_) {
+        sent_.clear();
+        for (std::size_t i = 0; i < commands.size(); ++i)
+            sent_.push_back(entry_of(number + i, commands[i]));
+        const std::optional<raft_errc> refused = pass_on(sent_, now, out);
+        if (refused && (*refused == raft_errc::busy || *refused == raft_errc::too_large))
+            return take_back(*refused);
+    }
+    under_way_bytes_ = bytes;
+    settle(now, out);
+    return number;
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::pass_on(std::span<const entry> entries, steady_time now, output& out)
+    -> std::optional<raft_errc> {
+    if (retry_at_ == steady_time::max()) wait_for_answers(now);
+    if (raft_.role() != raft_role::leader) {
+        const auto done = raft_.forward(entries, now, out);
+        return done.has_value() ? std::nullopt : std::optional(done.error());
+    }
+    const auto done = raft_.propose(entries, now, out);
+    return done.has_value() ? std::nullopt : std::optional(done.error());
+}
+
+// All that have no answer. What the leader has no room for comes later.
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::send_requests(steady_time now, output& out) {
+    must_send_ = false;
+    if (session_ == 0) return open_session(now, out);
+    sent_.clear();
+    const std::size_t most =
+        std::min(options_.raft.max_message_bytes, options_.raft.max_uncommitted_bytes);
+    std::size_t bytes = 0;
+    for (std::uint64_t n = first_; n < first_ + (requests_.size() - begin_); ++n) {
+        const request& r = *find(n);
+        if (r.is_done) continue;
+        const std::size_t size = bytes_of(r.command);
+        if (!sent_.empty() && bytes + size > most) {
+            if (pass_on(sent_, now, out).has_value()) return;
+            sent_.clear();
+            bytes = 0;
+        }
+        sent_.push_back(entry_of(n, r.command));
+        bytes += size;
+    }
+    if (!sent_.empty()) pass_on(sent_, now, out);
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::wait_for_answers(steady_time now) noexcept {
+    retry_at_ = saturating_add(now, patience_);
+    waited_for_ = first_;
+}
+
+// While the oldest command gets its answer each time, none is sent again. If it does not, all are, and then there is
+// more and more time: on a slow network they would only stand in the way of each other.
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::retry(steady_time now) noexcept {
+    if (begin_ == requests_.size()) {
+        retry_at_ = steady_time::max();
+    } else if (first_ > waited_for_) {
+        patience_ = options_.raft.election_timeout;
+        wait_for_answers(now);
+    } else {
+        must_send_ = true;
+        patience_ = std::min(2 * patience_, 8 * options_.raft.election_timeout);
+        wait_for_answers(now);
+    }
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::open_session(steady_time now, output& out) {
+    if (asked_by_ == 0) asked_by_ = random_() | 1;
+    const entry e{.sequence = asked_by_, .acknowledged = options_.max_sessions};
+    pass_on(std::span(&e, 1), now, out);
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::find(std::uint64_t number) noexcept -> request* {
+    const bool is_there = number >= first_ && number - first_ < requests_.size() - begin_;
+    return is_there ? &requests_[begin_ + static_cast<std::size_t>(number - first_)] : nullptr;
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::finish(std::uint64_t number, const answer* a, output& out) {
+    request* const r = find(number);
+    if (r == nullptr || r->is_done) return;
+    r->is_done = true;
+    under_way_bytes_ -= bytes_of(r->command);
+    out.events.push_back({a != nullptr ? event(event::kind::answered, number, *a)
+                                       : event(event::kind::lost, number)});
+    while (begin_ < requests_.size() && requests_[begin_].is_done) {
+        ++begin_;
+        ++first_;
+    }
+    if (2 * begin_ >= requests_.size()) {
+        requests_.erase(requests_.begin(),
+                        requests_.begin() + static_cast<std::ptrdiff_t>(std::exchange(begin_, 0)));
+    }
+    if (!requests_.empty()) return;
+    retry_at_ = steady_time::max();
+    patience_ = options_.raft.election_timeout;
+}
+
+// After a state from elsewhere: this node has not seen the entries in which its commands were applied.
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::finish_known(output& out) {
+    if (session_ == 0) return;
+    const bool is_open = sessions_.contains(session_);
+    const std::uint64_t end = first_ + (requests_.size() - begin_);
+    for (std::uint64_t n = first_; n < end; ++n) {
+        const answer* const a = sessions_.find_answer(session_, n - session_base_);
+        if (a != nullptr || !is_open) finish(n, a, out);
+    }
+    if (!is_open) session_ = 0;
+}
+
+}  // namespace coterie::inline v0::consensus

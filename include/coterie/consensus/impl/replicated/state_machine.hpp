@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How `basic_replicated` applies committed entries, expires sessions, and saves and loads snapshots.
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/consensus/basic_replicated.hpp>
+#include <coterie/consensus/detail/command_bytes.hpp>
+#include <coterie/consensus/entry_run.hpp>
+#include <coterie/consensus/raft.hpp>  // IWYU pragma: keep
+#include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/raft_options.hpp>
+#include <coterie/consensus/session_table.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/wire.hpp>
+
+namespace coterie::inline v0::consensus {
+
+// Does what follows from the last call: loads a state that has arrived, applies what is committed, and sends what
+// waits.
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::settle(steady_time now, output& out) {
+    if (stopped_by_) return;
+    const std::uint64_t applied = raft_.applied();
+    if constexpr (is_stored) {
+        if (is_on_disk()) disk_.settle(*this, now, out);
+        if (stopped_by_) return;
+    }
+    if constexpr (encodable<S>)
+        if (!is_on_disk()) settle_in_memory(now, out);
+    if (options_.tells_applied && raft_.applied() != applied)
+        out.events.push_back({event(event::applied, raft_.applied())});
+    if (raft_.leader() != leader_ || raft_.term() != term_) {
+        leader_ = raft_.leader();
+        term_ = raft_.term();
+        must_send_ = !leader_.empty();
+        const bool leads = raft_.role() == raft_role::leader;
+        led_from_ = now;
+        led_from_time_ = sessions_.now();
+        time_at_ = leads ? saturating_add(now, options_.session_timeout / 8) : steady_time::max();
+    }
+    if (must_send_ && begin_ < requests_.size()) send_requests(now, out);
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
+    if (raft_.has_arrived_state()) {
+        if (load_state(raft_.arrived_state()).has_value()) {
+            raft_.install_snapshot(now, out);
+            finish_known(out);
+        } else {
+            ++unreadable_snapshots_;
+            raft_.refuse_snapshot();
+        }
+    }
+    if (raft_.applied() < raft_.committed()) {
+        raft_.apply(now, out, [&](std::uint64_t index, const entry& e) { take(index, e, out); });
+        if (is_snapshot_due()) save_state(now, out);
+    }
+    if (!raft_.is_state_wanted()) return;
+    const std::vector<std::byte> state = encode_state();
+    if (is_readable(state))
+        (void)raft_.send_snapshot(state, now, out);
+    else
+        raft_.decline_snapshot(now, out);
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& out) {
+    applied_bytes_ += detail::command_bytes(e);
+    if (e.client != 0) return take_command(e, out);
+    // An entry of ec43dc4 names no limit. A snapshot then keeps its result, whatever the options are at the next start.
+    const bool is_time = e.sequence % 2 == 0;
+    const std::uint64_t limit = is_time ? e.sequence / 2 : e.acknowledged;
+    has_used_options_ = has_used_options_ || limit == 0;
+    if (is_time) {
+        const auto time = [](std::uint64_t count) {
+            return nanoseconds(static_cast<nanoseconds::rep>(std::min(count, max_index)));
+        };
+        return sessions_.pass_time(time(e.acknowledged),
+                                   limit == 0 ? options_.session_timeout : time(limit));
+    }
+    sessions_.open(index, limit == 0 ? options_.max_sessions
+                                     : static_cast<std::size_t>(
+                                           std::min<std::uint64_t>(limit, ~std::size_t{0})));
+    if (e.sequence != asked_by_) return;
+    asked_by_ = 0;
+    session_ = index;
+    session_base_ = first_ - 1;
+    must_send_ = true;
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::take_command(const entry& e, output& out) {
+    // Each client keeps to its own `max_under_way`, which need not be this node's.
+    const session_verdict verdict =
+        sessions_.judge(e.client, e.sequence, e.acknowledged, ~std::uint64_t{0});
+    if (verdict == session_verdict::apply) {
+        answer a = machine_.apply(e.command);
+        if (e.client == session_) finish(session_base_ + e.sequence, &a, out);
+        sessions_.keep(e.client, e.sequence, std::move(a));
+        return;
+    }
+    if (e.client != session_) return;
+    if (verdict == session_verdict::repeated) {
+        finish(session_base_ + e.sequence, sessions_.find_answer(e.client, e.sequence), out);
+    } else if (verdict == session_verdict::unknown) {
+        // The log has forgotten this node. Had it applied one of the commands that wait, this node would have seen the
+        // answer.
+        session_ = 0;
+        must_send_ = true;
+    }
+}
+
+template <replicable_machine S, class M>
+std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
+    std::vector<std::byte> bytes;
+    bytes.reserve(snapshot_bytes_ + applied_bytes_);  // each growth would copy it while all wait
+    writer w(bytes);
+    codec<session_table<answer>>::encode(w, sessions_);
+    codec<S>::encode(w, machine_);
+    return bytes;
+}
+
+template <replicable_machine S, class M>
+template <class State>
+auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
+    -> std::expected<std::pair<session_table<answer>, State>, decode_error> {
+    constexpr std::size_t any = ~std::size_t{0};
+    reader r(state, {.max_bytes = any, .max_elements = any, .max_memory = any});
+    auto sessions = r.read<session_table<answer>>();
+    auto machine = r.read<State>();
+    if (!r.finish() || !sessions.has_value() || !machine.has_value())
+        return std::unexpected(r.error());
+    return std::pair(*std::move(sessions), *std::move(machine));
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
+    -> std::expected<void, decode_error> {
+    auto decoded = decode_state<S>(state);
+    if (!decoded.has_value()) return std::unexpected(decoded.error());
+    sessions_ = std::move(decoded->first);
+    machine_ = std::move(decoded->second);
+    snapshot_bytes_ = state.size();
+    return {};
+}
+
+template <replicable_machine S, class M>
+bool basic_replicated<S, M>::is_readable(std::span<const std::byte> own_state) {
+    if (decode_state<S>(own_state).has_value()) return true;
+    ++unreadable_snapshots_;
+    return false;
+}
+
+// Only a snapshot measures the state, so one comes early when the state may have crossed its limit.
+template <replicable_machine S, class M>
+bool basic_replicated<S, M>::is_snapshot_due() const noexcept {
+    const std::size_t most = options_.max_state_bytes;
+    return has_used_options_ ||
+           applied_bytes_ >= std::max(options_.snapshot_after_bytes, snapshot_bytes_) ||
+           (snapshot_bytes_ <= most && applied_bytes_ > std::max(most - snapshot_bytes_, most / 4));
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::save_state(steady_time now, output& out) {
+    std::vector<std::byte> state = encode_state();
+    if (snapshot_bytes_ <= options_.max_state_bytes && state.size() > options_.max_state_bytes)
+        out.events.push_back({event(event::state_too_large, state.size())});
+    snapshot_bytes_ = state.size();
+    applied_bytes_ = 0;
+    has_used_options_ = false;
+    measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
+    // The entries are the only other copy of the state.
+    if (is_readable(state)) raft_.save_snapshot(std::move(state), now, out);
+}
+
+// Requires: the state was above its limit at the last snapshot.
+template <replicable_machine S, class M>
+bool basic_replicated<S, M>::has_room_for(std::span<const typename S::command> commands,
+                                          steady_time now, output& out) {
+    if constexpr (requires { std::as_const(machine_).may_grow(commands.front()); }) {
+        if (std::none_of(commands.begin(), commands.end(),
+                         [this](const auto& c) { return std::as_const(machine_).may_grow(c); }))
+            return true;
+    }
+    // The commands since then may have made room. The output has one place for a snapshot.
+    if constexpr (encodable<S>)
+        if (applied_bytes_ > 0 && now >= measure_at_ && !out.snapshot) save_state(now, out);
+    return snapshot_bytes_ <= options_.max_state_bytes;
+}
+
+// The leader's clock moves the time of the log, while there are sessions that could end.
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
+    time_at_ = saturating_add(now, options_.session_timeout / 8);
+    // Until the cluster has an id, a member may run ec43dc4, which cannot read an entry that names the timeout.
+    if (raft_.role() != raft_role::leader || sessions_.size() == 0 || raft_.cluster_id() == 0)
+        return;
+    const nanoseconds time = led_from_time_ + (now - led_from_);
+    const auto timeout = static_cast<std::uint64_t>(options_.session_timeout.count());
+    const entry e{.sequence = 2 * timeout,
+                  .acknowledged = static_cast<std::uint64_t>(time.count())};
+    (void)raft_.propose(e, now, out);
+}
+
+}  // namespace coterie::inline v0::consensus

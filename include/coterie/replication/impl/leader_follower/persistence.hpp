@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The records that `basic_leader_follower` writes to its disk, and how it recovers from them.
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include <coterie/core/clock.hpp>
+#include <coterie/core/host_traits.hpp>
+#include <coterie/core/protocol.hpp>
+#include <coterie/replication/basic_leader_follower.hpp>
+#include <coterie/replication/epoch_log.hpp>
+#include <coterie/replication/leader_follower_message.hpp>
+
+namespace coterie::inline v0::replication {
+
+// Writes the epoch, and the entries after one.
+template <class M>
+void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
+    const bool is_covered = installed_token_ > durable_token_ && out.snapshot.has_value() &&
+                            out.snapshot->covers == last_token_;
+    const auto takes_more = [&](const record& r) {
+        const epoch_log& e = r.entries;
+        if (r.epoch != epoch_ || e.last() != after ||
+            e.tag_of(e.epoch_at(after)) != log_.tag_of(e.epoch_at(after)))
+            return false;
+        const std::size_t memory = e.memory(e.base(), after) + log_.memory(after, log_.last());
+        return !host_.has_value() || memory + header_bytes <= host_->max_record / 2;
+    };
+    const bool is_open = !out.snapshot.has_value() && !out.records.empty() &&
+                         out.records.back().token == last_token_ &&
+                         takes_more(out.records.back().record);
+    if (is_covered) {
+        // A record would come before the state that it follows.
+        out.snapshot->snapshot.epoch = epoch_;
+        out.snapshot->snapshot.log = log_;
+    } else if (is_open) {
+        out.records.back().record.entries.add(log_, after, log_.last());
+    } else {
+        out.records.push_back(
+            {.token = ++last_token_,
+             .record = {.epoch = epoch_, .entries = log_.part(after, log_.last())}});
+    }
+    if (!is_leader_) return;
+    // Where too many writes are under way, an entry counts a little later.
+    if (writes_.size() == most_writes || (!writes_.empty() && writes_.back().token == last_token_))
+        writes_.back() = {last_token_, log_.last()};
+    else
+        writes_.push_back({last_token_, log_.last()});
+}
+
+template <class M>
+void basic_leader_follower<M>::restore(persist_token token, const snapshot& s) {
+    last_token_ = durable_token_ = token;
+    epoch_ = s.epoch;
+    log_ = s.log;
+    saved_ = applied_ = commit_ = s.index;
+    arriving_ = {.number = 1, .starts = {}, .bytes = s.state, .is_ready = true, .is_own = true};
+}
+
+template <class M>
+void basic_leader_follower<M>::replay(persist_token token, const record& r) {
+    last_token_ = durable_token_ = token;
+    epoch_ = r.epoch;
+    if (!r.entries.empty()) {
+        log_.truncate(r.entries.base());
+        log_.add(r.entries, r.entries.base(), r.entries.last());
+    }
+    log_.set_tag(r.epoch, r.entries.tag_of(r.epoch));
+}
+
+template <class M>
+void basic_leader_follower<M>::persisted(persist_token token, steady_time /*now*/, output& out) {
+    durable_token_ = std::max(durable_token_, token);
+    std::size_t done = 0;
+    while (done < writes_.size() && writes_[done].token <= token) durable_ = writes_[done++].last;
+    writes_.erase(writes_.begin(), writes_.begin() + static_cast<std::ptrdiff_t>(done));
+    if (done > 0) advance(out);
+}
+
+}  // namespace coterie::inline v0::replication
