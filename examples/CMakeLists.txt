@@ -7,8 +7,8 @@ set(COTERIE_EXAMPLES_DIR ${CMAKE_CURRENT_BINARY_DIR}/bin CACHE PATH "The folder 
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${COTERIE_EXAMPLES_DIR})
 add_custom_target(examples)
 
-# Their local names collide with those of the other files of kv.
-set_source_files_properties(kv/engines/dynamo/engine_dynamo.cpp kv/engines/raft/engine_raft.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# Its local names collide with those of the other files of kv.
+set_source_files_properties(kv/engines/raft/engine_raft.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} common/*.cpp)
 coterie_units(units common SOURCES ${sources})
