@@ -112,7 +112,7 @@ function(coterie_use_mutants target module)
         list(TRANSFORM headers PREPEND ${include}/)
         set(tool ${PROJECT_SOURCE_DIR}/tools/mutate.py)
         add_custom_command(
-            OUTPUT ${copies} ${folder}/mutants.inc
+            OUTPUT ${copies} ${folder}/all_mutants.hpp
             COMMAND ${Python3_EXECUTABLE} ${tool} ${module} ${folder}
             DEPENDS ${tool} ${module}/mutants.txt ${headers}
             COMMENT "Patching the mutants into a copy of ${module}/"
@@ -121,6 +121,7 @@ function(coterie_use_mutants target module)
     endif()
     add_dependencies(${target} ${module}_mutants)
     target_include_directories(${target} BEFORE PRIVATE ${folder})
+    target_compile_options(${target} PRIVATE -Wno-misleading-indentation)  # A patch adds no line.
 endfunction()
 
 # coterie_add_mutant_program(<program> <module> SOURCES <file>... LIBRARIES <target>...)

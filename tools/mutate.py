@@ -10,8 +10,8 @@ A patch quotes code of the module, and marks what it inserts as `git diff --word
 only inserts, and must change nothing while no mutant runs. Indented lines continue a patch, and `#` begins a comment.
 White space does not count. It is an error if the module does not have the quoted code exactly once.
 
-The copies keep their line numbers. OUT/mutants.inc lists the names, for a test that tries them all. Without such a
-test, each name must occur in a test of the module.
+The copies keep their line numbers. OUT/all_mutants.hpp lists the names, for a test that tries them all. Without
+such a test, each name must occur in a test of the module.
 """
 
 import argparse
@@ -78,10 +78,11 @@ def main() -> None:
 
     names = list(dict.fromkeys(re.findall(r"@(\w+)", patches)))
     sources = "".join(path.read_text() for path in tests.rglob("*_test.cpp"))
-    unused = [name for name in names if f'"{name}"' not in sources and "<mutants.inc>" not in sources]
+    unused = [name for name in names if f'"{name}"' not in sources and "<all_mutants.hpp>" not in sources]
     if unused:
         sys.exit(f"{tests / 'mutants.txt'}: no test runs {', '.join(unused)}")
-    copies["mutants.inc"] = "".join(f'"{name}",\n' for name in names)
+    quoted = ", ".join(f'"{name}"' for name in names)
+    copies["all_mutants.hpp"] = f"#pragma once\ninline constexpr const char* all_mutants[] = {{{quoted}}};\n"
 
     # A copy of a header that has since been removed would hide that from the compiler.
     for path in arguments.out.rglob("*.hpp"):

@@ -27,7 +27,7 @@ struct sleeping_cluster : raft_cluster<> {
         while (!elect("a")) run(3s);
         CHECK(propose("a", 1).has_value());
         run(60s);
-        lose([this](const letter&) { return ++sent, false; });
+        lose_if([this](const letter&) { return ++sent, false; });
     }
     static raft_options options() {
         raft_options o;

@@ -240,7 +240,7 @@ TEST_CASE("appends that come again after a snapshot change nothing") {
                 CHECK(c.propose("a", i).has_value());
                 c.settle();
             }
-            if (!planted != nullptr) c.save_snapshot("b");
+            if (planted == nullptr) c.save_snapshot("b");
             CHECK(c["b"].log().size() == std::min<std::uint64_t>(kept, 21));
             const auto log = c["b"].log();
             const std::uint64_t committed = c["b"].committed();

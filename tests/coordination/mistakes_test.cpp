@@ -10,6 +10,8 @@
 #include <map>
 #include <string>
 
+#include <all_mutants.hpp>
+
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/session.hpp>
 #include <coterie/core/clock.hpp>
@@ -23,10 +25,6 @@
 namespace coterie::test {
 
 namespace {
-
-constexpr mutant mistakes[] = {
-#include <mutants.inc>
-};
 
 std::string run_storm(std::uint64_t seed) {
     const coordination_storm s;
@@ -76,7 +74,7 @@ using namespace coterie::test;
 
 TEST_CASE("Each mistake in coordination is found, and nothing where there is none") {
     CHECK(find(20) == "");
-    for (const mutant m : mistakes) {
+    for (const mutant m : all_mutants) {
         const std::string found = with_mutant(m, [] { return find(300); });
         std::printf("%-45s %s\n", m, found.c_str());
         INFO(m);

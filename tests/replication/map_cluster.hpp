@@ -89,6 +89,8 @@ public:
         for (const std::string& name : all) start(name);
     }
 
+    map_cluster(map_cluster&&) = delete;  // The clocks of its nodes point to it.
+
     /// No pages, so that nothing goes on by itself.
     [[nodiscard]] static replication::replicated_map_options plain() {
         replication::replicated_map_options options;

@@ -62,8 +62,7 @@ public:
         std::optional<stored_write> snapshot;
     };
 
-    test_cluster(const test_cluster&) = delete;
-    test_cluster& operator=(const test_cluster&) = delete;
+    test_cluster(test_cluster&&) noexcept = default;
     virtual ~test_cluster() = default;
 
     // --- nodes -------------------------------------------------------------------------------------

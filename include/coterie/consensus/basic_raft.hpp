@@ -307,8 +307,7 @@ private:
         peers_[peer].heard_at = now;
         peers_[peer].was_heard = true;
     }
-    result<void> take_outdated(const std::string& from, std::size_t peer, const message& m,
-                               steady_time now, output& out);
+    result<void> take_outdated(const std::string& from, const message& m, output& out);
     result<void> refuse(raft_errc why) noexcept {
         ++refused_messages_;
         return std::unexpected(why);

@@ -19,13 +19,13 @@
 #include <coterie/consensus/impl/raft/cluster_id.hpp>   // IWYU pragma: export
 #include <coterie/consensus/impl/raft/elections.hpp>    // IWYU pragma: export
 #include <coterie/consensus/impl/raft/hibernation.hpp>  // IWYU pragma: export
-#include <coterie/consensus/impl/raft/lifecycle.hpp>  // IWYU pragma: export
-#include <coterie/consensus/impl/raft/messages.hpp>  // IWYU pragma: export
-#include <coterie/consensus/impl/raft/persistence.hpp>  // IWYU pragma: export
-#include <coterie/consensus/impl/raft/roles.hpp>  // IWYU pragma: export
+#include <coterie/consensus/impl/raft/lifecycle.hpp>    // IWYU pragma: export
 #include <coterie/consensus/impl/raft/members.hpp>      // IWYU pragma: export
+#include <coterie/consensus/impl/raft/messages.hpp>     // IWYU pragma: export
+#include <coterie/consensus/impl/raft/persistence.hpp>  // IWYU pragma: export
 #include <coterie/consensus/impl/raft/reads.hpp>        // IWYU pragma: export
 #include <coterie/consensus/impl/raft/replication.hpp>  // IWYU pragma: export
+#include <coterie/consensus/impl/raft/roles.hpp>        // IWYU pragma: export
 #include <coterie/consensus/impl/raft/snapshots.hpp>    // IWYU pragma: export
 
 namespace coterie::inline v0::consensus {

@@ -21,10 +21,10 @@
 // It is built on consensus/raft.hpp. Each node is a client with a session in the replicated state. So a command that is
 // sent again, after a leader has died, is not applied twice. For a state beyond memory see consensus/stored_machine.hpp.
 
-#include <coterie/consensus/basic_replicated.hpp>           // IWYU pragma: export
-#include <coterie/consensus/impl/replicated/lifecycle.hpp>  // IWYU pragma: export
+#include <coterie/consensus/basic_replicated.hpp>               // IWYU pragma: export
+#include <coterie/consensus/impl/replicated/client.hpp>         // IWYU pragma: export
+#include <coterie/consensus/impl/replicated/lifecycle.hpp>      // IWYU pragma: export
 #include <coterie/consensus/impl/replicated/state_machine.hpp>  // IWYU pragma: export
-#include <coterie/consensus/impl/replicated/client.hpp>  // IWYU pragma: export
 
 namespace coterie::inline v0::consensus {
 

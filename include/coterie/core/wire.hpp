@@ -22,10 +22,10 @@
 //
 // A decoder also reads what earlier releases wrote. Such a value may encode to other bytes today: see `wire_release`.
 
-#include <coterie/core/codec.hpp>  // IWYU pragma: export
-#include <coterie/core/decode_error.hpp>  // IWYU pragma: export
+#include <coterie/core/codec.hpp>                 // IWYU pragma: export
+#include <coterie/core/decode_error.hpp>          // IWYU pragma: export
 #include <coterie/core/detail/layout_search.hpp>  // IWYU pragma: export
-#include <coterie/core/detail/wire_word.hpp>  // IWYU pragma: export
-#include <coterie/core/reader.hpp>  // IWYU pragma: export
-#include <coterie/core/text.hpp>  // IWYU pragma: export
-#include <coterie/core/writer.hpp>  // IWYU pragma: export
+#include <coterie/core/detail/wire_word.hpp>      // IWYU pragma: export
+#include <coterie/core/reader.hpp>                // IWYU pragma: export
+#include <coterie/core/text.hpp>                  // IWYU pragma: export
+#include <coterie/core/writer.hpp>                // IWYU pragma: export

@@ -21,13 +21,13 @@
 // 2002; Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness for More Accurate Failure Detection",
 // arXiv:1707.00788.
 
-#include <coterie/membership/basic_swim.hpp>      // IWYU pragma: export
-#include <coterie/membership/impl/gossip.hpp>     // IWYU pragma: export
-#include <coterie/membership/impl/lifecycle.hpp>  // IWYU pragma: export
+#include <coterie/membership/basic_swim.hpp>          // IWYU pragma: export
 #include <coterie/membership/impl/announcements.hpp>  // IWYU pragma: export
-#include <coterie/membership/impl/updates.hpp>  // IWYU pragma: export
-#include <coterie/membership/impl/suspicion.hpp>  // IWYU pragma: export
-#include <coterie/membership/impl/probes.hpp>     // IWYU pragma: export
+#include <coterie/membership/impl/gossip.hpp>         // IWYU pragma: export
+#include <coterie/membership/impl/lifecycle.hpp>      // IWYU pragma: export
+#include <coterie/membership/impl/probes.hpp>         // IWYU pragma: export
+#include <coterie/membership/impl/suspicion.hpp>      // IWYU pragma: export
+#include <coterie/membership/impl/updates.hpp>        // IWYU pragma: export
 
 namespace coterie::inline v0::membership {
 

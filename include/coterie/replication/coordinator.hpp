@@ -23,12 +23,12 @@
 // Source: DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store", SOSP 2007; Attiya, Bar-Noy, Dolev, "Sharing Memory
 // Robustly in Message-Passing Systems", JACM 1995, for atomic reads.
 
-#include <coterie/replication/basic_coordinator.hpp>                     // IWYU pragma: export
-#include <coterie/replication/impl/leaderless/coordinator_placement.hpp>  // IWYU pragma: export
-#include <coterie/replication/impl/leaderless/coordinator_quorums.hpp>  // IWYU pragma: export
-#include <coterie/replication/impl/leaderless/coordinator_requests.hpp>  // IWYU pragma: export
-#include <coterie/replication/impl/leaderless/coordinator_responses.hpp>  // IWYU pragma: export
+#include <coterie/replication/basic_coordinator.hpp>                       // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/coordinator_completion.hpp>  // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/coordinator_placement.hpp>   // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/coordinator_quorums.hpp>     // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/coordinator_requests.hpp>    // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/coordinator_responses.hpp>   // IWYU pragma: export
 #include <coterie/replication/value.hpp>
 
 namespace coterie::inline v0::replication {

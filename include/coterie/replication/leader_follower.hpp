@@ -31,13 +31,13 @@
 //
 // If the nodes should elect the leader themselves, take consensus/raft.hpp.
 
-#include <coterie/replication/basic_leader_follower.hpp>           // IWYU pragma: export
-#include <coterie/replication/impl/leader_follower/lifecycle.hpp>  // IWYU pragma: export
-#include <coterie/replication/impl/leader_follower/epochs.hpp>  // IWYU pragma: export
+#include <coterie/replication/basic_leader_follower.hpp>             // IWYU pragma: export
+#include <coterie/replication/impl/leader_follower/epochs.hpp>       // IWYU pragma: export
+#include <coterie/replication/impl/leader_follower/lifecycle.hpp>    // IWYU pragma: export
+#include <coterie/replication/impl/leader_follower/peers.hpp>        // IWYU pragma: export
 #include <coterie/replication/impl/leader_follower/persistence.hpp>  // IWYU pragma: export
-#include <coterie/replication/impl/leader_follower/peers.hpp>      // IWYU pragma: export
-#include <coterie/replication/impl/leader_follower/shipping.hpp>   // IWYU pragma: export
-#include <coterie/replication/impl/leader_follower/snapshots.hpp>  // IWYU pragma: export
+#include <coterie/replication/impl/leader_follower/shipping.hpp>     // IWYU pragma: export
+#include <coterie/replication/impl/leader_follower/snapshots.hpp>    // IWYU pragma: export
 
 namespace coterie::inline v0::replication {
 

@@ -11,6 +11,6 @@
 // Threads may share all budgets, without a lock. A retry that is refused costs nothing.
 
 #include <coterie/retry/concurrency_budget.hpp>  // IWYU pragma: export
-#include <coterie/retry/quota_budget.hpp>  // IWYU pragma: export
-#include <coterie/retry/ratio_budget.hpp>  // IWYU pragma: export
-#include <coterie/retry/token_budget.hpp>  // IWYU pragma: export
+#include <coterie/retry/quota_budget.hpp>        // IWYU pragma: export
+#include <coterie/retry/ratio_budget.hpp>        // IWYU pragma: export
+#include <coterie/retry/token_budget.hpp>        // IWYU pragma: export

@@ -171,7 +171,7 @@ auto basic_raft<C, E, M>::receive_any(const std::string& from, const message& m,
         wake(now, out);
         if (was_hibernating && (m.kind == raft_kind::pre_vote || *peer == nobody)) return {};
     }
-    if (!is_current) return take_outdated(from, *peer, m, now, out);
+    if (!is_current) return take_outdated(from, m, out);
     if (m.term > term_) {
         switch (m.kind) {
             case raft_kind::pre_vote: break;  // nothing has begun yet
@@ -248,8 +248,8 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
 // Who is behind has to learn of the new term: a leader that was cut off steps down, and a node that asks for votes
 // comes up with the others.
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_outdated(const std::string& from, std::size_t peer, const message& m,
-                                        steady_time now, output& out) -> result<void> {
+auto basic_raft<C, E, M>::take_outdated(const std::string& from, const message& m, output& out)
+    -> result<void> {
     switch (m.kind) {
         case raft_kind::heartbeat:
             // If this disk is new, the leader believes that only of a response to its latest heartbeats.
@@ -266,9 +266,8 @@ auto basic_raft<C, E, M>::take_outdated(const std::string& from, std::size_t pee
             return {};
         case raft_kind::pre_vote:
         case raft_kind::vote: (void)answer_vote(from, m, ballot_written(), out); return {};
-        default: break;
+        default: return refuse(raft_errc::outdated);
     }
-    return refuse(raft_errc::outdated);
 }
 
 }  // namespace coterie::inline v0::consensus
