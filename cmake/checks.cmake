@@ -23,24 +23,47 @@ foreach(library IN LISTS libraries)
     list(APPEND flags ${folders})
 endforeach()
 get_target_property(warnings coterie_warnings INTERFACE_COMPILE_OPTIONS)
-set(each_header ${Python3_EXECUTABLE} ${tools}/each_header.py)
+
+# Forwarders only include their successors, and compat.py checks what they give.
+set(current)
+foreach(header IN LISTS header_paths)
+    file(STRINGS ${header} forwards REGEX "^COTERIE_DETAIL_DEPRECATED_HEADER")
+    if(NOT forwards)
+        list(APPEND current ${header})
+    endif()
+endforeach()
+
+# Only the adapters of libraries that throw may need exceptions and run-time type information.
+set(throwing "/adapt/(detail/)?(asio|json|retry_|server_link|store_thread)")
+set(bare -fno-exceptions -fno-rtti)
+
+# coterie_verify_headers(<name> <headers> <option>...): the target all_verify_interface_header_sets compiles each public
+# one of them alone. clang-tidy compiles the internal ones alone.
+function(coterie_verify_headers name files)
+    list(FILTER files EXCLUDE REGEX "/(detail|impl)/")
+    add_library(${name} INTERFACE)
+    target_sources(${name} INTERFACE FILE_SET HEADERS BASE_DIRS include FILES ${files})
+    target_compile_options(${name} INTERFACE ${flags} ${warnings} -O0 -Werror ${ARGN})
+    set_target_properties(${name} PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
+endfunction()
 
 if(CMAKE_CROSSCOMPILING)
     # wasm32-wasi has no threads, and what adapt/ ties to is not installed for it.
     set(single ${PROJECT_BINARY_DIR}/single_include/coterie.hpp)
     file(GLOB rooms RELATIVE ${PROJECT_SOURCE_DIR}/include/coterie CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/coterie/*.hpp)
-    list(REMOVE_ITEM rooms coterie.hpp sim.hpp version.hpp)
+    list(REMOVE_ITEM rooms sim.hpp)
     list(TRANSFORM rooms REPLACE "\\.hpp$" "")
     list(TRANSFORM rooms TOUPPER)
     list(TRANSFORM rooms PREPEND -DCOTERIE_WITH_)
+    # With modules, clang parses each standard header once. What a header does not include remains invisible to it.
+    list(FILTER current EXCLUDE REGEX "/(adapt/|sim/explore|sim\\.hpp)")
+    coterie_verify_headers(wasm_headers "${current}" ${bare} -fmodules -fmodules-cache-path=${PROJECT_BINARY_DIR}/modules)
     add_custom_target(
-        headers_alone ALL
-        COMMAND ${each_header} --check alone --tool ${CMAKE_CXX_COMPILER} --without "^(adapt/|sim/explore|sim\\.hpp)"
-                --modules ${PROJECT_BINARY_DIR}/modules -- ${flags} ${warnings}
+        single_header ALL
         COMMAND ${Python3_EXECUTABLE} ${tools}/amalgamate.py --output ${single}
         COMMAND ${CMAKE_CXX_COMPILER} ${flags} -fsyntax-only -DCOTERIE_SINGLE_INCLUDE_ONLY ${rooms} -x c++ -include
                 ${single} /dev/null
-        COMMENT "Each header that needs no thread, alone and in the single header, for wasm32-wasi"
+        COMMENT "The single header, for wasm32-wasi"
         USES_TERMINAL VERBATIM
     )
     return()
@@ -94,15 +117,33 @@ target_link_libraries(
 )
 add_test(NAME headers.linked_twice COMMAND headers_linked_twice)
 
-# Each header by clang-tidy, which also reports what clang itself warns of.
-find_program(CLANG_TIDY clang-tidy-19)
-mark_as_advanced(CLANG_TIDY)
+set(plain_headers ${current})
+set(throwing_headers ${current})
+list(FILTER plain_headers EXCLUDE REGEX ${throwing})
+list(FILTER throwing_headers INCLUDE REGEX ${throwing})
+coterie_verify_headers(plain_headers "${plain_headers}" ${bare})
+coterie_verify_headers(throwing_headers "${throwing_headers}")
+
+# This target is never built. It puts each header into compile_commands.json, as a main file for clang-tidy.
+add_library(each_header OBJECT EXCLUDE_FROM_ALL ${current})
+target_compile_options(each_header PRIVATE ${flags} ${warnings} -Wno-pragma-once-outside-header)
+set_source_files_properties(${current} PROPERTIES LANGUAGE CXX)
+set_source_files_properties(${plain_headers} PROPERTIES COMPILE_OPTIONS "${bare}")
+
+# A few checks look at the main file alone, and run on each header of a module. The others cost far more than the parsing,
+# and run on all headers in one unit. clang-tidy also reports what clang itself warns of.
+find_program(RUN_CLANG_TIDY run-clang-tidy-19)
+mark_as_advanced(RUN_CLANG_TIDY)
+set(run ${RUN_CLANG_TIDY} -quiet -p ${PROJECT_BINARY_DIR} -config-file ${PROJECT_SOURCE_DIR}/.clang-tidy)
+set(main_file_checks bugprone-suspicious-include,misc-include-cleaner,misc-unused-alias-decls,misc-unused-using-decls)
+string(REPLACE "," ",-" other_checks -${main_file_checks})
 add_custom_target(
-    tidy
-    COMMAND ${each_header} --check tidy --tool ${CLANG_TIDY} -- ${flags} ${warnings}
-    COMMENT "clang-tidy over each header"
-    USES_TERMINAL VERBATIM
+    tidy_one_unit COMMAND ${run} -checks=${other_checks} -header-filter=/include/coterie/ "/every_header\\.cpp$" VERBATIM
 )
+add_custom_target(
+    tidy_each_header COMMAND ${run} -checks=-*,clang-diagnostic-*,${main_file_checks} "/include/coterie/[a-z]+/" VERBATIM
+)
+add_custom_target(tidy DEPENDS tidy_one_unit tidy_each_header)
 
 find_program(LINT_CLANG_TIDY clang-tidy-22)
 mark_as_advanced(LINT_CLANG_TIDY)
@@ -119,11 +160,8 @@ function(coterie_add_check name)
     set_tests_properties(${name} PROPERTIES LABELS check SKIP_RETURN_CODE 77)
 endfunction()
 
-coterie_add_check(header.alone ${each_header} --check alone --tool ${CMAKE_CXX_COMPILER} -- ${flags} ${warnings})
 coterie_add_check(header.rules ${Python3_EXECUTABLE} ${tools}/header_rules.py)
-coterie_add_check(
-    header.lines ${Python3_EXECUTABLE} ${tools}/header_lines.py --compiler ${CMAKE_CXX_COMPILER} -- ${flags}
-)
+coterie_add_check(header.lines ${Python3_EXECUTABLE} ${tools}/header_lines.py --compiler ${CMAKE_CXX_COMPILER})
 coterie_add_check(links ${Python3_EXECUTABLE} ${tools}/links.py)
 coterie_add_check(reference ${Python3_EXECUTABLE} ${tools}/reference.py)
 coterie_add_check(single_include ${Python3_EXECUTABLE} ${tools}/amalgamate.py --check)
@@ -141,7 +179,7 @@ coterie_add_check(
 coterie_add_check(
     must_fail ${Python3_EXECUTABLE} ${tools}/must_fail.py --compiler ${CMAKE_CXX_COMPILER} -- ${flags} ${warnings}
 )
-set_tests_properties(header.alone header.lines snippets must_fail PROPERTIES PROCESSORS 2)
+set_tests_properties(snippets must_fail PROPERTIES PROCESSORS 2)
 
 # The tests of the tools themselves.
 file(GLOB tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/tools/*_test.py)
@@ -149,10 +187,7 @@ foreach(test IN LISTS tests)
     cmake_path(GET test STEM name)
     string(REGEX REPLACE "_test$" "" name tools.${name})
     coterie_add_check(${name} ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/support/run_unittest.py ${test})
-    set_tests_properties(
-        ${name} PROPERTIES ENVIRONMENT
-                           "COTERIE_COMPILER=${CMAKE_CXX_COMPILER};COTERIE_CLANG_TIDY=$<$<BOOL:${CLANG_TIDY}>:${CLANG_TIDY}>"
-    )
+    set_tests_properties(${name} PROPERTIES ENVIRONMENT COTERIE_COMPILER=${CMAKE_CXX_COMPILER})
 endforeach()
 
 # The four ways to use the library from another project.

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSL-1.0
 """Checks that programs written against a release still compile. Each folder of tests/data/releases is a release.
 
-names     Each header in the release's names.txt exists, and still gives the names that it declared.
+names     Each header in the release's names.txt exists, and still gives the names that it declared. A header that
+          declared none may go, unless a page, an example or a benchmark of the release names it.
 programs  The programs in the release's README.md and docs/ compile. What passed before is remembered.
 history   No commit, and no uncommitted change, takes anything out of tests/data/releases.
 
@@ -16,13 +17,13 @@ import io
 import itertools
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tarfile
 import tempfile
 
 import headers
-from each_header import run
 from new_files import git
 from public_names import public_names
 from remembered import RememberedUnits
@@ -58,20 +59,27 @@ def list_of(names: dict[str, set[str]]) -> str:
     """The text of names.txt: a line for each header, and below it an indented line for each scope."""
     lines = []
     for header, own in names.items():
-        if "detail/" not in header:
+        if not headers.is_internal(header):
             lines.append(header)
             for scope, group in itertools.groupby(sorted(name.rpartition("::") for name in own), lambda part: part[0]):
                 lines.append(f"    {scope}:: {' '.join(part[2] for part in group)}")
     return "\n".join(lines) + "\n"
 
 
-def gone_names(listed: str, today: dict[str, set[str]]) -> Problems:
+def shown_headers(root: pathlib.Path, commit: str) -> set[str]:
+    """The headers that a release shows its users: as paths, and as bare file names where a page has only that."""
+    found = git(root, "grep", "-h", "-o", "-E", r"[a-z_0-9/]+\.hpp", commit, "--", "*.md", "examples", "benchmarks")
+    return {re.sub(r".*coterie/", "", path) for path in "".join(found).split()}
+
+
+def gone_names(listed: str, today: dict[str, set[str]], shown: collections.abc.Set[str]) -> Problems:
     given: set[str] = set()
     for line in listed.splitlines():
         if not line.startswith(" "):
             header = line
             given = {name for reached in headers.reached_from(header) for name in today[reached]}
-            if header not in today:
+            is_public = f"\n{header}\n " in f"\n{listed}" or header in shown or header.split("/")[-1] in shown
+            if header not in today and is_public:
                 yield f"<coterie/{header}> is gone"
         elif header in today:
             scope, *members = line.split()
@@ -89,6 +97,12 @@ def programs_of(root: pathlib.Path) -> dict[str, str]:
             if block[1].strip() == "cpp":
                 programs[block[2]] = f"{page.relative_to(root)}:{text.count(chr(10), 0, block.start()) + 1}"
     return programs
+
+
+def run(command: list[str], unit: str) -> str | None:
+    """What a command says, if it fails."""
+    ran = subprocess.run(command, input=unit, capture_output=True, text=True)
+    return None if ran.returncode == 0 else ran.stdout + ran.stderr
 
 
 def broken_programs(programs: dict[str, str], compiler: str, flags: list[str]) -> Problems:
@@ -117,7 +131,8 @@ def check_release(commit: str, today: dict[str, set[str]], compiler: str, flags:
         programs = programs_of(pathlib.Path(folder))
     current = programs_of(headers.ROOT)
     old = {upgraded(code, commit): place for code, place in programs.items() if code not in current}
-    problems = [*gone_names(upgraded(listed, commit), today), *broken_programs(old, compiler, flags)]
+    problems = [*gone_names(upgraded(listed, commit), today, shown_headers(headers.ROOT, commit)),
+                *broken_programs(old, compiler, flags)]
     print(f"{commit}: names, and {len(old)} programs: {len(problems)} problems. {len(programs) - len(old)} more "
           "programs are still in the pages, where ./dev check check runs them.", flush=True)
     return [f"{commit}: {problem}" for problem in problems]

@@ -1,70 +1,42 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSL-1.0
-"""Counts the preprocessed lines of each header and holds them to the tier of tools/header_tiers.txt.
+"""Holds the headers that a new user includes first to a budget of preprocessed lines.
 
-The lines of `g++ -E -P` do not depend on the machine, so that they can be a limit. A header without a
-tier, or a tier without its header, is a failure. Counts are remembered (remembered.py).
+The lines of `g++ -E -P` stand for compile time. They do not depend on the machine, so they can be a limit.
 """
 
 import argparse
-import concurrent.futures
-import os
+import re
 import subprocess
 import sys
 
 import headers
-from remembered import RememberedUnits
 
-
-def unit(header):
-    return f"#include <coterie/{header}>\n"
-
-
-def count_lines(command, header, memory):
-    counted = memory.recall(unit(header))
-    if counted is not None:
-        return int(counted)
-    run = subprocess.run(command, input=unit(header), capture_output=True, text=True)
-    if run.returncode != 0:
-        sys.exit(f"{header} cannot be preprocessed:\n{run.stderr}")
-    lines = run.stdout.count("\n")
-    memory.keep(str(lines), unit(header))
-    return lines
+# The headers that the README names, and the umbrella. What an adapter costs depends on its library.
+HEADERS = {
+    45_000: ["id/generate.hpp", "retry/retry_call.hpp", "retry/idempotency_table.hpp", "causality/version_vector.hpp",
+             "crdt/or_set.hpp", "quorum/nrw.hpp", "placement/hash_ring.hpp", "core/fields.hpp"],
+    60_000: ["id/snowflake_generator.hpp", "retry/circuit_breaker.hpp"],
+    63_000: ["membership/swim.hpp", "consensus/replicated.hpp", "check/linearizable.hpp"],
+    82_000: ["replication/replicated_map.hpp", "sim.hpp", "coterie.hpp"],
+}
+BUDGETS = {header: budget for budget, names in HEADERS.items() for header in names}
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--compiler", default="g++")
-    parser.add_argument("flags", nargs="*", help="flags for the compiler, after --")
-    arguments = parser.parse_args()
-    flags = arguments.flags or ["-std=c++23", f"-I{headers.INCLUDE}"]
+    command = [parser.parse_args().compiler, "-std=c++23", f"-I{headers.INCLUDE}", "-E", "-P", "-x", "c++", "-"]
 
-    command = [arguments.compiler, *flags, "-E", "-P", "-x", "c++", "-"]
-
-    budgets, tiers, _ = headers.read_tiers()
-    names = headers.all_headers()
-    memory = RememberedUnits("lines", __file__, arguments.compiler, command, map(unit, names))
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        counts = list(pool.map(lambda header: count_lines(command, header, memory), names))
-
-    failures = [f"{header} is in header_tiers.txt but not in include/coterie"
-                for header in sorted(set(tiers) - set(names))]
-    width = max(map(len, names))
-    print(f"{'header':<{width}}  {'lines':>6}  {'limit':>6}  tier")
-    for header, lines in zip(names, counts):
-        tier = tiers.get(header)
-        limit = budgets.get(tier)
-        verdict = ""
-        if tier is None:
-            verdict = "  <- no tier"
-            failures.append(f"{header} ({lines} lines) has no tier in header_tiers.txt")
-        elif lines > limit:
-            verdict = "  <- over"
-            failures.append(f"{header} has {lines} lines; tier {tier} allows {limit}")
-        print(f"{header:<{width}}  {lines:>6}  {limit or '':>6}  {tier or ''}{verdict}")
-
-    print(f"{len(names)} headers, {len(failures)} failures; {memory.summary()}")
-    print("".join(f"\nerror: {failure}" for failure in failures).lstrip("\n"), file=sys.stderr)
+    in_readme = re.findall(r"[`<]coterie/(?!adapt/)([\w/]+\.hpp)", (headers.ROOT / "README.md").read_text())
+    failures = [f"README.md names {header}, which has no budget" for header in in_readme if header not in BUDGETS]
+    for header, budget in BUDGETS.items():
+        lines = subprocess.check_output(command, input=f"#include <coterie/{header}>\n", text=True).count("\n")
+        print(f"{header:<32} {lines:>6} of {budget} lines")
+        if lines > budget:
+            failures.append(f"{header} is over its budget")
+    for failure in failures:
+        print(f"error: {failure}")
     return 1 if failures else 0
 
 

@@ -4,8 +4,8 @@
 
 Each header: the SPDX line, #pragma once, no barred or foreign include, includes that stay in their room or
 are on its list (ROOMS), `///` on what is public, no name of a platform's macro, to_string() where a type has a text.
-coterie.hpp: all of its rooms, but what stands apart; the header of another room: all of that room. The version: the same in
-version.hpp, the vcpkg port and the changelog.
+Layers: no cycle, and only public headers include impl/. The header of a module: all its public headers. The version: the
+same in version.hpp, the vcpkg port and the changelog. docs/architecture.md: the table that ROOMS is.
 """
 
 import argparse
@@ -15,7 +15,7 @@ import sys
 
 import headers
 
-# Too dear for who includes a header; only headers that stand apart may include them.
+# Too dear for who includes a header; coterie.hpp must not reach them.
 BARRED = {
     "condition_variable", "format", "fstream", "functional", "future", "immintrin.h", "iostream",
     "istream", "memory", "mutex", "ostream", "print", "random", "ranges", "regex", "shared_mutex",
@@ -51,8 +51,13 @@ ROOMS = {
              "check trace sim",
 }
 
-# What coterie.hpp holds. Every other room but adapt/ has a header of its name.
-IN_UMBRELLA = ("core", "id", "causality", "crdt", "quorum", "retry")
+# These headers are so small that core/text.hpp would multiply their cost, so they leave to_string() out.
+WITHOUT_TEXT = {
+    "adapt/log_level.hpp", "adapt/packet_seal.hpp", "causality/error.hpp", "causality/replica_id.hpp",
+    "check/recorded_error.hpp", "core/channel.hpp", "core/entropy.hpp", "core/error.hpp", "crdt/error.hpp",
+    "id/error.hpp", "membership/member_state.hpp", "quorum/node_set.hpp", "quorum/tally.hpp", "retry/error.hpp",
+    "retry/replay_window.hpp", "sim/script_error.hpp",
+}
 
 
 def room_of(header):
@@ -75,9 +80,13 @@ def check_includes(header, apart, forwarders):
                 yield f"includes <{included}>, which is deprecated"
             elif room and not may_include(room, other):
                 yield f"includes <{included}>, which {room}/ may not use: see ROOMS in tools/header_rules.py"
+            elif "/impl/" in other and (headers.is_internal(header) or room_of(other) != room):
+                yield f"includes <{included}>, which only a public header of that module may"
+            elif header in headers.reached_from(other):
+                yield f"includes <{included}>, which includes it in turn"
         elif included in BARRED:
             if header not in apart:
-                yield f"includes <{included}>, which is barred from headers that do not stand apart"
+                yield f"includes <{included}>, which is barred from what coterie.hpp reaches"
         elif "." in included or "/" in included:
             if included not in SYSTEM and room != "adapt" and FOREIGN.get(included) != header:
                 yield f"includes <{included}>, which is neither standard nor known to this rule"
@@ -160,36 +169,41 @@ def check_header(header, apart, forwarders):
         yield f"uses the name {name}, which is a macro on some platform"
     if header != "version.hpp" and "core/detail/platform.hpp" not in headers.reached_from(header):
         yield "does not reach core/detail/platform.hpp, which says what an unfit compiler lacks"
-    for number, line in undocumented("" if "/detail/" in header else text):
+    for number, line in undocumented("" if headers.is_internal(header) else text):
         yield f"line {number} is public and has no /// above it: {line.strip()}"
 
 
-def check_umbrellas(names, apart):
-    """Yields what coterie.hpp and the headers of rooms lack, or hold against the rule."""
+def check_umbrellas(names):
+    """Yields what the headers of modules lack."""
     rooms = {room_of(header) for header in names} - {""}
     for room in sorted(rooms - set(ROOMS)):
         yield f"{room}/ is no room that tools/header_rules.py knows"
-    wanted = {f"{room}.hpp" for room in rooms if room != "adapt" and room not in IN_UMBRELLA} | {"coterie.hpp"}
-    found = {header for header in names if not room_of(header)} - {"version.hpp"}
+    wanted = {f"{room}.hpp" for room in rooms - {"adapt"}}
+    found = {header for header in names if not room_of(header)} - {"coterie.hpp", "version.hpp"}
     for umbrella in sorted(wanted ^ found):
-        yield f"{umbrella} {'is missing' if umbrella in wanted else 'is the header of no room that stands apart'}"
+        yield f"{umbrella} {'is missing' if umbrella in wanted else 'is the header of no module'}"
     for umbrella in sorted(wanted & found):
         reached = headers.reached_from(umbrella)
-        own = IN_UMBRELLA if umbrella == "coterie.hpp" else (umbrella.removesuffix(".hpp"),)
-        for header in names:
-            is_wanted = room_of(header) in own and "/detail/" not in header
-            if is_wanted and header not in reached and (umbrella != "coterie.hpp" or header not in apart):
+        for header in sorted(names - reached - set(FOREIGN.values())):
+            if f"{room_of(header)}.hpp" == umbrella and "/detail/" not in header:
                 yield f"{umbrella} does not include {header}"
-            elif umbrella == "coterie.hpp" and header in reached and header in apart:
-                yield f"coterie.hpp includes {header}, which stands apart"
 
 
-def check_texts(names, tiers):
-    """Yields headers whose types have a text, but without to_string(): only the cheapest may leave it out."""
-    for header in names:
+def check_texts(names):
+    """Yields headers whose types have a text, but without to_string()."""
+    for header in sorted(names - WITHOUT_TEXT):
         has_text = re.search(r"\b(?:describe|append_to|to_chars)\(", (headers.LIBRARY / header).read_text())
-        if has_text and tiers[header] not in ("errors", "values") and "core/text.hpp" not in headers.reached_from(header):
+        if has_text and "core/text.hpp" not in headers.reached_from(header):
             yield f"{header} does not reach core/text.hpp, so that to_string() is missing where its types are printed"
+
+
+def check_architecture():
+    """Yields the modules for which the table of docs/architecture.md differs from ROOMS."""
+    page = (headers.ROOT / "docs" / "architecture.md").read_text()
+    rows = dict(re.findall(r"^\| \[(\w+)\].*\|(.*)\|$", page, re.MULTILINE))
+    for room in sorted(set(ROOMS) - {"adapt"}):
+        if room not in rows or re.findall(r"`(.*?)`", rows[room]) != ROOMS[room].split():
+            yield f"docs/architecture.md does not say that {room} may include: {ROOMS[room]}"
 
 
 def check_version():
@@ -209,15 +223,12 @@ def main():
     parser.parse_args()
 
     names = headers.all_headers()
-    _, tiers, marks = headers.read_tiers()
-    apart = {header for header in marks if "apart" in marks[header]}
+    apart = set(names) - headers.reached_from("coterie.hpp")
     forwarders = headers.forwarders()
     problems = [f"{header} {problem}" for header in names for problem in check_header(header, apart, forwarders)]
-    problems += [f"{header} is of the tier library or needs exceptions, which only adapt/ may"
-                 for header in marks if room_of(header) != "adapt"
-                 and (tiers[header] == "library" or "exceptions" in marks[header])]
-    problems += check_umbrellas(set(names), apart)
-    problems += check_texts(set(names), tiers)
+    problems += check_umbrellas(set(names))
+    problems += check_texts(set(names))
+    problems += check_architecture()
     problems += check_version()
     for problem in problems:
         print(f"error: {problem}")

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSL-1.0
 """Lints the new files of the project (new_files.py).
 
-C++      clang-tidy; what passed before is remembered. The headers of include/ are left to each_header.py.
+C++      clang-tidy; what passed before is remembered. The headers of include/ are left to the step tidy.
 Python   flake8; and mypy, unless the file is below tests/
 scripts  shellcheck
 """

@@ -159,7 +159,7 @@ def public_names(header):
 
     A comment speaks for all declarations up to the next empty line.
     """
-    lines = [] if "/detail/" in header else (headers.LIBRARY / header).read_text().splitlines()
+    lines = [] if headers.is_internal(header) else (headers.LIBRARY / header).read_text().splitlines()
     names, spaces, comment, used = {}, [], [], False
     for number, line in enumerate(lines):
         if line.startswith("// --- details"):
@@ -273,7 +273,7 @@ def pages_of_headers(pages):
     patterns = [(pattern, page) for page, text in pages.items() for match in NAMES.finditer(text)
                 for pattern in match[1].split()]
     covered, problems = {page: [] for _, page in patterns}, []
-    for header in headers.all_headers():
+    for header in (header for header in headers.all_headers() if not headers.is_internal(header)):
         fitting = [(pattern, page) for pattern, page in patterns if fnmatch.fnmatch(header, pattern)]
         longest = max((len(pattern) for pattern, _ in fitting), default=0)
         owners = [page for pattern, page in fitting if len(pattern) == longest]

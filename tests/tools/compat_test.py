@@ -32,8 +32,9 @@ class Names(unittest.TestCase):
         self.library.write("core/box.hpp", RELEASED)
         self.listed = compat.list_of(public_names(self.library.include, ["-std=c++23"]))
 
-    def gone(self):
-        return list(compat.gone_names(self.listed, public_names(self.library.include, ["-std=c++23"], aliases=2)))
+    def gone(self, *shown):
+        today = public_names(self.library.include, ["-std=c++23"], aliases=2)
+        return list(compat.gone_names(self.listed, today, set(shown)))
 
     def test_each_kind_of_name_is_missed(self):
         for old, new, name in [("COTERIE_ONE", "COTERIE_TWO", "COTERIE_ONE"),
@@ -58,6 +59,12 @@ class Names(unittest.TestCase):
         self.assertIn("<coterie/core/box.hpp> no longer gives core::colour", self.gone())
         self.library.write("core/box.hpp", forwarder % "using colour = other::colour;")
         self.assertEqual(self.gone(), [])
+
+    def test_a_header_without_public_names_may_go_unless_the_release_shows_it(self):
+        self.listed = f"core/helper.hpp\n{self.listed}"
+        self.assertEqual(self.gone("other/helper.hpp"), [])
+        for shown in ("core/helper.hpp", "helper.hpp"):
+            self.assertEqual(self.gone(shown), ["<coterie/core/helper.hpp> is gone"])
 
     def test_a_program_that_no_longer_compiles_is_reported(self):
         programs = {"#include <coterie/core/box.hpp>\nint n = coterie::core::box<int>().get(1);": "README.md:1"}

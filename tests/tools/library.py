@@ -13,7 +13,6 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
 import headers  # noqa: E402
 
 COMPILER = os.environ.get("COTERIE_COMPILER", "c++")
-CLANG_TIDY = os.environ.get("COTERIE_CLANG_TIDY", "")
 
 
 class Library:
