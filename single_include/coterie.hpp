@@ -805,7 +805,7 @@ inline constexpr std::uint64_t max_counter = ~std::uint64_t{0} >> 1;
 #include <bit>
 #include <cstring>
 
-// <coterie/core/bits.hpp>
+// <coterie/core/detail/bits.hpp>
 namespace coterie::inline v0::detail {
 
 template <std::unsigned_integral T, std::endian Order>
@@ -959,7 +959,7 @@ struct std::hash<coterie::causality::dot<Replica>> {
     }
 };
 
-// <coterie/causality/counters_x86.hpp>
+// <coterie/causality/detail/counters_x86.hpp>
 namespace coterie::inline v0::causality::detail {
 
 struct counters_order {
@@ -1276,16 +1276,7 @@ private:
 
 }
 
-// <coterie/core/nothing.hpp>
-namespace coterie::inline v0 {
-
-struct nothing {
-    friend constexpr auto operator<=>(const nothing&, const nothing&) = default;
-};
-
-}
-
-// <coterie/core/wire.hpp>
+// <coterie/core/decode_error.hpp>
 namespace coterie::inline v0 {
 
 enum class decode_errc : std::uint8_t {
@@ -1358,9 +1349,11 @@ struct decode_limits {
     }
 };
 
-namespace detail {
+}
 
-class layout_search;
+// <coterie/core/detail/wire_word.hpp>
+namespace coterie::inline v0::detail {
+
 struct wire_access;
 
 template <class T>
@@ -1374,44 +1367,12 @@ concept wire_integer =
 
 }
 
-class writer {
-public:
-    explicit constexpr writer(std::vector<std::byte>& out) noexcept : out_(&out) {}
+// <coterie/core/reader.hpp>
+namespace coterie::inline v0 {
 
-    constexpr void varint(std::uint64_t value);
-
-    constexpr void svarint(std::int64_t value);
-
-    template <detail::wire_word T>
-    constexpr void fixed(T value);
-
-    constexpr void boolean(bool value) { fixed<std::uint8_t>(value ? 1 : 0); }
-
-    constexpr void version(std::uint8_t number) { fixed(number); }
-
-    constexpr void raw(std::span<const std::byte> bytes);
-
-    constexpr void bytes(std::span<const std::byte> bytes);
-
-    constexpr void string(std::string_view text);
-
-    constexpr void varint_column(std::span<const std::uint64_t> values);
-
-    template <detail::wire_word T>
-    constexpr void fixed_column(std::span<const T> values);
-
-    [[nodiscard]] constexpr std::size_t size() const noexcept { return out_->size(); }
-
-    [[nodiscard]] constexpr std::span<const std::byte> written_since(std::size_t offset) const {
-        COTERIE_ASSERT(offset <= out_->size());
-        return std::span<const std::byte>(*out_).subspan(offset);
-    }
-
-private:
-    friend struct detail::wire_access;
-
-    std::vector<std::byte>* out_;
-};
+namespace detail {
+class layout_search;
+}
 
 class reader {
 public:
@@ -1502,111 +1463,6 @@ private:
 
 template <class T>
 struct codec;
-
-template <class T>
-concept encodable = requires(writer& w, reader& r, const T& x) {
-    codec<T>::encode(w, x);
-    { codec<T>::decode(r) } -> std::same_as<std::expected<T, decode_error>>;
-};
-
-template <class T>
-concept encodable_with_default = encodable<T> && std::default_initializable<T>;
-
-template <encodable T>
-constexpr void encode_to(writer& w, const T& x) {
-    codec<T>::encode(w, x);
-}
-
-template <encodable T>
-[[nodiscard]] constexpr std::vector<std::byte> encode(const T& x) {
-    std::vector<std::byte> out;
-    writer w(out);
-    encode_to(w, x);
-    return out;
-}
-
-template <encodable T>
-[[nodiscard]] constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
-                                                              const decode_limits& limits = {});
-
-namespace detail {
-
-template <std::size_t Most>
-class number_run {
-public:
-    constexpr void varint(std::uint64_t value) noexcept {
-        for (; value >= 0x80; value >>= 7) bytes_[size_++] = static_cast<std::byte>(value | 0x80);
-        bytes_[size_++] = static_cast<std::byte>(value);
-    }
-    template <wire_word T>
-    constexpr void fixed(T value) noexcept {
-        store<std::endian::little>(value, bytes_.data() + size_);
-        size_ += sizeof(T);
-    }
-    [[nodiscard]] constexpr std::span<const std::byte> bytes() const noexcept {
-        return std::span(bytes_).first(size_);
-    }
-
-private:
-    std::array<std::byte, Most> bytes_;
-    std::size_t size_ = 0;
-};
-
-}
-
-constexpr void writer::varint(std::uint64_t value) {
-    if (value < 0x80) return out_->push_back(static_cast<std::byte>(value));
-    detail::number_run<10> run;
-    run.varint(value);
-    raw(run.bytes());
-}
-
-constexpr void writer::svarint(std::int64_t value) {
-    const auto bits = static_cast<std::uint64_t>(value);
-    varint(bits << 1 ^ (value < 0 ? ~std::uint64_t{0} : 0));
-}
-
-template <detail::wire_word T>
-constexpr void writer::fixed(T value) {
-    std::array<std::byte, sizeof(T)> word{};
-    detail::store<std::endian::little>(value, word.data());
-    raw(word);
-}
-
-constexpr void writer::raw(std::span<const std::byte> bytes) {
-    out_->insert(out_->end(), bytes.begin(), bytes.end());
-}
-
-constexpr void writer::bytes(std::span<const std::byte> bytes) {
-    varint(bytes.size());
-    raw(bytes);
-}
-
-constexpr void writer::string(std::string_view text) {
-    varint(text.size());
-    if consteval {
-        for (const char c : text) out_->push_back(static_cast<std::byte>(c));
-    } else {
-        raw(std::as_bytes(std::span(text)));
-    }
-}
-
-constexpr void writer::varint_column(std::span<const std::uint64_t> values) {
-    varint(values.size());
-    for (const std::uint64_t value : values) varint(value);
-}
-
-template <detail::wire_word T>
-constexpr void writer::fixed_column(std::span<const T> values) {
-    varint(values.size());
-    const std::size_t begin = out_->size();
-    out_->resize(begin + values.size() * sizeof(T));
-    std::byte* to = out_->data() + begin;
-    for (const T value : values) {
-        detail::store<std::endian::little>(value, to);
-        to += sizeof(T);
-    }
-}
 
 constexpr reader::reader(std::span<const std::byte> input, const decode_limits& limits) noexcept
     : input_(input),
@@ -1759,10 +1615,6 @@ constexpr std::size_t reader::reservable(std::size_t number, std::size_t size) n
     return number;
 }
 
-constexpr std::vector<std::uint64_t> reader::varint_column() {
-    return value<std::vector<std::uint64_t>>();
-}
-
 template <detail::wire_word T>
 constexpr std::vector<T> reader::fixed_column() {
     std::size_t size = count(sizeof(T));
@@ -1808,7 +1660,10 @@ constexpr T reader::value() {
     return *std::move(x);
 }
 
-namespace detail {
+}
+
+// <coterie/core/detail/layout_search.hpp>
+namespace coterie::inline v0::detail {
 
 class layout_search {
 public:
@@ -1899,6 +1754,170 @@ constexpr std::expected<T, decode_error> read_to_end(reader& r) {
 }
 
 }
+
+// <coterie/core/nothing.hpp>
+namespace coterie::inline v0 {
+
+struct nothing {
+    friend constexpr auto operator<=>(const nothing&, const nothing&) = default;
+};
+
+}
+
+// <coterie/core/writer.hpp>
+namespace coterie::inline v0 {
+
+class writer {
+public:
+    explicit constexpr writer(std::vector<std::byte>& out) noexcept : out_(&out) {}
+
+    constexpr void varint(std::uint64_t value);
+
+    constexpr void svarint(std::int64_t value);
+
+    template <detail::wire_word T>
+    constexpr void fixed(T value);
+
+    constexpr void boolean(bool value) { fixed<std::uint8_t>(value ? 1 : 0); }
+
+    constexpr void version(std::uint8_t number) { fixed(number); }
+
+    constexpr void raw(std::span<const std::byte> bytes);
+
+    constexpr void bytes(std::span<const std::byte> bytes);
+
+    constexpr void string(std::string_view text);
+
+    constexpr void varint_column(std::span<const std::uint64_t> values);
+
+    template <detail::wire_word T>
+    constexpr void fixed_column(std::span<const T> values);
+
+    [[nodiscard]] constexpr std::size_t size() const noexcept { return out_->size(); }
+
+    [[nodiscard]] constexpr std::span<const std::byte> written_since(std::size_t offset) const {
+        COTERIE_ASSERT(offset <= out_->size());
+        return std::span<const std::byte>(*out_).subspan(offset);
+    }
+
+private:
+    friend struct detail::wire_access;
+
+    std::vector<std::byte>* out_;
+};
+
+namespace detail {
+
+template <std::size_t Most>
+class number_run {
+public:
+    constexpr void varint(std::uint64_t value) noexcept {
+        for (; value >= 0x80; value >>= 7) bytes_[size_++] = static_cast<std::byte>(value | 0x80);
+        bytes_[size_++] = static_cast<std::byte>(value);
+    }
+    template <wire_word T>
+    constexpr void fixed(T value) noexcept {
+        store<std::endian::little>(value, bytes_.data() + size_);
+        size_ += sizeof(T);
+    }
+    [[nodiscard]] constexpr std::span<const std::byte> bytes() const noexcept {
+        return std::span(bytes_).first(size_);
+    }
+
+private:
+    std::array<std::byte, Most> bytes_;
+    std::size_t size_ = 0;
+};
+
+}
+
+constexpr void writer::varint(std::uint64_t value) {
+    if (value < 0x80) return out_->push_back(static_cast<std::byte>(value));
+    detail::number_run<10> run;
+    run.varint(value);
+    raw(run.bytes());
+}
+
+constexpr void writer::svarint(std::int64_t value) {
+    const auto bits = static_cast<std::uint64_t>(value);
+    varint(bits << 1 ^ (value < 0 ? ~std::uint64_t{0} : 0));
+}
+
+template <detail::wire_word T>
+constexpr void writer::fixed(T value) {
+    std::array<std::byte, sizeof(T)> word{};
+    detail::store<std::endian::little>(value, word.data());
+    raw(word);
+}
+
+constexpr void writer::raw(std::span<const std::byte> bytes) {
+    out_->insert(out_->end(), bytes.begin(), bytes.end());
+}
+
+constexpr void writer::bytes(std::span<const std::byte> bytes) {
+    varint(bytes.size());
+    raw(bytes);
+}
+
+constexpr void writer::string(std::string_view text) {
+    varint(text.size());
+    if consteval {
+        for (const char c : text) out_->push_back(static_cast<std::byte>(c));
+    } else {
+        raw(std::as_bytes(std::span(text)));
+    }
+}
+
+constexpr void writer::varint_column(std::span<const std::uint64_t> values) {
+    varint(values.size());
+    for (const std::uint64_t value : values) varint(value);
+}
+
+template <detail::wire_word T>
+constexpr void writer::fixed_column(std::span<const T> values) {
+    varint(values.size());
+    const std::size_t begin = out_->size();
+    out_->resize(begin + values.size() * sizeof(T));
+    std::byte* to = out_->data() + begin;
+    for (const T value : values) {
+        detail::store<std::endian::little>(value, to);
+        to += sizeof(T);
+    }
+}
+
+}
+
+// <coterie/core/codec.hpp>
+namespace coterie::inline v0 {
+
+template <class T>
+struct codec;
+
+template <class T>
+concept encodable = requires(writer& w, reader& r, const T& x) {
+    codec<T>::encode(w, x);
+    { codec<T>::decode(r) } -> std::same_as<std::expected<T, decode_error>>;
+};
+
+template <class T>
+concept encodable_with_default = encodable<T> && std::default_initializable<T>;
+
+template <encodable T>
+constexpr void encode_to(writer& w, const T& x) {
+    codec<T>::encode(w, x);
+}
+
+template <encodable T>
+[[nodiscard]] constexpr std::vector<std::byte> encode(const T& x) {
+    std::vector<std::byte> out;
+    writer w(out);
+    encode_to(w, x);
+    return out;
+}
+
+template <encodable T>
+[[nodiscard]] constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
+                                                              const decode_limits& limits = {});
 
 template <encodable T>
 constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
@@ -2078,9 +2097,13 @@ struct codec<T> {
     }
 };
 
+constexpr std::vector<std::uint64_t> reader::varint_column() {
+    return value<std::vector<std::uint64_t>>();
 }
 
-// <coterie/causality/counter_table.hpp>
+}
+
+// <coterie/causality/detail/counter_table.hpp>
 namespace coterie::inline v0::causality::detail {
 
 template <class Replica, std::size_t Inline = 0>
@@ -3153,7 +3176,7 @@ private:
 
 }
 
-// <coterie/causality/hybrid_rules.hpp>
+// <coterie/causality/detail/hybrid_rules.hpp>
 namespace coterie::inline v0::causality::detail {
 
 class hybrid_rules {
@@ -3291,7 +3314,7 @@ template <class Options>
 
 }
 
-// <coterie/core/sharing.hpp>
+// <coterie/core/detail/sharing.hpp>
 namespace coterie::inline v0::detail {
 
 template <class T>
@@ -4159,148 +4182,6 @@ constexpr std::uint32_t crc32c(std::span<const std::byte> bytes, std::uint32_t b
 
 }
 
-// <coterie/core/unfused.hpp>
-#if defined(__SSE2_MATH__)
-#define COTERIE_ROUND(x) asm("" : "+x"(x))
-#elif defined(__aarch64__)
-#define COTERIE_ROUND(x) asm("" : "+w"(x))
-#elif defined(__GNUC__) && !defined(__wasm__)
-#define COTERIE_ROUND(x) asm("" : "+m"(x))
-#else
-#define COTERIE_ROUND(x) static_cast<void>(x)
-#endif
-
-namespace coterie::inline v0::detail {
-
-template <class...>
-inline constexpr bool is_arithmetic_exact =
-#if defined(__FAST_MATH__) || defined(__ASSOCIATIVE_MATH__) || defined(_M_FP_FAST) || \
-    (defined(__FINITE_MATH_ONLY__) && __FINITE_MATH_ONLY__ > 0)
-    false;
-#else
-    true;
-#endif
-
-[[nodiscard]] constexpr double unfused(double product) noexcept {
-    if !consteval {
-        COTERIE_ROUND(product);
-    }
-    return product;
-}
-
-inline void add_multiple(double* target, double factor, const double* row,
-                         std::size_t count) noexcept {
-    std::size_t i = 0;
-#if defined(__SSE2_MATH__) || defined(__aarch64__)
-
-    using two = double __attribute__((vector_size(16)));
-    for (two products{}, sums{}; count - i >= 2; i += 2) {
-        __builtin_memcpy(&products, row + i, sizeof products);
-        __builtin_memcpy(&sums, target + i, sizeof sums);
-        products *= factor;
-        COTERIE_ROUND(products);
-        sums += products;
-        __builtin_memcpy(target + i, &sums, sizeof sums);
-    }
-#endif
-    for (; i < count; ++i) target[i] += unfused(factor * row[i]);
-}
-
-#undef COTERIE_ROUND
-
-}
-
-// <coterie/core/elementary.hpp>
-namespace coterie::inline v0::detail {
-
-inline constexpr double ln2_high = 0x1.62e42fee00000p-1;
-inline constexpr double ln2_low = 0x1.a39ef35793c76p-33;
-
-inline constexpr std::array<double, 10> artanh_series{
-    1.0 / 3, 1.0 / 5, 1.0 / 7, 1.0 / 9, 1.0 / 11, 1.0 / 13, 1.0 / 15, 1.0 / 17, 1.0 / 19, 1.0 / 21};
-inline constexpr std::array<double, 13> exponential_series{1,
-                                                           1.0 / 2,
-                                                           1.0 / 6,
-                                                           1.0 / 24,
-                                                           1.0 / 120,
-                                                           1.0 / 720,
-                                                           1.0 / 5040,
-                                                           1.0 / 40320,
-                                                           1.0 / 362880,
-                                                           1.0 / 3628800,
-                                                           1.0 / 39916800,
-                                                           1.0 / 479001600,
-                                                           1.0 / 6227020800};
-
-template <std::size_t I, class Real, std::size_t N>
-constexpr Real every_second_term(const Real& y,
-                                 const std::array<double, N>& coefficients) noexcept {
-    if constexpr (I + 2 >= N) {
-        return coefficients[I];
-    } else {
-        return unfused(every_second_term<I + 2>(y, coefficients) * y) + coefficients[I];
-    }
-}
-
-template <class Real, std::size_t N>
-constexpr Real polynomial(const Real& x, const std::array<double, N>& coefficients) noexcept {
-    const Real xx = x * x;
-    return every_second_term<0>(xx, coefficients) +
-           unfused(x * every_second_term<1>(xx, coefficients));
-}
-
-template <class Real>
-struct log_argument {
-    Real exponent, m;
-};
-
-constexpr log_argument<double> reduce_for_log(double x) noexcept {
-    constexpr std::uint64_t sqrt_half = 0x3FE6'A09E'667F'3BCD;
-    constexpr std::uint64_t fraction_mask = 0x000F'FFFF'FFFF'FFFF;
-    const auto bits = std::bit_cast<std::uint64_t>(x) - sqrt_half;
-    return {static_cast<double>(static_cast<std::int64_t>(bits) >> 52),
-            std::bit_cast<double>((bits & fraction_mask) + sqrt_half)};
-}
-
-template <class Real>
-constexpr Real log_of_reduced(const log_argument<Real>& x) noexcept {
-
-    const Real s = (x.m - 1) / (x.m + 1);
-    const Real z = s * s;
-    const Real series = z * polynomial(z, artanh_series);
-    return unfused(x.exponent * ln2_high) +
-           (s + s + (unfused(2 * s * series) + unfused(x.exponent * ln2_low)));
-}
-
-constexpr double natural_log(double x) noexcept { return log_of_reduced(reduce_for_log(x)); }
-
-template <class Real>
-struct exponential_argument {
-    Real x, k, power;
-};
-
-constexpr exponential_argument<double> reduce_for_exponential(double x) noexcept {
-    if (x < -708) return {0, 0, 0};
-    x = unfused(x > 709 ? 709 : x);
-    const double scaled = unfused(x * 0x1.71547652b82fep+0);
-    const auto k = static_cast<std::int64_t>(scaled + (scaled < 0 ? -0.5 : 0.5));
-    return {x, static_cast<double>(k),
-            std::bit_cast<double>(static_cast<std::uint64_t>(k + 1023) << 52)};
-}
-
-template <class Real>
-constexpr Real exponential_of_reduced(const exponential_argument<Real>& a) noexcept {
-    const Real rest = (a.x - unfused(a.k * ln2_high)) - unfused(a.k * ln2_low);
-    const Real series = unfused(rest * polynomial(rest, exponential_series));
-    return unfused((1 + series) * a.power);
-}
-
-constexpr double exponential_of(double x) noexcept {
-    return exponential_of_reduced(reduce_for_exponential(x));
-}
-
-}
-
 // <coterie/core/random.hpp>
 namespace coterie::inline v0 {
 
@@ -4692,7 +4573,7 @@ extern "C" __declspec(dllimport) unsigned char __stdcall SystemFunction036(void*
 #endif
 #endif
 
-// <coterie/core/chacha20.hpp>
+// <coterie/core/detail/chacha20.hpp>
 #if defined(__GNUC__)
 #define COTERIE_DETAIL_INLINE [[gnu::always_inline]] inline
 
@@ -5354,7 +5235,7 @@ constexpr std::uint64_t hash_of(const hash_key& key, const T&... values) {
 
 }
 
-// <coterie/core/utf8.hpp>
+// <coterie/core/detail/utf8.hpp>
 namespace coterie::inline v0::detail {
 
 struct character {
@@ -5759,33 +5640,6 @@ struct record_log_error {
 
     friend bool operator==(const record_log_error&, const record_log_error&) = default;
 };
-
-}
-
-// <coterie/core/share.hpp>
-namespace coterie::inline v0::detail {
-
-inline constexpr double share_noise = 0x1p-48;
-
-[[nodiscard]] constexpr bool reaches_share(std::uint64_t k, double share,
-                                           std::uint64_t n) noexcept {
-    return static_cast<double>(k) >= share * (1 - share_noise) * static_cast<double>(n);
-}
-
-[[nodiscard]] constexpr std::uint64_t most_of_share(double share, std::uint64_t n) noexcept {
-    const double most = share * static_cast<double>(n) * (1 + share_noise);
-    return most < 0x1p62 ? static_cast<std::uint64_t>(most) : std::uint64_t{1} << 62;
-}
-
-[[nodiscard]] constexpr std::uint64_t least_of_share(double share, std::uint64_t n) noexcept {
-    const std::uint64_t most = most_of_share(share, n);
-    return reaches_share(most, share, n) ? most : most + 1;
-}
-
-[[nodiscard]] constexpr std::int32_t thousandths(double x) noexcept {
-    COTERIE_ASSERT(0 <= x && x <= 1000);
-    return static_cast<std::int32_t>(most_of_share(x, 1000));
-}
 
 }
 #ifdef _WIN32
@@ -7114,7 +6968,7 @@ private:
 
 }
 
-// <coterie/crdt/exact_sum.hpp>
+// <coterie/crdt/detail/exact_sum.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 class exact_sum {
@@ -8039,7 +7893,7 @@ private:
 
 }
 
-// <coterie/crdt/count_leading.hpp>
+// <coterie/crdt/detail/count_leading.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 template <class Array, class Property>
@@ -8056,7 +7910,7 @@ std::size_t count_leading(const Array& elements, Property has_it) {
 
 }
 
-// <coterie/crdt/sorted_rows.hpp>
+// <coterie/crdt/detail/sorted_rows.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 template <class T>
@@ -8448,7 +8302,7 @@ private:
 
 }
 
-// <coterie/crdt/dot_store.hpp>
+// <coterie/crdt/detail/dot_store.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 using causality::causal_context;
@@ -8938,7 +8792,7 @@ private:
 
 }
 
-// <coterie/crdt/undo_log.hpp>
+// <coterie/crdt/detail/undo_log.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 using causality::dot_range;
@@ -9074,7 +8928,7 @@ private:
 
 }
 
-// <coterie/crdt/causal_value.hpp>
+// <coterie/crdt/detail/causal_value.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 template <class Derived, class Store, replica_name Replica>
@@ -9907,7 +9761,7 @@ struct coterie::codec<coterie::crdt::two_phase_set<T>> {
     }
 };
 
-// <coterie/core/content_count.hpp>
+// <coterie/core/detail/content_count.hpp>
 namespace coterie::inline v0::detail {
 
 class content_count {
@@ -10374,7 +10228,7 @@ struct coterie::codec<coterie::crdt::pn_counter<Replica>> {
     }
 };
 
-// <coterie/crdt/count_shares.hpp>
+// <coterie/crdt/detail/count_shares.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 struct counter_access {
@@ -10581,7 +10435,7 @@ struct coterie::codec<coterie::crdt::detail::count_share<Counter>> {
     }
 };
 
-// <coterie/crdt/keyed_stores.hpp>
+// <coterie/crdt/detail/keyed_stores.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 template <replica_name Replica>
@@ -11543,7 +11397,7 @@ struct coterie::codec<coterie::crdt::or_map<Key, Value, Replica>>
     : crdt::detail::counter_map_codec<crdt::or_map<Key, Value, Replica>,
                                       typename crdt::detail::innermost<Value>::type> {};
 
-// <coterie/core/row_index.hpp>
+// <coterie/core/detail/row_index.hpp>
 namespace coterie::inline v0::detail {
 
 class row_index {
@@ -11633,7 +11487,7 @@ private:
 
 }
 
-// <coterie/crdt/block_mask.hpp>
+// <coterie/crdt/detail/block_mask.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 inline constexpr std::uint64_t block_dots = 512;
@@ -11777,7 +11631,7 @@ constexpr block_mask slots_between(std::uint64_t number, std::uint64_t first,
 
 }
 
-// <coterie/crdt/dot_block.hpp>
+// <coterie/crdt/detail/dot_block.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 template <class T>
@@ -11903,7 +11757,7 @@ std::size_t dot_block<T>::add(const block_mask& added, const dot_block& from) {
 
 }
 
-// <coterie/crdt/seen_of.hpp>
+// <coterie/crdt/detail/seen_of.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 using causality::causal_context;
@@ -11968,7 +11822,7 @@ private:
 
 }
 
-// <coterie/crdt/dot_columns.hpp>
+// <coterie/crdt/detail/dot_columns.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 using causality::causal_context;
@@ -12493,7 +12347,7 @@ private:
 
 }
 
-// <coterie/crdt/run_codec.hpp>
+// <coterie/crdt/detail/run_codec.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 struct counter_run {
@@ -12726,7 +12580,7 @@ bool decode_columns(reader& r, const causal_context<Replica>& context,
 
 }
 
-// <coterie/crdt/dot_table.hpp>
+// <coterie/crdt/detail/dot_table.hpp>
 namespace coterie::inline v0::crdt::detail {
 
 using causality::causal_context;
@@ -13521,6 +13375,57 @@ inline void invalid_id_literal() {}
 
 }
 
+// <coterie/id/bits128.hpp>
+namespace coterie::inline v0::id {
+
+using coterie::sys_milliseconds;
+
+}
+
+namespace coterie::inline v0::id::detail {
+
+using coterie::detail::load;
+using coterie::detail::mix64;
+using coterie::detail::store;
+
+constexpr std::expected<std::uint64_t, id_errc> unix_ms48(sys_milliseconds t) noexcept {
+    const auto since_epoch = t.time_since_epoch().count();
+    if (since_epoch < 0) return std::unexpected(id_errc::before_epoch);
+    const auto unix_ms = static_cast<std::uint64_t>(since_epoch);
+    if (unix_ms >> 48 != 0) return std::unexpected(id_errc::time_exhausted);
+    return unix_ms;
+}
+
+constexpr sys_milliseconds from_unix_ms48(std::uint64_t unix_ms) noexcept {
+    return sys_milliseconds(std::chrono::milliseconds(static_cast<std::int64_t>(unix_ms)));
+}
+
+struct bits128 {
+    std::uint64_t high = 0;
+    std::uint64_t low = 0;
+
+    [[nodiscard]] static constexpr bits128 from_bytes(
+        std::span<const std::byte, 16> bytes) noexcept {
+        return {load<std::uint64_t, std::endian::big>(bytes.data()),
+                load<std::uint64_t, std::endian::big>(bytes.data() + 8)};
+    }
+
+    [[nodiscard]] constexpr std::array<std::byte, 16> bytes() const noexcept {
+        std::array<std::byte, 16> out{};
+        store<std::endian::big>(high, out.data());
+        store<std::endian::big>(low, out.data() + 8);
+        return out;
+    }
+
+    [[nodiscard]] constexpr std::size_t hash() const noexcept {
+        return static_cast<std::size_t>(mix64(high + mix64(low + 0x9E3779B97F4A7C15U)));
+    }
+
+    friend constexpr auto operator<=>(const bits128&, const bits128&) = default;
+};
+
+}
+
 // <coterie/id/clock_policy.hpp>
 namespace coterie::inline v0::id {
 
@@ -13707,58 +13612,7 @@ constexpr auto with_waiting(const clock_policy& policy, Sleeper& sleeper, Attemp
 
 }
 
-// <coterie/id/bits128.hpp>
-namespace coterie::inline v0::id {
-
-using coterie::sys_milliseconds;
-
-}
-
-namespace coterie::inline v0::id::detail {
-
-using coterie::detail::load;
-using coterie::detail::mix64;
-using coterie::detail::store;
-
-constexpr std::expected<std::uint64_t, id_errc> unix_ms48(sys_milliseconds t) noexcept {
-    const auto since_epoch = t.time_since_epoch().count();
-    if (since_epoch < 0) return std::unexpected(id_errc::before_epoch);
-    const auto unix_ms = static_cast<std::uint64_t>(since_epoch);
-    if (unix_ms >> 48 != 0) return std::unexpected(id_errc::time_exhausted);
-    return unix_ms;
-}
-
-constexpr sys_milliseconds from_unix_ms48(std::uint64_t unix_ms) noexcept {
-    return sys_milliseconds(std::chrono::milliseconds(static_cast<std::int64_t>(unix_ms)));
-}
-
-struct bits128 {
-    std::uint64_t high = 0;
-    std::uint64_t low = 0;
-
-    [[nodiscard]] static constexpr bits128 from_bytes(
-        std::span<const std::byte, 16> bytes) noexcept {
-        return {load<std::uint64_t, std::endian::big>(bytes.data()),
-                load<std::uint64_t, std::endian::big>(bytes.data() + 8)};
-    }
-
-    [[nodiscard]] constexpr std::array<std::byte, 16> bytes() const noexcept {
-        std::array<std::byte, 16> out{};
-        store<std::endian::big>(high, out.data());
-        store<std::endian::big>(low, out.data() + 8);
-        return out;
-    }
-
-    [[nodiscard]] constexpr std::size_t hash() const noexcept {
-        return static_cast<std::size_t>(mix64(high + mix64(low + 0x9E3779B97F4A7C15U)));
-    }
-
-    friend constexpr auto operator<=>(const bits128&, const bits128&) = default;
-};
-
-}
-
-// <coterie/id/crockford.hpp>
+// <coterie/id/detail/crockford.hpp>
 namespace coterie::inline v0::id::detail {
 
 inline constexpr std::string_view crockford_alphabet = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
@@ -13834,7 +13688,7 @@ constexpr std::expected<bits128, parse_error> crockford_decode(std::string_view 
 
 }
 
-// <coterie/id/hex.hpp>
+// <coterie/id/detail/hex.hpp>
 namespace coterie::inline v0::id::detail {
 
 inline constexpr std::string_view hex_alphabet = "0123456789abcdef";
@@ -13905,7 +13759,7 @@ constexpr std::expected<bits128, parse_error> uuid_decode(std::string_view text,
 
 }
 
-// <coterie/id/text_x86.hpp>
+// <coterie/id/detail/text_x86.hpp>
 namespace coterie::inline v0::id::detail {
 
 enum class text_level : std::uint8_t {
@@ -14303,7 +14157,7 @@ constexpr bool read_uuid_text(std::string_view, bits128&, text_level = {}) noexc
 
 #endif
 
-// <coterie/id/text128.hpp>
+// <coterie/id/detail/text128.hpp>
 namespace coterie::inline v0::id::detail {
 
 template <class Id>
@@ -14515,7 +14369,7 @@ struct monotonic_options {
 
 }
 
-// <coterie/id/monotonic_engine.hpp>
+// <coterie/id/detail/monotonic_engine.hpp>
 namespace coterie::inline v0::id::detail {
 
 struct bit_shape {
@@ -15271,6 +15125,47 @@ inline void reseed_this_thread() noexcept {
 
 }
 
+// <coterie/id/generate_at.hpp>
+namespace coterie::inline v0::id {
+
+template <class Duration>
+[[nodiscard]] std::expected<ulid, id_error> generate_ulid_at(std::chrono::sys_time<Duration> t);
+
+template <class Duration>
+[[nodiscard]] std::expected<uuid, id_error> generate_uuid_v7_at(std::chrono::sys_time<Duration> t);
+
+namespace detail {
+
+template <class Id, class Duration, class Compose>
+std::expected<Id, id_error> compose_at(std::chrono::sys_time<Duration> t, Compose compose) {
+
+    const double seconds = std::chrono::duration<double>(t.time_since_epoch()).count();
+    if (seconds < 0) return std::unexpected(id_error{id_errc::before_epoch});
+    if (!(seconds < 1e12)) return std::unexpected(id_error{id_errc::time_exhausted});
+
+    std::array<std::byte, 10> random{};
+    const auto fill = [&random](os_entropy& entropy) { return entropy.fill(random); };
+    if (!with_this_threads(&thread_generators::entropy, fill).has_value())
+        return std::unexpected(id_error{id_errc::no_entropy});
+    const auto made = compose(std::chrono::time_point_cast<std::chrono::milliseconds>(t), random);
+    if (!made.has_value()) return std::unexpected(id_error{made.error()});
+    return *made;
+}
+
+}
+
+template <class Duration>
+std::expected<ulid, id_error> generate_ulid_at(std::chrono::sys_time<Duration> t) {
+    return detail::compose_at<ulid>(t, ulid::compose);
+}
+
+template <class Duration>
+std::expected<uuid, id_error> generate_uuid_v7_at(std::chrono::sys_time<Duration> t) {
+    return detail::compose_at<uuid>(t, uuid::compose_v7);
+}
+
+}
+
 // <coterie/id/layout.hpp>
 namespace coterie::inline v0::id {
 
@@ -15404,7 +15299,7 @@ struct layout_check {
 
 }
 
-// <coterie/id/field_places.hpp>
+// <coterie/id/detail/field_places.hpp>
 namespace coterie::inline v0::id::detail {
 
 template <std::size_t N>
@@ -15907,6 +15802,56 @@ using renewable_lease = detail::basic_renewable_lease<coterie::detail::shared_by
 
 }
 
+// <coterie/id/detail/offered_leases.hpp>
+namespace coterie::inline v0::id::detail {
+
+class offered_leases {
+public:
+
+    static constexpr std::size_t most_workers = 8;
+
+    constexpr void inherit() noexcept {
+        for (std::size_t i = 0; i < size_; ++i) {
+            rows_[i].is_inherited = true;
+            rows_[i].inherited_token = rows_[i].token;
+        }
+        has_inherited_unlisted_ = has_inherited_unlisted_ || has_unlisted_;
+    }
+
+    constexpr bool offer(const worker_lease& lease) noexcept {
+        for (std::size_t i = 0; i < size_; ++i) {
+            row& r = rows_[i];
+            if (r.worker != lease.worker) continue;
+            if (r.is_inherited && lease.fencing_token <= r.inherited_token) return false;
+            if (r.token < lease.fencing_token) r.token = lease.fencing_token;
+            return true;
+        }
+
+        if (has_inherited_unlisted_) return false;
+        if (size_ == most_workers) {
+            has_unlisted_ = true;
+            return true;
+        }
+        rows_[size_++] = {.worker = lease.worker, .token = lease.fencing_token};
+        return true;
+    }
+
+private:
+    struct row {
+        std::uint64_t worker = 0;
+        std::uint64_t token = 0;
+        std::uint64_t inherited_token = 0;
+        bool is_inherited = false;
+    };
+
+    std::array<row, most_workers> rows_{};
+    std::size_t size_ = 0;
+    bool has_unlisted_ = false;
+    bool has_inherited_unlisted_ = false;
+};
+
+}
+
 // <coterie/core/detail/type_tag.hpp>
 namespace coterie::inline v0::detail {
 
@@ -15970,56 +15915,6 @@ std::atomic<std::uint64_t>& process_word(std::uint64_t worker) noexcept {
 
     return words[(bits <= 16 ? worker * 9 : coterie::detail::mix64(worker)) % size];
 }
-
-}
-
-// <coterie/id/offered_leases.hpp>
-namespace coterie::inline v0::id::detail {
-
-class offered_leases {
-public:
-
-    static constexpr std::size_t most_workers = 8;
-
-    constexpr void inherit() noexcept {
-        for (std::size_t i = 0; i < size_; ++i) {
-            rows_[i].is_inherited = true;
-            rows_[i].inherited_token = rows_[i].token;
-        }
-        has_inherited_unlisted_ = has_inherited_unlisted_ || has_unlisted_;
-    }
-
-    constexpr bool offer(const worker_lease& lease) noexcept {
-        for (std::size_t i = 0; i < size_; ++i) {
-            row& r = rows_[i];
-            if (r.worker != lease.worker) continue;
-            if (r.is_inherited && lease.fencing_token <= r.inherited_token) return false;
-            if (r.token < lease.fencing_token) r.token = lease.fencing_token;
-            return true;
-        }
-
-        if (has_inherited_unlisted_) return false;
-        if (size_ == most_workers) {
-            has_unlisted_ = true;
-            return true;
-        }
-        rows_[size_++] = {.worker = lease.worker, .token = lease.fencing_token};
-        return true;
-    }
-
-private:
-    struct row {
-        std::uint64_t worker = 0;
-        std::uint64_t token = 0;
-        std::uint64_t inherited_token = 0;
-        bool is_inherited = false;
-    };
-
-    std::array<row, most_workers> rows_{};
-    std::size_t size_ = 0;
-    bool has_unlisted_ = false;
-    bool has_inherited_unlisted_ = false;
-};
 
 }
 
@@ -16524,6 +16419,118 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::next_n(std::s
         out = out.subspan(size);
     }
     return {};
+}
+
+}
+
+// <coterie/core/detail/block_hash.hpp>
+namespace coterie::inline v0::detail {
+
+template <class Algorithm>
+class block_hash {
+public:
+
+    template <class Bytes>
+    constexpr void append(const Bytes& bytes) noexcept {
+        for (const auto byte : bytes) push(static_cast<std::byte>(byte));
+    }
+
+    [[nodiscard]] constexpr auto finish() noexcept {
+        std::array<std::byte, 8> bit_count{};
+        store<Algorithm::order>(size_ * 8, bit_count.data());
+        push(std::byte{0x80});
+        while (size_ % 64 != 56) push(std::byte{0});
+        append(bit_count);
+        return state_;
+    }
+
+private:
+    constexpr void push(std::byte byte) noexcept {
+        block_[static_cast<std::size_t>(size_ % 64)] = byte;
+        if (++size_ % 64 != 0) return;
+        std::array<std::uint32_t, 16> words{};
+        for (std::size_t i = 0; i < words.size(); ++i)
+            words[i] = load<std::uint32_t, Algorithm::order>(block_.data() + 4 * i);
+        const auto compressed = Algorithm::compress(state_, words);
+        for (std::size_t i = 0; i < state_.size(); ++i) state_[i] += compressed[i];
+    }
+
+    std::array<std::uint32_t, Algorithm::initial.size()> state_ = Algorithm::initial;
+    std::array<std::byte, 64> block_{};
+    std::uint64_t size_ = 0;
+};
+
+}
+
+// <coterie/id/detail/sha1.hpp>
+namespace coterie::inline v0::id::detail {
+
+struct sha1_algorithm {
+    using state = std::array<std::uint32_t, 5>;
+
+    static constexpr std::endian order = std::endian::big;
+    static constexpr state initial{0x67452301, 0xEFCDAB89, 0x98BADCFE, 0x10325476, 0xC3D2E1F0};
+
+    static constexpr state compress(state s, std::array<std::uint32_t, 16> words) noexcept {
+        for (std::size_t t = 0; t < 80; ++t) {
+
+            std::uint32_t& word = words[t % 16];
+            if (t >= 16)
+                word = std::rotl(
+                    words[(t - 3) % 16] ^ words[(t - 8) % 16] ^ words[(t - 14) % 16] ^ word, 1);
+            const auto [a, b, c, d, e] = s;
+            const std::uint32_t mixed = t < 20   ? ((b & c) | (~b & d)) + 0x5A827999
+                                        : t < 40 ? (b ^ c ^ d) + 0x6ED9EBA1
+                                        : t < 60 ? ((b & c) | (b & d) | (c & d)) + 0x8F1BBCDC
+                                                 : (b ^ c ^ d) + 0xCA62C1D6;
+            s = {std::rotl(a, 5) + mixed + e + word, a, std::rotl(b, 30), c, d};
+        }
+        return s;
+    }
+};
+
+using sha1 = coterie::detail::block_hash<sha1_algorithm>;
+
+}
+
+// <coterie/id/uuid_v5.hpp>
+namespace coterie::inline v0::id {
+
+inline constexpr uuid uuid_namespace_dns = "6ba7b810-9dad-11d1-80b4-00c04fd430c8"_uuid;
+
+inline constexpr uuid uuid_namespace_url = "6ba7b811-9dad-11d1-80b4-00c04fd430c8"_uuid;
+
+inline constexpr uuid uuid_namespace_oid = "6ba7b812-9dad-11d1-80b4-00c04fd430c8"_uuid;
+
+inline constexpr uuid uuid_namespace_x500 = "6ba7b814-9dad-11d1-80b4-00c04fd430c8"_uuid;
+
+[[nodiscard]] constexpr uuid uuid_v5(const uuid& name_space, std::string_view name) noexcept;
+
+[[nodiscard]] constexpr uuid uuid_v5(const uuid& name_space,
+                                     std::span<const std::byte> name) noexcept;
+
+namespace detail {
+
+template <class Bytes>
+constexpr uuid hash_name(const uuid& name_space, Bytes name) noexcept {
+    sha1 hash;
+    hash.append(name_space.bytes());
+    hash.append(name);
+    const auto digest = hash.finish();
+    const std::uint32_t with_version = (digest[1] & 0xFFFF'0FFF) | 0x5000;
+    const std::uint32_t with_variant = (digest[2] & 0x3FFF'FFFF) | 0x8000'0000;
+    return uuid::from_words(std::uint64_t{digest[0]} << 32 | with_version,
+                            std::uint64_t{with_variant} << 32 | digest[3]);
+}
+
+}
+
+constexpr uuid uuid_v5(const uuid& name_space, std::string_view name) noexcept {
+    return detail::hash_name(name_space, name);
+}
+
+constexpr uuid uuid_v5(const uuid& name_space, std::span<const std::byte> name) noexcept {
+    return detail::hash_name(name_space, name);
 }
 
 }
@@ -17249,21 +17256,154 @@ constexpr std::expected<priced_quorum, expression_errc> cheapest_quorum(
 
 }
 
-// <coterie/quorum/elementary.hpp>
+// <coterie/core/detail/unfused.hpp>
+#if defined(__SSE2_MATH__)
+#define COTERIE_ROUND(x) asm("" : "+x"(x))
+#elif defined(__aarch64__)
+#define COTERIE_ROUND(x) asm("" : "+w"(x))
+#elif defined(__GNUC__) && !defined(__wasm__)
+#define COTERIE_ROUND(x) asm("" : "+m"(x))
+#else
+#define COTERIE_ROUND(x) static_cast<void>(x)
+#endif
+
+namespace coterie::inline v0::detail {
+
+template <class...>
+inline constexpr bool is_arithmetic_exact =
+#if defined(__FAST_MATH__) || defined(__ASSOCIATIVE_MATH__) || defined(_M_FP_FAST) || \
+    (defined(__FINITE_MATH_ONLY__) && __FINITE_MATH_ONLY__ > 0)
+    false;
+#else
+    true;
+#endif
+
+[[nodiscard]] constexpr double unfused(double product) noexcept {
+    if !consteval {
+        COTERIE_ROUND(product);
+    }
+    return product;
+}
+
+inline void add_multiple(double* target, double factor, const double* row,
+                         std::size_t count) noexcept {
+    std::size_t i = 0;
+#if defined(__SSE2_MATH__) || defined(__aarch64__)
+
+    using two = double __attribute__((vector_size(16)));
+    for (two products{}, sums{}; count - i >= 2; i += 2) {
+        __builtin_memcpy(&products, row + i, sizeof products);
+        __builtin_memcpy(&sums, target + i, sizeof sums);
+        products *= factor;
+        COTERIE_ROUND(products);
+        sums += products;
+        __builtin_memcpy(target + i, &sums, sizeof sums);
+    }
+#endif
+    for (; i < count; ++i) target[i] += unfused(factor * row[i]);
+}
+
+#undef COTERIE_ROUND
+
+}
+
+// <coterie/core/detail/elementary.hpp>
+namespace coterie::inline v0::detail {
+
+inline constexpr double ln2_high = 0x1.62e42fee00000p-1;
+inline constexpr double ln2_low = 0x1.a39ef35793c76p-33;
+
+inline constexpr std::array<double, 10> artanh_series{
+    1.0 / 3, 1.0 / 5, 1.0 / 7, 1.0 / 9, 1.0 / 11, 1.0 / 13, 1.0 / 15, 1.0 / 17, 1.0 / 19, 1.0 / 21};
+inline constexpr std::array<double, 13> exponential_series{1,
+                                                           1.0 / 2,
+                                                           1.0 / 6,
+                                                           1.0 / 24,
+                                                           1.0 / 120,
+                                                           1.0 / 720,
+                                                           1.0 / 5040,
+                                                           1.0 / 40320,
+                                                           1.0 / 362880,
+                                                           1.0 / 3628800,
+                                                           1.0 / 39916800,
+                                                           1.0 / 479001600,
+                                                           1.0 / 6227020800};
+
+template <std::size_t I, class Real, std::size_t N>
+constexpr Real every_second_term(const Real& y,
+                                 const std::array<double, N>& coefficients) noexcept {
+    if constexpr (I + 2 >= N) {
+        return coefficients[I];
+    } else {
+        return unfused(every_second_term<I + 2>(y, coefficients) * y) + coefficients[I];
+    }
+}
+
+template <class Real, std::size_t N>
+constexpr Real polynomial(const Real& x, const std::array<double, N>& coefficients) noexcept {
+    const Real xx = x * x;
+    return every_second_term<0>(xx, coefficients) +
+           unfused(x * every_second_term<1>(xx, coefficients));
+}
+
+template <class Real>
+struct log_argument {
+    Real exponent, m;
+};
+
+constexpr log_argument<double> reduce_for_log(double x) noexcept {
+    constexpr std::uint64_t sqrt_half = 0x3FE6'A09E'667F'3BCD;
+    constexpr std::uint64_t fraction_mask = 0x000F'FFFF'FFFF'FFFF;
+    const auto bits = std::bit_cast<std::uint64_t>(x) - sqrt_half;
+    return {static_cast<double>(static_cast<std::int64_t>(bits) >> 52),
+            std::bit_cast<double>((bits & fraction_mask) + sqrt_half)};
+}
+
+template <class Real>
+constexpr Real log_of_reduced(const log_argument<Real>& x) noexcept {
+
+    const Real s = (x.m - 1) / (x.m + 1);
+    const Real z = s * s;
+    const Real series = z * polynomial(z, artanh_series);
+    return unfused(x.exponent * ln2_high) +
+           (s + s + (unfused(2 * s * series) + unfused(x.exponent * ln2_low)));
+}
+
+constexpr double natural_log(double x) noexcept { return log_of_reduced(reduce_for_log(x)); }
+
+template <class Real>
+struct exponential_argument {
+    Real x, k, power;
+};
+
+constexpr exponential_argument<double> reduce_for_exponential(double x) noexcept {
+    if (x < -708) return {0, 0, 0};
+    x = unfused(x > 709 ? 709 : x);
+    const double scaled = unfused(x * 0x1.71547652b82fep+0);
+    const auto k = static_cast<std::int64_t>(scaled + (scaled < 0 ? -0.5 : 0.5));
+    return {x, static_cast<double>(k),
+            std::bit_cast<double>(static_cast<std::uint64_t>(k + 1023) << 52)};
+}
+
+template <class Real>
+constexpr Real exponential_of_reduced(const exponential_argument<Real>& a) noexcept {
+    const Real rest = (a.x - unfused(a.k * ln2_high)) - unfused(a.k * ln2_low);
+    const Real series = unfused(rest * polynomial(rest, exponential_series));
+    return unfused((1 + series) * a.power);
+}
+
+constexpr double exponential_of(double x) noexcept {
+    return exponential_of_reduced(reduce_for_exponential(x));
+}
+
+}
+
+// <coterie/quorum/detail/elementary.hpp>
 namespace coterie::inline v0::quorum::detail {
 
 using coterie::detail::exponential_of;
 using coterie::detail::natural_log;
 using coterie::detail::unfused;
-
-template <class T>
-constexpr T smaller(T a, T b) noexcept {
-    return b < a ? b : a;
-}
-template <class T>
-constexpr T larger(T a, T b) noexcept {
-    return a < b ? b : a;
-}
 
 }
 
@@ -18023,7 +18163,7 @@ constexpr void level_rule::demand(level_at at) {
     }
     unsigned by_site = 0;
     for (const site& s : sites_) by_site += s.needed;
-    needed_ = detail::larger(needed_, by_site);
+    needed_ = std::max(needed_, by_site);
 }
 
 constexpr std::expected<level_rule, level_errc> level_rule::of(std::span<const unsigned> replicas,
@@ -18077,8 +18217,8 @@ constexpr std::expected<level_verdict, level_errc> judge(std::span<const unsigne
             const auto miss = find_miss(replicas, {read, r}, {write, w});
             if (!miss.has_value()) return std::unexpected(miss.error());
             if (!miss->has_value()) continue;
-            found = detail::smaller(
-                found, r == w ? level_verdict::nowhere : level_verdict::one_datacenter);
+            found =
+                std::min(found, r == w ? level_verdict::nowhere : level_verdict::one_datacenter);
         }
     }
     return found;
@@ -18705,6 +18845,192 @@ constexpr void finding::append_to(Out& out) const {
 
 }
 
+// <coterie/quorum/detail/surviving.hpp>
+namespace coterie::inline v0::quorum::detail {
+
+class surviving_fold {
+public:
+
+    [[nodiscard]] static bool applies_to(const expression& e) {
+        const auto elements = e.elements();
+        const auto leaves = std::ranges::count_if(elements, &element::is_node);
+        return static_cast<std::size_t>(leaves) == e.node_count() &&
+               std::ranges::all_of(elements, [](const element& each) { return each.weight == 1; });
+    }
+
+    surviving_fold(const expression& e, unsigned failures)
+        : elements_(e.elements().begin(), e.elements().end()), top_(failures + 1) {}
+
+    [[nodiscard]] std::expected<priced_quorum, expression_errc> find(std::span<const double> prices,
+                                                                     const std::vector<bool>& fast,
+                                                                     std::size_t effort) {
+        if (elements_.size() * options() > effort)
+            return std::unexpected(expression_errc::too_complex);
+        all_fast_ = std::ranges::all_of(fast, [](bool each) { return each; });
+        prices_of_.assign(elements_.size() * options(), infinite);
+        for (std::size_t at = elements_.size(); at-- > 0;) {
+            price_of(at, {0, false}) = 0;
+            if (elements_[at].is_node()) {
+                const unsigned node = elements_[at].value;
+                price_of(at, {1, false}) = prices[node];
+                if (fast[node]) price_of(at, {1, true}) = prices[node];
+                continue;
+            }
+            const gate g = gate_at(at);
+            if (g.states() > effort / g.members.size())
+                return std::unexpected(expression_errc::too_complex);
+            fold(at, g);
+        }
+        const option whole{top_, true};
+        priced_quorum found{price_of(0, whole), {}};
+        if (found.price < infinite) collect(0, whole, found.nodes);
+        std::ranges::sort(found.nodes);
+        return found;
+    }
+
+private:
+
+    struct option {
+        unsigned level;
+        bool fast;
+    };
+
+    using counts = std::vector<std::uint32_t>;
+
+    struct gate {
+        std::vector<std::size_t> members;
+
+        std::uint32_t needed;
+        std::uint32_t lost;
+        unsigned levels;
+
+        [[nodiscard]] std::uint64_t states() const {
+            std::uint64_t product = std::uint64_t{needed} + 1;
+            for (unsigned v = 0; v < levels; ++v)
+                product = std::min(product * (lost + 1), std::uint64_t{1} << 40);
+            return product;
+        }
+        [[nodiscard]] std::size_t state_of(const counts& c) const {
+            std::size_t state = c.back();
+            for (unsigned v = 0; v < levels; ++v) state = state * (lost + 1) + c[v];
+            return state;
+        }
+        void set_counts(counts& c, std::size_t state) const {
+            c.resize(levels + 1);
+            for (unsigned v = levels; v-- > 0; state /= lost + 1)
+                c[v] = static_cast<std::uint32_t>(state % (lost + 1));
+            c.back() = static_cast<std::uint32_t>(state);
+        }
+
+        void add(counts& c, option o) const {
+            for (unsigned v = o.level; v < levels; ++v) c[v] = std::min(c[v] + 1, lost);
+            if (o.fast) c.back() = std::min(c.back() + 1, needed);
+        }
+        [[nodiscard]] option reached(const counts& c) const {
+            unsigned level = 0;
+            for (unsigned v = 0; v < levels; ++v) level += lost - c[v];
+            return {std::min(level, levels), c.back() == needed};
+        }
+    };
+
+    struct step {
+        double price = infinite;
+        std::uint32_t before = 0;
+        option taken{0, false};
+    };
+
+    [[nodiscard]] std::size_t options() const { return 2 * (top_ + std::size_t{1}); }
+    [[nodiscard]] double& price_of(std::size_t at, option o) {
+        return prices_of_[at * options() + 2 * o.level + (o.fast ? 1 : 0)];
+    }
+
+    [[nodiscard]] gate gate_at(std::size_t at) const {
+        gate g{{}, all_fast_ ? 0 : elements_[at].value, 0, top_};
+        for_each_member(elements_, at, [&g](std::size_t member) { g.members.push_back(member); });
+        g.lost = static_cast<std::uint32_t>(g.members.size()) - elements_[at].value + 1;
+        return g;
+    }
+
+    void run(const gate& g) {
+        const auto states = static_cast<std::size_t>(g.states());
+        steps_.assign(states * (g.members.size() + 1), {});
+        steps_[0].price = 0;
+        for (std::size_t i = 0; i < g.members.size(); ++i) {
+            const step* const before = steps_.data() + i * states;
+            step* const after = steps_.data() + (i + 1) * states;
+            for (std::uint32_t state = 0; state < states; ++state)
+                if (before[state].price < infinite) extend(g, i, state, before[state].price, after);
+        }
+    }
+
+    void extend(const gate& g, std::size_t i, std::uint32_t state, double paid, step* after) {
+        for (unsigned level = 0; level <= top_; ++level) {
+            for (const bool fast : {false, true}) {
+                const double price = paid + price_of(g.members[i], {level, fast});
+                if (!(price < infinite) || (all_fast_ && !fast && level > 0)) continue;
+                g.set_counts(counts_, state);
+                g.add(counts_, {level, fast});
+                step& next = after[g.state_of(counts_)];
+                if (price < next.price) next = {price, state, {level, fast}};
+            }
+        }
+    }
+
+    void fold(std::size_t at, const gate& g) {
+        run(g);
+        const auto states = static_cast<std::size_t>(g.states());
+        const step* const last = steps_.data() + g.members.size() * states;
+        for (std::size_t state = 0; state < states; ++state) {
+            if (!(last[state].price < infinite)) continue;
+            g.set_counts(counts_, state);
+            const option reached = g.reached(counts_);
+            for (unsigned level = 1; level <= reached.level; ++level) {
+                double& slow = price_of(at, {level, false});
+                slow = std::min(slow, last[state].price);
+                double& fast = price_of(at, {level, true});
+                if (reached.fast) fast = std::min(fast, last[state].price);
+            }
+        }
+    }
+
+    void collect(std::size_t at, option wanted, std::vector<unsigned>& nodes) {
+        if (wanted.level == 0) return;
+        if (elements_[at].is_node()) {
+            nodes.push_back(elements_[at].value);
+            return;
+        }
+        const gate g = gate_at(at);
+        run(g);
+        const auto states = static_cast<std::size_t>(g.states());
+        const double price = price_of(at, wanted);
+        std::size_t state = 0;
+        for (; state < states; ++state) {
+            g.set_counts(counts_, state);
+            const option reached = g.reached(counts_);
+            if (steps_[g.members.size() * states + state].price == price &&
+                reached.level >= wanted.level && (reached.fast || !wanted.fast))
+                break;
+        }
+        std::vector<option> taken(g.members.size());
+        for (std::size_t i = g.members.size(); i-- > 0;) {
+            const step& last = steps_[(i + 1) * states + state];
+            taken[i] = last.taken;
+            state = last.before;
+        }
+        for (std::size_t i = 0; i < taken.size(); ++i) collect(g.members[i], taken[i], nodes);
+    }
+
+    std::vector<element> elements_;
+    unsigned top_;
+    bool all_fast_ = false;
+
+    std::vector<double> prices_of_;
+    std::vector<step> steps_;
+    counts counts_;
+};
+
+}
+
 // <coterie/quorum/quorum_system.hpp>
 namespace coterie::inline v0::quorum {
 
@@ -19119,193 +19445,7 @@ constexpr measures evaluate(const quorum_system& system, const workload& work,
 
 }
 
-// <coterie/quorum/surviving.hpp>
-namespace coterie::inline v0::quorum::detail {
-
-class surviving_fold {
-public:
-
-    [[nodiscard]] static bool applies_to(const expression& e) {
-        const auto elements = e.elements();
-        const auto leaves = std::ranges::count_if(elements, &element::is_node);
-        return static_cast<std::size_t>(leaves) == e.node_count() &&
-               std::ranges::all_of(elements, [](const element& each) { return each.weight == 1; });
-    }
-
-    surviving_fold(const expression& e, unsigned failures)
-        : elements_(e.elements().begin(), e.elements().end()), top_(failures + 1) {}
-
-    [[nodiscard]] std::expected<priced_quorum, expression_errc> find(std::span<const double> prices,
-                                                                     const std::vector<bool>& fast,
-                                                                     std::size_t effort) {
-        if (elements_.size() * options() > effort)
-            return std::unexpected(expression_errc::too_complex);
-        all_fast_ = std::ranges::all_of(fast, [](bool each) { return each; });
-        prices_of_.assign(elements_.size() * options(), infinite);
-        for (std::size_t at = elements_.size(); at-- > 0;) {
-            price_of(at, {0, false}) = 0;
-            if (elements_[at].is_node()) {
-                const unsigned node = elements_[at].value;
-                price_of(at, {1, false}) = prices[node];
-                if (fast[node]) price_of(at, {1, true}) = prices[node];
-                continue;
-            }
-            const gate g = gate_at(at);
-            if (g.states() > effort / g.members.size())
-                return std::unexpected(expression_errc::too_complex);
-            fold(at, g);
-        }
-        const option whole{top_, true};
-        priced_quorum found{price_of(0, whole), {}};
-        if (found.price < infinite) collect(0, whole, found.nodes);
-        std::ranges::sort(found.nodes);
-        return found;
-    }
-
-private:
-
-    struct option {
-        unsigned level;
-        bool fast;
-    };
-
-    using counts = std::vector<std::uint32_t>;
-
-    struct gate {
-        std::vector<std::size_t> members;
-
-        std::uint32_t needed;
-        std::uint32_t lost;
-        unsigned levels;
-
-        [[nodiscard]] std::uint64_t states() const {
-            std::uint64_t product = std::uint64_t{needed} + 1;
-            for (unsigned v = 0; v < levels; ++v)
-                product = std::min(product * (lost + 1), std::uint64_t{1} << 40);
-            return product;
-        }
-        [[nodiscard]] std::size_t state_of(const counts& c) const {
-            std::size_t state = c.back();
-            for (unsigned v = 0; v < levels; ++v) state = state * (lost + 1) + c[v];
-            return state;
-        }
-        void set_counts(counts& c, std::size_t state) const {
-            c.resize(levels + 1);
-            for (unsigned v = levels; v-- > 0; state /= lost + 1)
-                c[v] = static_cast<std::uint32_t>(state % (lost + 1));
-            c.back() = static_cast<std::uint32_t>(state);
-        }
-
-        void add(counts& c, option o) const {
-            for (unsigned v = o.level; v < levels; ++v) c[v] = std::min(c[v] + 1, lost);
-            if (o.fast) c.back() = std::min(c.back() + 1, needed);
-        }
-        [[nodiscard]] option reached(const counts& c) const {
-            unsigned level = 0;
-            for (unsigned v = 0; v < levels; ++v) level += lost - c[v];
-            return {std::min(level, levels), c.back() == needed};
-        }
-    };
-
-    struct step {
-        double price = infinite;
-        std::uint32_t before = 0;
-        option taken{0, false};
-    };
-
-    [[nodiscard]] std::size_t options() const { return 2 * (top_ + std::size_t{1}); }
-    [[nodiscard]] double& price_of(std::size_t at, option o) {
-        return prices_of_[at * options() + 2 * o.level + (o.fast ? 1 : 0)];
-    }
-
-    [[nodiscard]] gate gate_at(std::size_t at) const {
-        gate g{{}, all_fast_ ? 0 : elements_[at].value, 0, top_};
-        for_each_member(elements_, at, [&g](std::size_t member) { g.members.push_back(member); });
-        g.lost = static_cast<std::uint32_t>(g.members.size()) - elements_[at].value + 1;
-        return g;
-    }
-
-    void run(const gate& g) {
-        const auto states = static_cast<std::size_t>(g.states());
-        steps_.assign(states * (g.members.size() + 1), {});
-        steps_[0].price = 0;
-        for (std::size_t i = 0; i < g.members.size(); ++i) {
-            const step* const before = steps_.data() + i * states;
-            step* const after = steps_.data() + (i + 1) * states;
-            for (std::uint32_t state = 0; state < states; ++state)
-                if (before[state].price < infinite) extend(g, i, state, before[state].price, after);
-        }
-    }
-
-    void extend(const gate& g, std::size_t i, std::uint32_t state, double paid, step* after) {
-        for (unsigned level = 0; level <= top_; ++level) {
-            for (const bool fast : {false, true}) {
-                const double price = paid + price_of(g.members[i], {level, fast});
-                if (!(price < infinite) || (all_fast_ && !fast && level > 0)) continue;
-                g.set_counts(counts_, state);
-                g.add(counts_, {level, fast});
-                step& next = after[g.state_of(counts_)];
-                if (price < next.price) next = {price, state, {level, fast}};
-            }
-        }
-    }
-
-    void fold(std::size_t at, const gate& g) {
-        run(g);
-        const auto states = static_cast<std::size_t>(g.states());
-        const step* const last = steps_.data() + g.members.size() * states;
-        for (std::size_t state = 0; state < states; ++state) {
-            if (!(last[state].price < infinite)) continue;
-            g.set_counts(counts_, state);
-            const option reached = g.reached(counts_);
-            for (unsigned level = 1; level <= reached.level; ++level) {
-                double& slow = price_of(at, {level, false});
-                slow = std::min(slow, last[state].price);
-                double& fast = price_of(at, {level, true});
-                if (reached.fast) fast = std::min(fast, last[state].price);
-            }
-        }
-    }
-
-    void collect(std::size_t at, option wanted, std::vector<unsigned>& nodes) {
-        if (wanted.level == 0) return;
-        if (elements_[at].is_node()) {
-            nodes.push_back(elements_[at].value);
-            return;
-        }
-        const gate g = gate_at(at);
-        run(g);
-        const auto states = static_cast<std::size_t>(g.states());
-        const double price = price_of(at, wanted);
-        std::size_t state = 0;
-        for (; state < states; ++state) {
-            g.set_counts(counts_, state);
-            const option reached = g.reached(counts_);
-            if (steps_[g.members.size() * states + state].price == price &&
-                reached.level >= wanted.level && (reached.fast || !wanted.fast))
-                break;
-        }
-        std::vector<option> taken(g.members.size());
-        for (std::size_t i = g.members.size(); i-- > 0;) {
-            const step& last = steps_[(i + 1) * states + state];
-            taken[i] = last.taken;
-            state = last.before;
-        }
-        for (std::size_t i = 0; i < taken.size(); ++i) collect(g.members[i], taken[i], nodes);
-    }
-
-    std::vector<element> elements_;
-    unsigned top_;
-    bool all_fast_ = false;
-
-    std::vector<double> prices_of_;
-    std::vector<step> steps_;
-    counts counts_;
-};
-
-}
-
-// <coterie/quorum/pricing.hpp>
+// <coterie/quorum/detail/pricing.hpp>
 namespace coterie::inline v0::quorum::detail {
 
 class quorum_pricer {
@@ -19427,7 +19567,7 @@ private:
 
 }
 
-// <coterie/quorum/simplex.hpp>
+// <coterie/quorum/detail/simplex.hpp>
 namespace coterie::inline v0::quorum::detail {
 
 using coterie::detail::add_multiple;
@@ -20845,6 +20985,33 @@ constexpr std::expected<expression, syntax_error> parse(std::string_view text,
 
 }
 
+// <coterie/core/detail/share.hpp>
+namespace coterie::inline v0::detail {
+
+inline constexpr double share_noise = 0x1p-48;
+
+[[nodiscard]] constexpr bool reaches_share(std::uint64_t k, double share,
+                                           std::uint64_t n) noexcept {
+    return static_cast<double>(k) >= share * (1 - share_noise) * static_cast<double>(n);
+}
+
+[[nodiscard]] constexpr std::uint64_t most_of_share(double share, std::uint64_t n) noexcept {
+    const double most = share * static_cast<double>(n) * (1 + share_noise);
+    return most < 0x1p62 ? static_cast<std::uint64_t>(most) : std::uint64_t{1} << 62;
+}
+
+[[nodiscard]] constexpr std::uint64_t least_of_share(double share, std::uint64_t n) noexcept {
+    const std::uint64_t most = most_of_share(share, n);
+    return reaches_share(most, share, n) ? most : most + 1;
+}
+
+[[nodiscard]] constexpr std::int32_t thousandths(double x) noexcept {
+    COTERIE_ASSERT(0 <= x && x <= 1000);
+    return static_cast<std::int32_t>(most_of_share(x, 1000));
+}
+
+}
+
 // <coterie/quorum/detail/lanes.hpp>
 namespace coterie::inline v0::quorum::detail {
 
@@ -21159,7 +21326,7 @@ constexpr delay select_first(std::span<replica_delays> replicas, std::size_t cou
     for (std::size_t j = count; j < replicas.size(); ++j) {
         const delay k = key(replicas[j]);
         best += (j - best) * static_cast<std::size_t>(k < least);
-        least = smaller(least, k);
+        least = std::min(least, k);
     }
     std::swap(replicas[last], replicas[best]);
     return least;
@@ -21178,10 +21345,10 @@ struct trial {
                             [](const replica_delays& d) { return d.read + d.respond; })),
           stale(replicas[0].write - replicas[0].read) {
         for (const replica_delays& d : replicas.first(c.r))
-            stale = smaller(stale, d.write - d.read);
+            stale = std::min(stale, d.write - d.read);
         write = select_first(replicas, c.w,
                              [](const replica_delays& d) { return d.write + d.acknowledge; });
-        stale = larger(stale - write, delay::zero());
+        stale = std::max(stale - write, delay::zero());
     }
 };
 
@@ -21194,7 +21361,7 @@ constexpr estimate<double> staleness::consistency(delay t) const {
     const double middle = (p + z2 / (2 * n)) / (1 + z2 / n);
     const double half =
         detail::z95 * detail::square_root(p * (1 - p) / n + z2 / (4 * n * n)) / (1 + z2 / n);
-    return {p, detail::smaller(p, middle - half), detail::larger(p, middle + half)};
+    return {p, std::min(p, middle - half), std::max(p, middle + half)};
 }
 
 constexpr estimate<delay> staleness::quantile(const std::vector<delay>& sorted, double q) {
@@ -21232,8 +21399,8 @@ constexpr staleness::staleness(const nrw& c, const M& model, std::size_t trials,
     std::array<replica_delays, node_set::max_nodes> all{};
     const std::size_t at_once = detail::has_independent_replicas<M> ? all.size() / c.n : 1;
     while (stale_.size() < trials) {
-        const std::span<replica_delays> drawn(
-            all.data(), c.n * detail::smaller(at_once, trials - stale_.size()));
+        const std::span<replica_delays> drawn(all.data(),
+                                              c.n * std::min(at_once, trials - stale_.size()));
         model.draw(random, drawn);
         for (std::size_t first = 0; first < drawn.size(); first += c.n) {
             const detail::trial trial(c, drawn.subspan(first, c.n));
@@ -22251,7 +22418,7 @@ struct call_ledger {
 
 }
 
-// <coterie/retry/probe_slots.hpp>
+// <coterie/retry/detail/probe_slots.hpp>
 namespace coterie::inline v0::retry::detail {
 
 class probe_slots {
@@ -22632,6 +22799,449 @@ void basic_circuit_breaker<Window, Sharing, Changes>::release(const breaker_perm
 
 }
 
+// <coterie/retry/error.hpp>
+namespace coterie::inline v0::retry {
+
+enum class error_class : std::uint8_t {
+    transient,
+
+    throttled,
+
+    ambiguous,
+    permanent,
+    refused,
+    cancelled,
+};
+
+[[nodiscard]] constexpr const char* describe(error_class e) noexcept {
+    switch (e) {
+        case error_class::transient: return "transient";
+        case error_class::throttled: return "throttled";
+        case error_class::ambiguous: return "ambiguous";
+        case error_class::permanent: return "permanent";
+        case error_class::refused: return "refused";
+        case error_class::cancelled: return "cancelled";
+    }
+    return "not an error class";
+}
+
+[[nodiscard]] constexpr bool is_retryable(error_class e) noexcept {
+    return e <= error_class::ambiguous;
+}
+
+enum class stop_reason : std::uint8_t {
+
+    attempts_exhausted,
+
+    deadline,
+
+    budget,
+
+    permanent_error,
+
+    not_idempotent,
+
+    pushback,
+
+    refused,
+
+    cancelled,
+};
+
+[[nodiscard]] constexpr const char* describe(stop_reason r) noexcept {
+    switch (r) {
+        case stop_reason::attempts_exhausted: return "attempts exhausted";
+        case stop_reason::deadline: return "not before the deadline";
+        case stop_reason::budget: return "retry budget spent";
+        case stop_reason::permanent_error: return "permanent error";
+        case stop_reason::not_idempotent: return "may have been done, not idempotent";
+        case stop_reason::pushback: return "server asked not to retry";
+        case stop_reason::refused: return "refused by the client";
+        case stop_reason::cancelled: return "cancelled";
+    }
+    return "not a stop reason";
+}
+
+}
+
+// <coterie/retry/deadline.hpp>
+namespace coterie::inline v0::retry {
+
+class deadline {
+public:
+    constexpr deadline() = default;
+    explicit constexpr deadline(steady_time at) noexcept : at_(at) {}
+
+    [[nodiscard]] static constexpr deadline in(saturated_nanoseconds d, steady_time now) noexcept {
+        return deadline(saturating_add(now, d));
+    }
+
+    [[nodiscard]] constexpr steady_time at() const noexcept { return at_; }
+
+    [[nodiscard]] constexpr bool exists() const noexcept { return at_ != steady_time::max(); }
+
+    [[nodiscard]] constexpr std::chrono::nanoseconds remaining(steady_time now) const noexcept {
+        if (!exists()) return std::chrono::nanoseconds::max();
+        if (at_ <= now) return std::chrono::nanoseconds::zero();
+        const bool is_far =
+            now.time_since_epoch().count() < 0 && at_ > now + std::chrono::nanoseconds::max();
+        return is_far ? std::chrono::nanoseconds::max() : at_ - now;
+    }
+
+    [[nodiscard]] constexpr bool allows(steady_time start,
+                                        std::chrono::nanoseconds d) const noexcept {
+        return !exists() || (start < at_ && d <= remaining(start));
+    }
+
+    [[nodiscard]] constexpr deadline or_earlier(deadline other) const noexcept {
+        return other.at_ < at_ ? other : *this;
+    }
+
+    friend constexpr auto operator<=>(const deadline&, const deadline&) = default;
+
+private:
+    steady_time at_ = steady_time::max();
+};
+
+}
+
+// <coterie/retry/detail/spread.hpp>
+namespace coterie::inline v0::retry::detail {
+
+constexpr std::chrono::nanoseconds spread_of(std::chrono::nanoseconds asked,
+                                             double share) noexcept {
+    if (asked.count() == 0) return asked;
+    return at_most(std::chrono::nanoseconds::max() - asked,
+                   static_cast<double>(asked.count()) * share);
+}
+
+template <class G>
+constexpr std::chrono::nanoseconds draw_spread(std::chrono::nanoseconds range,
+                                               std::chrono::nanoseconds slack, G& random) {
+    const auto most = range < slack / 2 ? range : slack / 2;
+    if (most.count() <= 0) return {};
+    return std::chrono::nanoseconds(uniform_between(random, std::int64_t{0}, most.count()));
+}
+
+}
+
+// <coterie/retry/retry_state.hpp>
+namespace coterie::inline v0::retry {
+
+template <backoff_policy Backoff = exponential_backoff<>>
+struct retry_policy {
+
+    Backoff backoff{};
+
+    Backoff throttled = backoff;
+
+    std::uint32_t max_attempts = 4;
+
+    bool is_idempotent = false;
+
+    std::chrono::nanoseconds min_attempt_time{};
+
+    std::chrono::nanoseconds max_retry_after_excess = std::chrono::nanoseconds::max();
+
+    bool retry_after_resets = false;
+
+    double retry_after_spread = 0.2;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+
+        if (max_attempts > 1) {
+            if (const char* const bad = detail::find_bad_in(backoff)) return bad;
+            if (detail::find_bad_in(throttled) != nullptr) {
+                return "throttled: expected a valid backoff; its find_bad() names the field";
+            }
+        }
+        if (max_retry_after_excess.count() < 0)
+            return "max_retry_after_excess: expected at least 0";
+        if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
+        return nullptr;
+    }
+};
+
+inline constexpr std::chrono::nanoseconds no_retry{-1};
+
+struct no_budget {
+
+    static constexpr void on_call(steady_time) noexcept {}
+
+    static constexpr void on_failure(steady_time, error_class) noexcept {}
+
+    static constexpr bool try_retry(steady_time, error_class, std::uint32_t  ) noexcept {
+        return true;
+    }
+
+    static constexpr void on_success(steady_time, std::optional<error_class>  ) noexcept {}
+
+    static constexpr void on_end(std::uint32_t  ) noexcept {}
+
+    static constexpr void on_unsent(steady_time, std::optional<error_class>  ) noexcept {}
+};
+
+template <class B>
+concept budget = requires(B& b, steady_time now, error_class e) {
+    b.on_call(now);
+    b.on_failure(now, e);
+    { b.try_retry(now, e, std::uint32_t{}) } -> std::same_as<bool>;
+    b.on_success(now, std::optional(e));
+    b.on_end(std::uint32_t{});
+};
+
+struct no_observer {
+
+    static constexpr void on_retry(std::uint32_t  , error_class,
+                                   std::chrono::nanoseconds  ) noexcept {}
+
+    static constexpr void on_stop(std::uint32_t  , error_class, stop_reason) noexcept {}
+
+    static constexpr void on_success(std::uint32_t  ) noexcept {}
+};
+
+template <class O>
+concept observer = requires(O& o, error_class e, stop_reason r, std::chrono::nanoseconds d) {
+    o.on_retry(std::uint32_t{}, e, d);
+    o.on_stop(std::uint32_t{}, e, r);
+    o.on_success(std::uint32_t{});
+};
+
+namespace detail {
+
+inline constinit no_budget endless_budget;
+inline constinit no_observer nobody;
+
+template <class Backoff>
+constexpr const Backoff& backoff_for(const retry_policy<Backoff>& policy, error_class e) {
+    if (e != error_class::throttled) return policy.backoff;
+    if constexpr (requires {
+                      policy.throttled.find_bad();
+                      policy.throttled == Backoff{};
+                  }) {
+        if (policy.throttled == Backoff{}) return policy.backoff;
+    }
+    return policy.throttled;
+}
+
+}
+
+template <backoff_policy Backoff, budget Budget = no_budget, observer Observer = no_observer>
+class retry_state {
+public:
+
+    explicit constexpr retry_state(const retry_policy<Backoff>& policy, steady_time now,
+                                   deadline until = {}, Budget& budget = detail::endless_budget,
+                                   Observer& observer = detail::nobody)
+        : policy_(&policy), budget_(&budget), observer_(&observer), deadline_(until) {
+        COTERIE_DETAIL_REQUIRE_VALID(policy);
+        budget_->on_call(now);
+    }
+
+    retry_state(const retry_state&) = delete;
+    retry_state& operator=(const retry_state&) = delete;
+
+    constexpr ~retry_state() { end(); }
+
+    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_start(steady_time now) {
+        return on_wake(now, true, error_class::refused);
+    }
+
+    template <random_bit_generator G>
+    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_failure(
+        steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
+        G&& random);
+
+    constexpr void on_success(steady_time now) {
+        budget_->on_success(now, cause());
+        observer_->on_success(attempts_);
+        end();
+    }
+
+    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_wake(steady_time now,
+                                                                            bool is_time,
+                                                                            error_class e);
+
+    [[nodiscard]] constexpr std::uint32_t attempts() const noexcept { return attempts_; }
+
+    [[nodiscard]] constexpr bool may_be_done() const noexcept { return may_be_done_; }
+
+    [[nodiscard]] constexpr deadline until() const noexcept { return deadline_; }
+
+private:
+    constexpr std::optional<stop_reason> reason_to_stop(
+        error_class e, std::optional<std::chrono::nanoseconds> retry_after) const;
+    template <class G>
+    constexpr std::chrono::nanoseconds next_delay(
+        steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
+        G& random);
+    constexpr std::unexpected<stop_reason> stop(error_class e, stop_reason reason);
+    constexpr std::optional<error_class> cause() const noexcept {
+        return attempts_ > 1 ? std::optional(cause_) : std::nullopt;
+    }
+    constexpr void tell_unsent(steady_time now) {
+        if constexpr (requires { budget_->on_unsent(now, cause()); }) {
+            budget_->on_unsent(now, cause());
+        }
+    }
+    constexpr void end() {
+        if (!has_ended_) budget_->on_end(attempts_);
+        has_ended_ = true;
+    }
+
+    const retry_policy<Backoff>* policy_;
+    Budget* budget_;
+    Observer* observer_;
+    deadline deadline_;
+    [[no_unique_address]] Backoff::state_type backoff_{};
+    std::uint32_t attempts_ = 1;
+    error_class cause_{};
+    bool may_be_done_ = false;
+    bool has_ended_ = false;
+};
+
+template <backoff_policy Backoff, budget Budget, observer Observer>
+template <random_bit_generator G>
+constexpr std::expected<steady_time, stop_reason>
+retry_state<Backoff, Budget, Observer>::on_failure(
+    steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
+    G&& random) {
+    if (is_retryable(e)) budget_->on_failure(now, e);
+    if (e == error_class::ambiguous) may_be_done_ = true;
+    if (e == error_class::refused) tell_unsent(now);
+    if (const auto reason = reason_to_stop(e, retry_after)) return stop(e, *reason);
+
+    const auto delay = next_delay(now, e, retry_after, random);
+    const auto at = saturating_add(now, delay);
+    if (!deadline_.allows(at, policy_->min_attempt_time)) return stop(e, stop_reason::deadline);
+    if (!budget_->try_retry(now, e, attempts_)) return stop(e, stop_reason::budget);
+    observer_->on_retry(attempts_, e, delay);
+    ++attempts_;
+    cause_ = e;
+    return at;
+}
+
+template <backoff_policy Backoff, budget Budget, observer Observer>
+constexpr std::optional<stop_reason> retry_state<Backoff, Budget, Observer>::reason_to_stop(
+    error_class e, std::optional<std::chrono::nanoseconds> retry_after) const {
+    if (e == error_class::cancelled) return stop_reason::cancelled;
+    if (e == error_class::refused) return stop_reason::refused;
+    if (!is_retryable(e)) return stop_reason::permanent_error;
+    if (e == error_class::ambiguous && !policy_->is_idempotent) return stop_reason::not_idempotent;
+    if (retry_after && retry_after->count() < 0) return stop_reason::pushback;
+    if (attempts_ >= policy_->max_attempts) return stop_reason::attempts_exhausted;
+    return std::nullopt;
+}
+
+template <backoff_policy Backoff, budget Budget, observer Observer>
+template <class G>
+constexpr std::chrono::nanoseconds retry_state<Backoff, Budget, Observer>::next_delay(
+    steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
+    G& random) {
+    const auto drawn = detail::backoff_for(*policy_, e).next(backoff_, random);
+    if (!retry_after) return drawn;
+    if (policy_->retry_after_resets) backoff_ = {};
+    const auto limited = [&](std::chrono::nanoseconds wait) {
+        if (wait <= drawn) return drawn;
+        const auto most = policy_->max_retry_after_excess;
+        return wait - drawn < most ? wait : drawn + most;
+    };
+
+    const auto earliest = limited(*retry_after);
+    const auto latest =
+        limited(*retry_after + detail::spread_of(*retry_after, policy_->retry_after_spread));
+    auto slack = deadline_.remaining(saturating_add(now, earliest));
+    if (policy_->min_attempt_time.count() > 0) slack -= policy_->min_attempt_time;
+    return earliest + detail::draw_spread(latest - earliest, slack, random);
+}
+
+template <backoff_policy Backoff, budget Budget, observer Observer>
+constexpr std::expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observer>::on_wake(
+    steady_time now, bool is_time, error_class e) {
+    if (is_time && deadline_.allows(now, policy_->min_attempt_time)) return now;
+    tell_unsent(now);
+    end();
+    --attempts_;
+    return stop(e, is_time ? stop_reason::deadline : stop_reason::cancelled);
+}
+
+template <backoff_policy Backoff, budget Budget, observer Observer>
+constexpr std::unexpected<stop_reason> retry_state<Backoff, Budget, Observer>::stop(
+    error_class e, stop_reason reason) {
+    observer_->on_stop(attempts_, e, reason);
+    end();
+    return std::unexpected(reason);
+}
+
+}
+
+// <coterie/retry/concurrency_budget.hpp>
+namespace coterie::inline v0::retry {
+
+namespace detail {
+
+template <class Sharing>
+class basic_concurrency_budget : public no_budget {
+public:
+
+    struct options {
+        double ratio = 0.2;
+        std::uint32_t min_concurrency = 3;
+
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            if (!(0 <= ratio && ratio <= 1)) return "ratio: expected 0 to 1";
+            return nullptr;
+        }
+    };
+
+    basic_concurrency_budget() noexcept : basic_concurrency_budget(options{}) {}
+    explicit basic_concurrency_budget(const options& o) noexcept
+        : options_(coterie::detail::checked(o)) {}
+
+    basic_concurrency_budget(const basic_concurrency_budget&) = delete;
+    basic_concurrency_budget& operator=(const basic_concurrency_budget&) = delete;
+
+    void on_call(steady_time) noexcept { in_flight_.fetch_add(one_call); }
+    [[nodiscard]] bool try_retry(steady_time, error_class, std::uint32_t attempt) noexcept;
+    void on_end(std::uint32_t attempts) noexcept {
+        in_flight_.fetch_sub(attempts > 1 ? one_call + 1 : one_call);
+    }
+
+    [[nodiscard]] std::uint32_t calls() const noexcept {
+        return static_cast<std::uint32_t>(in_flight_.load() >> 32);
+    }
+
+    [[nodiscard]] std::uint32_t retries() const noexcept {
+        return static_cast<std::uint32_t>(in_flight_.load());
+    }
+
+private:
+    static constexpr std::uint64_t one_call = std::uint64_t{1} << 32;
+
+    options options_;
+    typename Sharing::template cell<std::uint64_t> in_flight_{
+        0};
+};
+
+}
+
+using concurrency_budget = detail::basic_concurrency_budget<coterie::detail::shared_by_threads>;
+
+template <class Sharing>
+inline bool detail::basic_concurrency_budget<Sharing>::try_retry(steady_time, error_class,
+                                                                 std::uint32_t attempt) noexcept {
+    if (attempt > 1) return true;
+    std::uint64_t old = in_flight_.load();
+    for (;;) {
+        const std::uint64_t share = coterie::detail::most_of_share(options_.ratio, old >> 32);
+        const std::uint64_t least = options_.min_concurrency;
+        if (static_cast<std::uint32_t>(old) >= (share > least ? share : least)) return false;
+        if (in_flight_.compare_exchange_weak(old, old + 1)) return true;
+    }
+}
+
+}
+
 // <coterie/retry/concurrency_limit.hpp>
 namespace coterie::inline v0::retry {
 
@@ -22760,47 +23370,6 @@ inline void detail::basic_concurrency_limit<Sharing>::on_overload() noexcept {
 
 }
 
-// <coterie/retry/deadline.hpp>
-namespace coterie::inline v0::retry {
-
-class deadline {
-public:
-    constexpr deadline() = default;
-    explicit constexpr deadline(steady_time at) noexcept : at_(at) {}
-
-    [[nodiscard]] static constexpr deadline in(saturated_nanoseconds d, steady_time now) noexcept {
-        return deadline(saturating_add(now, d));
-    }
-
-    [[nodiscard]] constexpr steady_time at() const noexcept { return at_; }
-
-    [[nodiscard]] constexpr bool exists() const noexcept { return at_ != steady_time::max(); }
-
-    [[nodiscard]] constexpr std::chrono::nanoseconds remaining(steady_time now) const noexcept {
-        if (!exists()) return std::chrono::nanoseconds::max();
-        if (at_ <= now) return std::chrono::nanoseconds::zero();
-        const bool is_far =
-            now.time_since_epoch().count() < 0 && at_ > now + std::chrono::nanoseconds::max();
-        return is_far ? std::chrono::nanoseconds::max() : at_ - now;
-    }
-
-    [[nodiscard]] constexpr bool allows(steady_time start,
-                                        std::chrono::nanoseconds d) const noexcept {
-        return !exists() || (start < at_ && d <= remaining(start));
-    }
-
-    [[nodiscard]] constexpr deadline or_earlier(deadline other) const noexcept {
-        return other.at_ < at_ ? other : *this;
-    }
-
-    friend constexpr auto operator<=>(const deadline&, const deadline&) = default;
-
-private:
-    steady_time at_ = steady_time::max();
-};
-
-}
-
 // <coterie/retry/dedup_snapshot.hpp>
 namespace coterie::inline v0::retry {
 
@@ -22867,6 +23436,9 @@ public:
 
     dedup_window(const dedup_window&) = delete;
     dedup_window& operator=(const dedup_window&) = delete;
+
+    dedup_window(dedup_window&&) noexcept = default;
+    dedup_window& operator=(dedup_window&&) noexcept = default;
 
     [[nodiscard]] bool insert(const Key& key, steady_time now) {
         advance(now);
@@ -23000,71 +23572,6 @@ private:
     }
 };
 
-// <coterie/retry/error.hpp>
-namespace coterie::inline v0::retry {
-
-enum class error_class : std::uint8_t {
-    transient,
-
-    throttled,
-
-    ambiguous,
-    permanent,
-    refused,
-    cancelled,
-};
-
-[[nodiscard]] constexpr const char* describe(error_class e) noexcept {
-    switch (e) {
-        case error_class::transient: return "transient";
-        case error_class::throttled: return "throttled";
-        case error_class::ambiguous: return "ambiguous";
-        case error_class::permanent: return "permanent";
-        case error_class::refused: return "refused";
-        case error_class::cancelled: return "cancelled";
-    }
-    return "not an error class";
-}
-
-[[nodiscard]] constexpr bool is_retryable(error_class e) noexcept {
-    return e <= error_class::ambiguous;
-}
-
-enum class stop_reason : std::uint8_t {
-
-    attempts_exhausted,
-
-    deadline,
-
-    budget,
-
-    permanent_error,
-
-    not_idempotent,
-
-    pushback,
-
-    refused,
-
-    cancelled,
-};
-
-[[nodiscard]] constexpr const char* describe(stop_reason r) noexcept {
-    switch (r) {
-        case stop_reason::attempts_exhausted: return "attempts exhausted";
-        case stop_reason::deadline: return "not before the deadline";
-        case stop_reason::budget: return "retry budget spent";
-        case stop_reason::permanent_error: return "permanent error";
-        case stop_reason::not_idempotent: return "may have been done, not idempotent";
-        case stop_reason::pushback: return "server asked not to retry";
-        case stop_reason::refused: return "refused by the client";
-        case stop_reason::cancelled: return "cancelled";
-    }
-    return "not a stop reason";
-}
-
-}
-
 // <coterie/retry/gate.hpp>
 namespace coterie::inline v0::retry {
 
@@ -23177,26 +23684,6 @@ struct gate_error {
         case error_class::cancelled: break;
     }
     return gate_outcome::nothing;
-}
-
-}
-
-// <coterie/retry/detail/spread.hpp>
-namespace coterie::inline v0::retry::detail {
-
-constexpr std::chrono::nanoseconds spread_of(std::chrono::nanoseconds asked,
-                                             double share) noexcept {
-    if (asked.count() == 0) return asked;
-    return at_most(std::chrono::nanoseconds::max() - asked,
-                   static_cast<double>(asked.count()) * share);
-}
-
-template <class G>
-constexpr std::chrono::nanoseconds draw_spread(std::chrono::nanoseconds range,
-                                               std::chrono::nanoseconds slack, G& random) {
-    const auto most = range < slack / 2 ? range : slack / 2;
-    if (most.count() <= 0) return {};
-    return std::chrono::nanoseconds(uniform_between(random, std::int64_t{0}, most.count()));
 }
 
 }
@@ -23794,256 +24281,6 @@ struct coterie::codec<coterie::retry::call_ledger> {
 };
 #include <exception>
 
-// <coterie/retry/retry_state.hpp>
-namespace coterie::inline v0::retry {
-
-template <backoff_policy Backoff = exponential_backoff<>>
-struct retry_policy {
-
-    Backoff backoff{};
-
-    Backoff throttled = backoff;
-
-    std::uint32_t max_attempts = 4;
-
-    bool is_idempotent = false;
-
-    std::chrono::nanoseconds min_attempt_time{};
-
-    std::chrono::nanoseconds max_retry_after_excess = std::chrono::nanoseconds::max();
-
-    bool retry_after_resets = false;
-
-    double retry_after_spread = 0.2;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-
-        if (max_attempts > 1) {
-            if (const char* const bad = detail::find_bad_in(backoff)) return bad;
-            if (detail::find_bad_in(throttled) != nullptr) {
-                return "throttled: expected a valid backoff; its find_bad() names the field";
-            }
-        }
-        if (max_retry_after_excess.count() < 0)
-            return "max_retry_after_excess: expected at least 0";
-        if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
-        return nullptr;
-    }
-};
-
-inline constexpr std::chrono::nanoseconds no_retry{-1};
-
-struct no_budget {
-
-    static constexpr void on_call(steady_time) noexcept {}
-
-    static constexpr void on_failure(steady_time, error_class) noexcept {}
-
-    static constexpr bool try_retry(steady_time, error_class, std::uint32_t  ) noexcept {
-        return true;
-    }
-
-    static constexpr void on_success(steady_time, std::optional<error_class>  ) noexcept {}
-
-    static constexpr void on_end(std::uint32_t  ) noexcept {}
-
-    static constexpr void on_unsent(steady_time, std::optional<error_class>  ) noexcept {}
-};
-
-template <class B>
-concept budget = requires(B& b, steady_time now, error_class e) {
-    b.on_call(now);
-    b.on_failure(now, e);
-    { b.try_retry(now, e, std::uint32_t{}) } -> std::same_as<bool>;
-    b.on_success(now, std::optional(e));
-    b.on_end(std::uint32_t{});
-};
-
-struct no_observer {
-
-    static constexpr void on_retry(std::uint32_t  , error_class,
-                                   std::chrono::nanoseconds  ) noexcept {}
-
-    static constexpr void on_stop(std::uint32_t  , error_class, stop_reason) noexcept {}
-
-    static constexpr void on_success(std::uint32_t  ) noexcept {}
-};
-
-template <class O>
-concept observer = requires(O& o, error_class e, stop_reason r, std::chrono::nanoseconds d) {
-    o.on_retry(std::uint32_t{}, e, d);
-    o.on_stop(std::uint32_t{}, e, r);
-    o.on_success(std::uint32_t{});
-};
-
-namespace detail {
-
-inline constinit no_budget endless_budget;
-inline constinit no_observer nobody;
-
-template <class Backoff>
-constexpr const Backoff& backoff_for(const retry_policy<Backoff>& policy, error_class e) {
-    if (e != error_class::throttled) return policy.backoff;
-    if constexpr (requires {
-                      policy.throttled.find_bad();
-                      policy.throttled == Backoff{};
-                  }) {
-        if (policy.throttled == Backoff{}) return policy.backoff;
-    }
-    return policy.throttled;
-}
-
-}
-
-template <backoff_policy Backoff, budget Budget = no_budget, observer Observer = no_observer>
-class retry_state {
-public:
-
-    explicit constexpr retry_state(const retry_policy<Backoff>& policy, steady_time now,
-                                   deadline until = {}, Budget& budget = detail::endless_budget,
-                                   Observer& observer = detail::nobody)
-        : policy_(&policy), budget_(&budget), observer_(&observer), deadline_(until) {
-        COTERIE_DETAIL_REQUIRE_VALID(policy);
-        budget_->on_call(now);
-    }
-
-    retry_state(const retry_state&) = delete;
-    retry_state& operator=(const retry_state&) = delete;
-
-    constexpr ~retry_state() { end(); }
-
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_start(steady_time now) {
-        return on_wake(now, true, error_class::refused);
-    }
-
-    template <random_bit_generator G>
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_failure(
-        steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
-        G&& random);
-
-    constexpr void on_success(steady_time now) {
-        budget_->on_success(now, cause());
-        observer_->on_success(attempts_);
-        end();
-    }
-
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_wake(steady_time now,
-                                                                            bool is_time,
-                                                                            error_class e);
-
-    [[nodiscard]] constexpr std::uint32_t attempts() const noexcept { return attempts_; }
-
-    [[nodiscard]] constexpr bool may_be_done() const noexcept { return may_be_done_; }
-
-    [[nodiscard]] constexpr deadline until() const noexcept { return deadline_; }
-
-private:
-    constexpr std::optional<stop_reason> reason_to_stop(
-        error_class e, std::optional<std::chrono::nanoseconds> retry_after) const;
-    template <class G>
-    constexpr std::chrono::nanoseconds next_delay(
-        steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
-        G& random);
-    constexpr std::unexpected<stop_reason> stop(error_class e, stop_reason reason);
-    constexpr std::optional<error_class> cause() const noexcept {
-        return attempts_ > 1 ? std::optional(cause_) : std::nullopt;
-    }
-    constexpr void tell_unsent(steady_time now) {
-        if constexpr (requires { budget_->on_unsent(now, cause()); }) {
-            budget_->on_unsent(now, cause());
-        }
-    }
-    constexpr void end() {
-        if (!has_ended_) budget_->on_end(attempts_);
-        has_ended_ = true;
-    }
-
-    const retry_policy<Backoff>* policy_;
-    Budget* budget_;
-    Observer* observer_;
-    deadline deadline_;
-    [[no_unique_address]] Backoff::state_type backoff_{};
-    std::uint32_t attempts_ = 1;
-    error_class cause_{};
-    bool may_be_done_ = false;
-    bool has_ended_ = false;
-};
-
-template <backoff_policy Backoff, budget Budget, observer Observer>
-template <random_bit_generator G>
-constexpr std::expected<steady_time, stop_reason>
-retry_state<Backoff, Budget, Observer>::on_failure(
-    steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
-    G&& random) {
-    if (is_retryable(e)) budget_->on_failure(now, e);
-    if (e == error_class::ambiguous) may_be_done_ = true;
-    if (e == error_class::refused) tell_unsent(now);
-    if (const auto reason = reason_to_stop(e, retry_after)) return stop(e, *reason);
-
-    const auto delay = next_delay(now, e, retry_after, random);
-    const auto at = saturating_add(now, delay);
-    if (!deadline_.allows(at, policy_->min_attempt_time)) return stop(e, stop_reason::deadline);
-    if (!budget_->try_retry(now, e, attempts_)) return stop(e, stop_reason::budget);
-    observer_->on_retry(attempts_, e, delay);
-    ++attempts_;
-    cause_ = e;
-    return at;
-}
-
-template <backoff_policy Backoff, budget Budget, observer Observer>
-constexpr std::optional<stop_reason> retry_state<Backoff, Budget, Observer>::reason_to_stop(
-    error_class e, std::optional<std::chrono::nanoseconds> retry_after) const {
-    if (e == error_class::cancelled) return stop_reason::cancelled;
-    if (e == error_class::refused) return stop_reason::refused;
-    if (!is_retryable(e)) return stop_reason::permanent_error;
-    if (e == error_class::ambiguous && !policy_->is_idempotent) return stop_reason::not_idempotent;
-    if (retry_after && retry_after->count() < 0) return stop_reason::pushback;
-    if (attempts_ >= policy_->max_attempts) return stop_reason::attempts_exhausted;
-    return std::nullopt;
-}
-
-template <backoff_policy Backoff, budget Budget, observer Observer>
-template <class G>
-constexpr std::chrono::nanoseconds retry_state<Backoff, Budget, Observer>::next_delay(
-    steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
-    G& random) {
-    const auto drawn = detail::backoff_for(*policy_, e).next(backoff_, random);
-    if (!retry_after) return drawn;
-    if (policy_->retry_after_resets) backoff_ = {};
-    const auto limited = [&](std::chrono::nanoseconds wait) {
-        if (wait <= drawn) return drawn;
-        const auto most = policy_->max_retry_after_excess;
-        return wait - drawn < most ? wait : drawn + most;
-    };
-
-    const auto earliest = limited(*retry_after);
-    const auto latest =
-        limited(*retry_after + detail::spread_of(*retry_after, policy_->retry_after_spread));
-    auto slack = deadline_.remaining(saturating_add(now, earliest));
-    if (policy_->min_attempt_time.count() > 0) slack -= policy_->min_attempt_time;
-    return earliest + detail::draw_spread(latest - earliest, slack, random);
-}
-
-template <backoff_policy Backoff, budget Budget, observer Observer>
-constexpr std::expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observer>::on_wake(
-    steady_time now, bool is_time, error_class e) {
-    if (is_time && deadline_.allows(now, policy_->min_attempt_time)) return now;
-    tell_unsent(now);
-    end();
-    --attempts_;
-    return stop(e, is_time ? stop_reason::deadline : stop_reason::cancelled);
-}
-
-template <backoff_policy Backoff, budget Budget, observer Observer>
-constexpr std::unexpected<stop_reason> retry_state<Backoff, Budget, Observer>::stop(
-    error_class e, stop_reason reason) {
-    observer_->on_stop(attempts_, e, reason);
-    end();
-    return std::unexpected(reason);
-}
-
-}
-
 // <coterie/retry/retry_call.hpp>
 namespace coterie::inline v0::retry {
 
@@ -24180,7 +24417,7 @@ template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, cl
 
 }
 
-// <coterie/retry/passage.hpp>
+// <coterie/retry/detail/passage.hpp>
 namespace coterie::inline v0::retry::detail {
 
 template <class... Gates>
@@ -24393,6 +24630,259 @@ private:
 
     std::tuple<Gates...> gates_;
 };
+
+}
+
+// <coterie/retry/quota_budget.hpp>
+namespace coterie::inline v0::retry {
+
+namespace detail {
+
+template <class Sharing>
+class basic_quota_budget : public no_budget {
+public:
+
+    struct options {
+        std::int32_t tokens = 500;
+        std::int32_t retry_cost = tokens < 5 ? tokens : 5;
+
+        std::int32_t timeout_retry_cost = tokens < 10 ? tokens : 10;
+        std::int32_t no_retry_increment = 1;
+
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            if (tokens < 1 || tokens > 1'000'000'000) return "tokens: expected 1 to 10^9";
+            if (retry_cost < 0 || retry_cost > tokens) return "retry_cost: expected 0 to tokens";
+            if (timeout_retry_cost < 0 || timeout_retry_cost > tokens) {
+                return "timeout_retry_cost: expected 0 to tokens";
+            }
+            if (no_retry_increment < 0 || no_retry_increment > tokens) {
+                return "no_retry_increment: expected 0 to tokens";
+            }
+            return nullptr;
+        }
+    };
+
+    basic_quota_budget() noexcept : basic_quota_budget(options{}) {}
+    explicit basic_quota_budget(const options& o) noexcept
+        : options_(coterie::detail::checked(o)), missing_(0) {}
+
+    basic_quota_budget(const basic_quota_budget&) = delete;
+    basic_quota_budget& operator=(const basic_quota_budget&) = delete;
+
+    [[nodiscard]] bool try_retry(steady_time, error_class e, std::uint32_t) noexcept;
+    void on_success(steady_time, std::optional<error_class> cause) noexcept {
+        give(cause ? cost(*cause) : options_.no_retry_increment);
+    }
+    void on_unsent(steady_time, std::optional<error_class> cause) noexcept {
+        if (cause) give(cost(*cause));
+    }
+
+    [[nodiscard]] std::int32_t tokens() const noexcept {
+        return options_.tokens - missing_.load(std::memory_order_relaxed);
+    }
+
+private:
+    std::int32_t cost(error_class e) const noexcept {
+        return e == error_class::ambiguous ? options_.timeout_retry_cost : options_.retry_cost;
+    }
+    void give(std::int32_t tokens) noexcept;
+
+    options options_;
+    typename Sharing::template cell<std::int32_t> missing_;
+};
+
+}
+
+using quota_budget = detail::basic_quota_budget<coterie::detail::shared_by_threads>;
+
+template <class Sharing>
+inline bool detail::basic_quota_budget<Sharing>::try_retry(steady_time, error_class e,
+                                                           std::uint32_t) noexcept {
+    std::int32_t missing = missing_.load(std::memory_order_relaxed);
+    do {
+        if (options_.tokens - missing < cost(e)) return false;
+    } while (
+        !missing_.compare_exchange_weak(missing, missing + cost(e), std::memory_order_relaxed));
+    return true;
+}
+
+template <class Sharing>
+inline void detail::basic_quota_budget<Sharing>::give(std::int32_t tokens) noexcept {
+    std::int32_t missing = missing_.load(std::memory_order_relaxed);
+    while (missing != 0 &&
+           !missing_.compare_exchange_weak(missing, missing > tokens ? missing - tokens : 0,
+                                           std::memory_order_relaxed)) {
+    }
+}
+
+}
+
+// <coterie/retry/ratio_budget.hpp>
+namespace coterie::inline v0::retry {
+
+namespace detail {
+
+template <class Sharing>
+class basic_ratio_budget : public no_budget {
+public:
+
+    struct options {
+        std::chrono::nanoseconds ttl = std::chrono::seconds(10);
+        double ratio = 0.2;
+        double min_per_second = 10;
+
+        [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            if (ttl < std::chrono::seconds(1)) return "ttl: expected at least 1 s";
+            if (ratio != 0 && !(1e-6 <= ratio && ratio <= 1000)) {
+                return "ratio: expected 0, or 0.000001 to 1000";
+            }
+            if (min_per_second != 0 &&
+                !(min_per_second > 0 && reserve_of(*this) > 0 && reserve_of(*this) <= 2'000'000)) {
+                return "min_per_second: expected 0, or 1 to 2000000 retries in ttl";
+            }
+            return nullptr;
+        }
+    };
+
+    basic_ratio_budget() noexcept : basic_ratio_budget(options{}) {}
+    explicit basic_ratio_budget(const options& o) noexcept;
+
+    basic_ratio_budget(const basic_ratio_budget&) = delete;
+    basic_ratio_budget& operator=(const basic_ratio_budget&) = delete;
+
+    void on_call(steady_time now) noexcept { (void)add(calls_, advance(now)); }
+    [[nodiscard]] bool try_retry(steady_time now, error_class, std::uint32_t) noexcept;
+
+    void on_unsent(steady_time now, std::optional<error_class> cause) noexcept {
+        if (!cause) take_back(calls_, advance(now));
+    }
+
+    [[nodiscard]] std::uint32_t retries(steady_time now) noexcept;
+
+private:
+    static constexpr std::size_t slot_count = 10;
+
+    static constexpr std::uint64_t reserve_of(const options& o) noexcept {
+        return coterie::detail::most_of_share(o.min_per_second / 1e9,
+                                              static_cast<std::uint64_t>(o.ttl.count()));
+    }
+
+    struct slot {
+        std::uint32_t lap;
+        std::uint32_t count;
+    };
+    using counts = std::array<typename Sharing::template cell<std::uint64_t>, slot_count>;
+
+    static constexpr std::uint64_t last_number =
+        std::uint64_t{std::numeric_limits<std::uint32_t>::max()} * slot_count;
+    static constexpr std::uint64_t to_word(slot s) noexcept {
+        return std::uint64_t{s.lap} << 32 | s.count;
+    }
+    static constexpr slot to_slot(std::uint64_t word) noexcept {
+        return {static_cast<std::uint32_t>(word >> 32), static_cast<std::uint32_t>(word)};
+    }
+    static constexpr std::uint32_t lap_of(std::uint64_t number) noexcept {
+        return static_cast<std::uint32_t>(number / slot_count);
+    }
+
+    std::uint64_t advance(steady_time now) noexcept;
+    static bool add(counts& all, std::uint64_t number) noexcept;
+    static void take_back(counts& all, std::uint64_t number) noexcept;
+    static std::uint64_t sum(const counts& all, std::uint64_t number) noexcept;
+
+    std::uint64_t granted(std::uint64_t number) const noexcept {
+        return reserve_ + coterie::detail::most_of_share(ratio_, sum(calls_, number));
+    }
+
+    std::int64_t slot_ns_;
+    double ratio_;
+    std::uint64_t reserve_;
+    typename Sharing::template cell<std::uint64_t> newest_{0};
+    counts calls_{};
+    counts retries_{};
+};
+
+}
+
+using ratio_budget = detail::basic_ratio_budget<coterie::detail::shared_by_threads>;
+
+template <class Sharing>
+inline detail::basic_ratio_budget<Sharing>::basic_ratio_budget(const options& o) noexcept
+    : slot_ns_(coterie::detail::checked(o).ttl.count() / static_cast<std::int64_t>(slot_count)),
+      ratio_(o.ratio),
+      reserve_(reserve_of(o)) {}
+
+template <class Sharing>
+inline std::uint64_t detail::basic_ratio_budget<Sharing>::advance(steady_time now) noexcept {
+    const std::int64_t since_start = now.time_since_epoch().count();
+    const auto passed = static_cast<std::uint64_t>(since_start <= 0 ? 0 : since_start / slot_ns_);
+    const std::uint64_t number = passed < last_number ? 1 + passed : last_number;
+    std::uint64_t newest = newest_.load(std::memory_order_relaxed);
+    while (newest < number &&
+           !newest_.compare_exchange_weak(newest, number, std::memory_order_relaxed)) {
+    }
+    return newest < number ? number : newest;
+}
+
+template <class Sharing>
+inline bool detail::basic_ratio_budget<Sharing>::add(counts& all, std::uint64_t number) noexcept {
+    const std::uint32_t lap = lap_of(number);
+    auto& word = all[static_cast<std::size_t>(number % slot_count)];
+    std::uint64_t old = word.load(std::memory_order_relaxed);
+    for (;;) {
+        slot s = to_slot(old);
+        if (s.lap < lap) s = {lap, 0};
+        if (s.count == std::numeric_limits<std::uint32_t>::max()) return false;
+        ++s.count;
+        if (word.compare_exchange_weak(old, to_word(s))) return true;
+    }
+}
+
+template <class Sharing>
+inline void detail::basic_ratio_budget<Sharing>::take_back(counts& all,
+                                                           std::uint64_t number) noexcept {
+    auto& word = all[static_cast<std::size_t>(number % slot_count)];
+    std::uint64_t old = word.load(std::memory_order_relaxed);
+    for (;;) {
+        slot s = to_slot(old);
+        if (s.lap != lap_of(number) || s.count == 0) return;
+        --s.count;
+        if (word.compare_exchange_weak(old, to_word(s))) return;
+    }
+}
+
+template <class Sharing>
+inline std::uint64_t detail::basic_ratio_budget<Sharing>::sum(const counts& all,
+                                                              std::uint64_t number) noexcept {
+    std::uint64_t total = 0;
+    for (std::size_t i = 0; i < slot_count; ++i) {
+        const slot s = to_slot(all[i].load());
+        if ((std::uint64_t{s.lap} + 1) * slot_count + i > number) total += s.count;
+    }
+    return total;
+}
+
+template <class Sharing>
+inline bool detail::basic_ratio_budget<Sharing>::try_retry(steady_time now, error_class,
+                                                           std::uint32_t) noexcept {
+    const std::uint64_t number = advance(now);
+
+    if (!add(retries_, number)) return false;
+    if (sum(retries_, number) <= granted(number)) return true;
+    take_back(retries_, number);
+    return false;
+}
+
+template <class Sharing>
+inline std::uint32_t detail::basic_ratio_budget<Sharing>::retries(steady_time now) noexcept {
+    const std::uint64_t number = advance(now);
+    const std::uint64_t most = granted(number), taken = sum(retries_, number);
+    if (most <= taken) return 0;
+    const slot present = to_slot(retries_[static_cast<std::size_t>(number % slot_count)].load());
+    const std::uint32_t in_slot = present.lap < lap_of(number) ? 0 : present.count;
+    const std::uint32_t room = std::numeric_limits<std::uint32_t>::max() - in_slot;
+    return most - taken < room ? static_cast<std::uint32_t>(most - taken) : room;
+}
 
 }
 
@@ -24701,7 +25191,7 @@ constexpr std::expected<std::chrono::sys_seconds, parse_error> parse_http_date(
 
 }
 
-// <coterie/retry/retry_budget.hpp>
+// <coterie/retry/token_budget.hpp>
 namespace coterie::inline v0::retry {
 
 namespace detail {
@@ -24763,200 +25253,6 @@ private:
 
 using token_budget = detail::basic_token_budget<coterie::detail::shared_by_threads>;
 
-namespace detail {
-
-template <class Sharing>
-class basic_ratio_budget : public no_budget {
-public:
-
-    struct options {
-        std::chrono::nanoseconds ttl = std::chrono::seconds(10);
-        double ratio = 0.2;
-        double min_per_second = 10;
-
-        [[nodiscard]] constexpr const char* find_bad() const noexcept {
-            if (ttl < std::chrono::seconds(1)) return "ttl: expected at least 1 s";
-            if (ratio != 0 && !(1e-6 <= ratio && ratio <= 1000)) {
-                return "ratio: expected 0, or 0.000001 to 1000";
-            }
-            if (min_per_second != 0 &&
-                !(min_per_second > 0 && reserve_of(*this) > 0 && reserve_of(*this) <= 2'000'000)) {
-                return "min_per_second: expected 0, or 1 to 2000000 retries in ttl";
-            }
-            return nullptr;
-        }
-    };
-
-    basic_ratio_budget() noexcept : basic_ratio_budget(options{}) {}
-    explicit basic_ratio_budget(const options& o) noexcept;
-
-    basic_ratio_budget(const basic_ratio_budget&) = delete;
-    basic_ratio_budget& operator=(const basic_ratio_budget&) = delete;
-
-    void on_call(steady_time now) noexcept { (void)add(calls_, advance(now)); }
-    [[nodiscard]] bool try_retry(steady_time now, error_class, std::uint32_t) noexcept;
-
-    void on_unsent(steady_time now, std::optional<error_class> cause) noexcept {
-        if (!cause) take_back(calls_, advance(now));
-    }
-
-    [[nodiscard]] std::uint32_t retries(steady_time now) noexcept;
-
-private:
-    static constexpr std::size_t slot_count = 10;
-
-    static constexpr std::uint64_t reserve_of(const options& o) noexcept {
-        return coterie::detail::most_of_share(o.min_per_second / 1e9,
-                                              static_cast<std::uint64_t>(o.ttl.count()));
-    }
-
-    struct slot {
-        std::uint32_t lap;
-        std::uint32_t count;
-    };
-    using counts = std::array<typename Sharing::template cell<std::uint64_t>, slot_count>;
-
-    static constexpr std::uint64_t last_number =
-        std::uint64_t{std::numeric_limits<std::uint32_t>::max()} * slot_count;
-    static constexpr std::uint64_t to_word(slot s) noexcept {
-        return std::uint64_t{s.lap} << 32 | s.count;
-    }
-    static constexpr slot to_slot(std::uint64_t word) noexcept {
-        return {static_cast<std::uint32_t>(word >> 32), static_cast<std::uint32_t>(word)};
-    }
-    static constexpr std::uint32_t lap_of(std::uint64_t number) noexcept {
-        return static_cast<std::uint32_t>(number / slot_count);
-    }
-
-    std::uint64_t advance(steady_time now) noexcept;
-    static bool add(counts& all, std::uint64_t number) noexcept;
-    static void take_back(counts& all, std::uint64_t number) noexcept;
-    static std::uint64_t sum(const counts& all, std::uint64_t number) noexcept;
-
-    std::uint64_t granted(std::uint64_t number) const noexcept {
-        return reserve_ + coterie::detail::most_of_share(ratio_, sum(calls_, number));
-    }
-
-    std::int64_t slot_ns_;
-    double ratio_;
-    std::uint64_t reserve_;
-    typename Sharing::template cell<std::uint64_t> newest_{0};
-    counts calls_{};
-    counts retries_{};
-};
-
-}
-
-using ratio_budget = detail::basic_ratio_budget<coterie::detail::shared_by_threads>;
-
-namespace detail {
-
-template <class Sharing>
-class basic_concurrency_budget : public no_budget {
-public:
-
-    struct options {
-        double ratio = 0.2;
-        std::uint32_t min_concurrency = 3;
-
-        [[nodiscard]] constexpr const char* find_bad() const noexcept {
-            if (!(0 <= ratio && ratio <= 1)) return "ratio: expected 0 to 1";
-            return nullptr;
-        }
-    };
-
-    basic_concurrency_budget() noexcept : basic_concurrency_budget(options{}) {}
-    explicit basic_concurrency_budget(const options& o) noexcept
-        : options_(coterie::detail::checked(o)) {}
-
-    basic_concurrency_budget(const basic_concurrency_budget&) = delete;
-    basic_concurrency_budget& operator=(const basic_concurrency_budget&) = delete;
-
-    void on_call(steady_time) noexcept { in_flight_.fetch_add(one_call); }
-    [[nodiscard]] bool try_retry(steady_time, error_class, std::uint32_t attempt) noexcept;
-    void on_end(std::uint32_t attempts) noexcept {
-        in_flight_.fetch_sub(attempts > 1 ? one_call + 1 : one_call);
-    }
-
-    [[nodiscard]] std::uint32_t calls() const noexcept {
-        return static_cast<std::uint32_t>(in_flight_.load() >> 32);
-    }
-
-    [[nodiscard]] std::uint32_t retries() const noexcept {
-        return static_cast<std::uint32_t>(in_flight_.load());
-    }
-
-private:
-    static constexpr std::uint64_t one_call = std::uint64_t{1} << 32;
-
-    options options_;
-    typename Sharing::template cell<std::uint64_t> in_flight_{
-        0};
-};
-
-}
-
-using concurrency_budget = detail::basic_concurrency_budget<coterie::detail::shared_by_threads>;
-
-namespace detail {
-
-template <class Sharing>
-class basic_quota_budget : public no_budget {
-public:
-
-    struct options {
-        std::int32_t tokens = 500;
-        std::int32_t retry_cost = tokens < 5 ? tokens : 5;
-
-        std::int32_t timeout_retry_cost = tokens < 10 ? tokens : 10;
-        std::int32_t no_retry_increment = 1;
-
-        [[nodiscard]] constexpr const char* find_bad() const noexcept {
-            if (tokens < 1 || tokens > 1'000'000'000) return "tokens: expected 1 to 10^9";
-            if (retry_cost < 0 || retry_cost > tokens) return "retry_cost: expected 0 to tokens";
-            if (timeout_retry_cost < 0 || timeout_retry_cost > tokens) {
-                return "timeout_retry_cost: expected 0 to tokens";
-            }
-            if (no_retry_increment < 0 || no_retry_increment > tokens) {
-                return "no_retry_increment: expected 0 to tokens";
-            }
-            return nullptr;
-        }
-    };
-
-    basic_quota_budget() noexcept : basic_quota_budget(options{}) {}
-    explicit basic_quota_budget(const options& o) noexcept
-        : options_(coterie::detail::checked(o)), missing_(0) {}
-
-    basic_quota_budget(const basic_quota_budget&) = delete;
-    basic_quota_budget& operator=(const basic_quota_budget&) = delete;
-
-    [[nodiscard]] bool try_retry(steady_time, error_class e, std::uint32_t) noexcept;
-    void on_success(steady_time, std::optional<error_class> cause) noexcept {
-        give(cause ? cost(*cause) : options_.no_retry_increment);
-    }
-    void on_unsent(steady_time, std::optional<error_class> cause) noexcept {
-        if (cause) give(cost(*cause));
-    }
-
-    [[nodiscard]] std::int32_t tokens() const noexcept {
-        return options_.tokens - missing_.load(std::memory_order_relaxed);
-    }
-
-private:
-    std::int32_t cost(error_class e) const noexcept {
-        return e == error_class::ambiguous ? options_.timeout_retry_cost : options_.retry_cost;
-    }
-    void give(std::int32_t tokens) noexcept;
-
-    options options_;
-    typename Sharing::template cell<std::int32_t> missing_;
-};
-
-}
-
-using quota_budget = detail::basic_quota_budget<coterie::detail::shared_by_threads>;
-
 template <class Sharing>
 inline void detail::basic_token_budget<Sharing>::take(std::int32_t thousandths) noexcept {
     std::int32_t missing = missing_.load(std::memory_order_relaxed);
@@ -24965,117 +25261,6 @@ inline void detail::basic_token_budget<Sharing>::take(std::int32_t thousandths) 
         if (next > max_) next = max_;
         if (next < 0) next = 0;
         if (missing_.compare_exchange_weak(missing, next, std::memory_order_relaxed)) return;
-    }
-}
-
-template <class Sharing>
-inline detail::basic_ratio_budget<Sharing>::basic_ratio_budget(const options& o) noexcept
-    : slot_ns_(coterie::detail::checked(o).ttl.count() / static_cast<std::int64_t>(slot_count)),
-      ratio_(o.ratio),
-      reserve_(reserve_of(o)) {}
-
-template <class Sharing>
-inline std::uint64_t detail::basic_ratio_budget<Sharing>::advance(steady_time now) noexcept {
-    const std::int64_t since_start = now.time_since_epoch().count();
-    const auto passed = static_cast<std::uint64_t>(since_start <= 0 ? 0 : since_start / slot_ns_);
-    const std::uint64_t number = passed < last_number ? 1 + passed : last_number;
-    std::uint64_t newest = newest_.load(std::memory_order_relaxed);
-    while (newest < number &&
-           !newest_.compare_exchange_weak(newest, number, std::memory_order_relaxed)) {
-    }
-    return newest < number ? number : newest;
-}
-
-template <class Sharing>
-inline bool detail::basic_ratio_budget<Sharing>::add(counts& all, std::uint64_t number) noexcept {
-    const std::uint32_t lap = lap_of(number);
-    auto& word = all[static_cast<std::size_t>(number % slot_count)];
-    std::uint64_t old = word.load(std::memory_order_relaxed);
-    for (;;) {
-        slot s = to_slot(old);
-        if (s.lap < lap) s = {lap, 0};
-        if (s.count == std::numeric_limits<std::uint32_t>::max()) return false;
-        ++s.count;
-        if (word.compare_exchange_weak(old, to_word(s))) return true;
-    }
-}
-
-template <class Sharing>
-inline void detail::basic_ratio_budget<Sharing>::take_back(counts& all,
-                                                           std::uint64_t number) noexcept {
-    auto& word = all[static_cast<std::size_t>(number % slot_count)];
-    std::uint64_t old = word.load(std::memory_order_relaxed);
-    for (;;) {
-        slot s = to_slot(old);
-        if (s.lap != lap_of(number) || s.count == 0) return;
-        --s.count;
-        if (word.compare_exchange_weak(old, to_word(s))) return;
-    }
-}
-
-template <class Sharing>
-inline std::uint64_t detail::basic_ratio_budget<Sharing>::sum(const counts& all,
-                                                              std::uint64_t number) noexcept {
-    std::uint64_t total = 0;
-    for (std::size_t i = 0; i < slot_count; ++i) {
-        const slot s = to_slot(all[i].load());
-        if ((std::uint64_t{s.lap} + 1) * slot_count + i > number) total += s.count;
-    }
-    return total;
-}
-
-template <class Sharing>
-inline bool detail::basic_ratio_budget<Sharing>::try_retry(steady_time now, error_class,
-                                                           std::uint32_t) noexcept {
-    const std::uint64_t number = advance(now);
-
-    if (!add(retries_, number)) return false;
-    if (sum(retries_, number) <= granted(number)) return true;
-    take_back(retries_, number);
-    return false;
-}
-
-template <class Sharing>
-inline std::uint32_t detail::basic_ratio_budget<Sharing>::retries(steady_time now) noexcept {
-    const std::uint64_t number = advance(now);
-    const std::uint64_t most = granted(number), taken = sum(retries_, number);
-    if (most <= taken) return 0;
-    const slot present = to_slot(retries_[static_cast<std::size_t>(number % slot_count)].load());
-    const std::uint32_t in_slot = present.lap < lap_of(number) ? 0 : present.count;
-    const std::uint32_t room = std::numeric_limits<std::uint32_t>::max() - in_slot;
-    return most - taken < room ? static_cast<std::uint32_t>(most - taken) : room;
-}
-
-template <class Sharing>
-inline bool detail::basic_concurrency_budget<Sharing>::try_retry(steady_time, error_class,
-                                                                 std::uint32_t attempt) noexcept {
-    if (attempt > 1) return true;
-    std::uint64_t old = in_flight_.load();
-    for (;;) {
-        const std::uint64_t share = coterie::detail::most_of_share(options_.ratio, old >> 32);
-        const std::uint64_t least = options_.min_concurrency;
-        if (static_cast<std::uint32_t>(old) >= (share > least ? share : least)) return false;
-        if (in_flight_.compare_exchange_weak(old, old + 1)) return true;
-    }
-}
-
-template <class Sharing>
-inline bool detail::basic_quota_budget<Sharing>::try_retry(steady_time, error_class e,
-                                                           std::uint32_t) noexcept {
-    std::int32_t missing = missing_.load(std::memory_order_relaxed);
-    do {
-        if (options_.tokens - missing < cost(e)) return false;
-    } while (
-        !missing_.compare_exchange_weak(missing, missing + cost(e), std::memory_order_relaxed));
-    return true;
-}
-
-template <class Sharing>
-inline void detail::basic_quota_budget<Sharing>::give(std::int32_t tokens) noexcept {
-    std::int32_t missing = missing_.load(std::memory_order_relaxed);
-    while (missing != 0 &&
-           !missing_.compare_exchange_weak(missing, missing > tokens ? missing - tokens : 0,
-                                           std::memory_order_relaxed)) {
     }
 }
 
@@ -25253,7 +25438,7 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
     }
 };
 
-// <coterie/retry/token_meter.hpp>
+// <coterie/retry/detail/token_meter.hpp>
 namespace coterie::inline v0::retry::detail {
 
 class token_meter {
@@ -25423,6 +25608,66 @@ inline bool detail::basic_token_bucket<Sharing>::try_take(steady_time now,
     }
     return next.has_value();
 }
+
+}
+
+// <coterie/retry/watched_breaker.hpp>
+namespace coterie::inline v0::retry {
+
+using breaker_callback = callback<void(breaker_state from, breaker_state to)>;
+
+namespace detail {
+
+class breaker_changes {
+public:
+    explicit breaker_changes(breaker_callback on_change) : on_change_(std::move(on_change)) {
+        COTERIE_ASSERT(static_cast<bool>(on_change_));
+    }
+
+    void push(breaker_state from, breaker_state to) noexcept {
+        if (size_ == capacity) from = changes_[(first_ + --size_) % capacity].from;
+        if (from != to) changes_[(first_ + size_++) % capacity] = {from, to};
+    }
+
+    void deliver(auto& lock) noexcept {
+        if (is_delivering_) return;
+        is_delivering_ = true;
+        while (size_ > 0) {
+            const change next = changes_[first_];
+            first_ = (first_ + 1) % capacity;
+            --size_;
+            lock.release();
+            on_change_(next.from, next.to);
+            lock.acquire();
+        }
+        is_delivering_ = false;
+    }
+
+private:
+    struct change {
+        breaker_state from;
+        breaker_state to;
+    };
+
+    static constexpr std::size_t capacity = 32;
+
+    breaker_callback on_change_;
+    std::array<change, capacity> changes_{};
+    std::size_t first_ = 0;
+    std::size_t size_ = 0;
+    bool is_delivering_ = false;
+};
+
+}
+
+template <call_window Window = count_window>
+using watched_breaker =
+    detail::basic_circuit_breaker<Window, coterie::detail::single_owner, detail::breaker_changes>;
+
+template <call_window Window = count_window>
+using atomic_watched_breaker =
+    detail::basic_circuit_breaker<Window, coterie::detail::shared_by_threads,
+                                  detail::breaker_changes>;
 
 }
 
@@ -25739,353 +25984,6 @@ verdict causal_order(std::span<const delivery<Replica>> log) {
 
 }
 
-// <coterie/check/held_bytes.hpp>
-namespace coterie::inline v0::check::detail {
-
-template <class T>
-std::size_t bytes_to_grow(const std::vector<T>& v, std::size_t more = 1) noexcept {
-    const std::size_t bytes = v.capacity() * sizeof(T);
-    return v.size() + more <= v.capacity() ? bytes : 3 * bytes + more * sizeof(T);
-}
-
-template <class T>
-std::size_t heap_bytes_of(const T& x) {
-    constexpr std::size_t of_allocation = 16;
-    if constexpr (requires { x.has_value(), *x; }) {
-        return x.has_value() ? heap_bytes_of(*x) : 0;
-    } else if constexpr (requires { x.first, x.second; }) {
-        return heap_bytes_of(x.first) + heap_bytes_of(x.second);
-    } else if constexpr (requires { x.begin(), x.end(), x.size(); }) {
-        std::size_t bytes = 0;
-        for (const auto& element : x) bytes += heap_bytes_of(element);
-        if constexpr (requires { x.data(), x.capacity(); }) {
-
-            const auto at = reinterpret_cast<std::uintptr_t>(x.data()),
-                       self = reinterpret_cast<std::uintptr_t>(&x);
-            const bool is_inside = at >= self && at < self + sizeof(T);
-            if (x.capacity() != 0 && !is_inside)
-                bytes += x.capacity() * sizeof(*x.data()) + of_allocation;
-        } else {
-
-            bytes += x.size() * (sizeof(*x.begin()) + 4 * sizeof(void*) + of_allocation);
-        }
-        return bytes;
-    } else {
-        return 0;
-    }
-}
-
-}
-
-// <coterie/check/timeline.hpp>
-namespace coterie::inline v0::check::detail {
-
-class slot_set {
-public:
-    explicit slot_set(std::size_t slot_count) : words_(slot_count / 64 + 1) {}
-
-    [[nodiscard]] bool contains(std::size_t slot) const noexcept {
-        return (words_[slot / 64] >> slot % 64 & 1) != 0;
-    }
-    void insert(std::size_t slot) noexcept { words_[slot / 64] |= std::uint64_t{1} << slot % 64; }
-    void erase(std::size_t slot) noexcept { words_[slot / 64] &= ~(std::uint64_t{1} << slot % 64); }
-    [[nodiscard]] std::span<const std::uint64_t> words() const noexcept { return words_; }
-
-private:
-    std::vector<std::uint64_t> words_;
-};
-
-struct interval {
-    steady_time invoked, ended;
-    bool has_return;
-};
-
-using index = std::uint32_t;
-inline constexpr index none = ~index{0};
-
-class timeline {
-public:
-    struct event {
-        index op;
-        bool is_return;
-    };
-
-    explicit timeline(std::span<const interval> intervals) : slots_(intervals.size()) {
-        std::vector<std::tuple<steady_time, bool, index>> in_order;
-        in_order.reserve(2 * intervals.size());
-        for (index op = 0; op < intervals.size(); ++op) {
-
-            in_order.emplace_back(intervals[op].invoked, false, op);
-            if (intervals[op].has_return) in_order.emplace_back(intervals[op].ended, true, op);
-        }
-        std::sort(in_order.begin(), in_order.end());
-        std::vector<index> free;
-        for (const auto& [time, is_return, op] : in_order) {
-            events_.push_back({op, is_return});
-            if (is_return)
-                free.push_back(slots_[op]);
-            else if (intervals[op].has_return)
-                slots_[op] = take_slot(free);
-            else
-                open_for_ever_.push_back(op);
-        }
-        for (index i = 0; i < open_for_ever_.size(); ++i)
-            slots_[open_for_ever_[i]] = returning_ + i;
-    }
-
-    [[nodiscard]] const std::vector<event>& events() const noexcept { return events_; }
-    [[nodiscard]] index slot(index op) const noexcept { return slots_[op]; }
-    [[nodiscard]] index returning() const noexcept { return returning_; }
-    [[nodiscard]] index slot_count() const noexcept {
-        return returning_ + static_cast<index>(open_for_ever_.size());
-    }
-
-    [[nodiscard]] const std::vector<index>& open_for_ever() const noexcept {
-        return open_for_ever_;
-    }
-    [[nodiscard]] bool returns(index op) const noexcept { return slots_[op] < returning_; }
-
-private:
-    index take_slot(std::vector<index>& free) {
-        if (free.empty()) return returning_++;
-        const index slot = free.back();
-        free.pop_back();
-        return slot;
-    }
-
-    std::vector<event> events_;
-    std::vector<index> slots_;
-    std::vector<index> open_for_ever_;
-    index returning_ = 0;
-};
-
-class place {
-public:
-    explicit place(const timeline& line)
-        : line_(&line), taken_(line.slot_count()), occupants_(line.returning(), none) {
-        move_on();
-    }
-
-    [[nodiscard]] index position() const noexcept { return position_; }
-    [[nodiscard]] bool is_at_end() const noexcept { return position_ == line_->events().size(); }
-
-    [[nodiscard]] index required() const noexcept { return line_->events()[position_].op; }
-
-    [[nodiscard]] index waiting() const noexcept { return waiting_; }
-
-    [[nodiscard]] const slot_set& taken() const noexcept { return taken_; }
-
-    [[nodiscard]] index waiting_in(index slot) const noexcept {
-        if (taken_.contains(slot)) return none;
-        if (slot < line_->returning()) return occupants_[slot];
-        const index i = slot - line_->returning();
-        return i < open_for_ever_ ? line_->open_for_ever()[i] : none;
-    }
-
-    void take(index op) noexcept {
-        taken_.insert(line_->slot(op));
-        --waiting_;
-        move_on();
-    }
-
-    void take_back(index op, index position) noexcept {
-        while (position_ != position) step_back(line_->events()[--position_]);
-        taken_.erase(line_->slot(op));
-        ++waiting_;
-    }
-
-private:
-    void move_on() noexcept {
-        for (; !is_at_end(); ++position_) {
-            const auto [op, is_return] = line_->events()[position_];
-            const index slot = line_->slot(op);
-            if (!is_return) ++waiting_;
-            if (!line_->returns(op)) {
-                ++open_for_ever_;
-            } else if (!is_return) {
-                occupants_[slot] = op;
-            } else {
-                if (!taken_.contains(slot)) return;
-                taken_.erase(slot);
-                occupants_[slot] = none;
-            }
-        }
-    }
-
-    void step_back(timeline::event e) noexcept {
-        const index slot = line_->slot(e.op);
-        if (!e.is_return) --waiting_;
-        if (!line_->returns(e.op)) {
-            --open_for_ever_;
-        } else if (!e.is_return) {
-            occupants_[slot] = none;
-        } else {
-            taken_.insert(slot);
-            occupants_[slot] = e.op;
-        }
-    }
-
-    const timeline* line_;
-    slot_set taken_;
-    std::vector<index> occupants_;
-    index open_for_ever_ = 0;
-    index waiting_ = 0;
-    index position_ = 0;
-};
-
-}
-
-// <coterie/check/configurations.hpp>
-namespace coterie::inline v0::check::detail {
-
-class configurations {
-public:
-    explicit configurations(const timeline& line)
-        : returning_(line.slot_count() / 64 + 1),
-          stride_(1 + returning_.size()),
-          groups_(64, none) {
-        for (std::size_t slot = 0; slot < line.returning(); ++slot)
-            returning_[slot / 64] |= std::uint64_t{1} << slot % 64;
-    }
-
-    bool insert(index position, index state, std::span<const std::uint64_t> taken) {
-        const std::uint64_t where = std::uint64_t{position} << 32 | state;
-        index& group = groups_[place_of(where, taken.data())];
-        if (group != none && covers(group, taken.data())) return false;
-        const index leaf = 2 * static_cast<index>(size());
-        words_.push_back(where);
-        words_.insert(words_.end(), taken.begin(), taken.end());
-        if (group != none) {
-            join(group, leaf);
-        } else {
-            group = leaf;
-            if (++group_count_ > groups_.size() / 2) grow();
-        }
-        return true;
-    }
-
-    void clear() {
-        words_.clear();
-        forks_.clear();
-        groups_.assign(64, none);
-        group_count_ = 0;
-    }
-
-    [[nodiscard]] std::size_t size() const noexcept { return words_.size() / stride_; }
-
-    [[nodiscard]] std::size_t bytes() const noexcept {
-        const std::size_t more_groups =
-            2 * (group_count_ + 1) > groups_.size() ? groups_.size() : 0;
-        return bytes_to_grow(words_, stride_) + bytes_to_grow(forks_) + bytes_to_grow(waiting_) +
-               bytes_to_grow(groups_, more_groups);
-    }
-
-private:
-
-    struct fork {
-        index slot;
-        index sides[2];
-    };
-
-    [[nodiscard]] static bool is_fork(index node) noexcept { return node % 2 != 0; }
-
-    [[nodiscard]] const std::uint64_t* taken_of(index leaf) const noexcept {
-        return &words_[leaf / 2 * stride_ + 1];
-    }
-    [[nodiscard]] static bool contains(const std::uint64_t* taken, index slot) noexcept {
-        return (taken[slot / 64] >> slot % 64 & 1) != 0;
-    }
-
-    [[nodiscard]] bool covers(index group, const std::uint64_t* taken) {
-        waiting_.assign(1, group);
-        while (!waiting_.empty()) {
-            index node = waiting_.back();
-            waiting_.pop_back();
-            while (is_fork(node)) {
-                const fork& f = forks_[node / 2];
-                const bool has = contains(taken, f.slot);
-                if (has) waiting_.push_back(f.sides[0]);
-                node = f.sides[has ? 1 : 0];
-            }
-            if (is_subset(taken_of(node), taken)) return true;
-        }
-        return false;
-    }
-
-    [[nodiscard]] bool is_subset(const std::uint64_t* some,
-                                 const std::uint64_t* all) const noexcept {
-        for (std::size_t w = 0; w < returning_.size(); ++w)
-            if ((some[w] & ~all[w]) != 0) return false;
-        return true;
-    }
-
-    void join(index& group, index leaf) {
-        const std::uint64_t* const taken = taken_of(leaf);
-        index closest = group;
-        while (is_fork(closest)) closest = next(closest, taken);
-        std::size_t w = 0;
-        while (taken_of(closest)[w] == taken[w]) ++w;
-        const auto slot = static_cast<index>(64 * w) +
-                          static_cast<index>(std::countr_zero(taken_of(closest)[w] ^ taken[w]));
-        index* at = &group;
-        while (is_fork(*at) && forks_[*at / 2].slot < slot) at = &next(*at, taken);
-        const bool has_it = contains(taken, slot);
-        const fork f{slot, {has_it ? *at : leaf, has_it ? leaf : *at}};
-        *at = 2 * static_cast<index>(forks_.size()) + 1;
-        forks_.push_back(f);
-    }
-
-    [[nodiscard]] index& next(index node, const std::uint64_t* taken) noexcept {
-        fork& f = forks_[node / 2];
-        return f.sides[contains(taken, f.slot) ? 1 : 0];
-    }
-
-    [[nodiscard]] std::size_t place_of(std::uint64_t where,
-                                       const std::uint64_t* taken) const noexcept {
-        std::uint64_t hash = coterie::detail::mix64(where);
-        for (std::size_t w = 0; w < returning_.size(); ++w)
-            hash = coterie::detail::mix64(hash ^ (taken[w] & returning_[w]));
-        auto at = static_cast<std::size_t>(hash & (groups_.size() - 1));
-        while (groups_[at] != none && !is_of(groups_[at], where, taken))
-            at = (at + 1) & (groups_.size() - 1);
-        return at;
-    }
-
-    [[nodiscard]] bool is_of(index group, std::uint64_t where,
-                             const std::uint64_t* taken) const noexcept {
-        const index leaf = leaf_of(group);
-        if (taken_of(leaf)[-1] != where) return false;
-        for (std::size_t w = 0; w < returning_.size(); ++w)
-            if (((taken_of(leaf)[w] ^ taken[w]) & returning_[w]) != 0) return false;
-        return true;
-    }
-
-    [[nodiscard]] index leaf_of(index group) const noexcept {
-        while (is_fork(group)) group = forks_[group / 2].sides[0];
-        return group;
-    }
-
-    void grow() {
-        std::vector<index> old(2 * groups_.size(), none);
-        old.swap(groups_);
-        for (const index group : old) {
-            if (group == none) continue;
-            const std::uint64_t* const taken = taken_of(leaf_of(group));
-            groups_[place_of(taken[-1], taken)] = group;
-        }
-    }
-
-    std::vector<std::uint64_t> returning_;
-    std::size_t stride_;
-    std::vector<std::uint64_t> words_;
-    std::vector<fork> forks_;
-    std::vector<index> groups_;
-    std::size_t group_count_ = 0;
-    std::vector<index> waiting_;
-};
-
-}
-
 // <coterie/check/convergence.hpp>
 namespace coterie::inline v0::check {
 
@@ -26118,7 +26016,7 @@ template <class Seen, class State>
 
 }
 
-// <coterie/check/text_of.hpp>
+// <coterie/check/detail/text_of.hpp>
 namespace coterie::inline v0::check::detail {
 
 template <class T>
@@ -26203,531 +26101,6 @@ struct counter_model {
         if (out == nullptr) return call + ": ?";
         return out->has_value() ? call + ": " + detail::text_of(**out) : call;
     }
-};
-
-}
-
-// <coterie/check/detail/words.hpp>
-namespace coterie::inline v0::check::detail {
-
-constexpr bool is_digit(char c) noexcept { return c >= '0' && c <= '9'; }
-
-constexpr std::string_view take_digits(std::string_view& text) noexcept {
-    std::size_t size = 0;
-    while (size < text.size() && is_digit(text[size])) ++size;
-    const std::string_view digits = text.substr(0, size);
-    text.remove_prefix(size);
-    return digits;
-}
-
-constexpr bool take_one_of(std::string_view& text, std::string_view characters) noexcept {
-    if (text.empty() || characters.find(text[0]) == std::string_view::npos) return false;
-    text.remove_prefix(1);
-    return true;
-}
-
-constexpr std::string_view take_word(std::string_view& line,
-                                     std::string_view blanks = " \t\r") noexcept {
-    line.remove_prefix(std::min(line.find_first_not_of(blanks), line.size()));
-    const std::string_view word = line.substr(0, line.find_first_of(blanks));
-    line.remove_prefix(word.size());
-    return word;
-}
-
-constexpr bool is_one_of(std::string_view word, std::string_view list) noexcept {
-    if (word.empty() || word.find(' ') != std::string_view::npos) return false;
-    for (std::size_t at = list.find(word); at != std::string_view::npos;
-         at = list.find(word, at + 1))
-        if (list[at - 1] == ' ' && list[at + word.size()] == ' ') return true;
-    return false;
-}
-
-constexpr std::size_t unicode_space_size(std::string_view text) noexcept {
-    if (text.empty() || static_cast<unsigned char>(text[0]) < 0xc2) return 0;
-    if (text.starts_with("\xc2\xa0")) return 2;
-    const std::string_view c = text.substr(0, 3);
-    const bool is_space = (c >= "\xe2\x80\x80" && c <= "\xe2\x80\x8b") || c == "\xe2\x80\xaf" ||
-                          c == "\xe2\x81\xa0" || c == "\xe3\x80\x80" || c == "\xef\xbb\xbf";
-    return is_space && c.size() == 3 ? 3 : 0;
-}
-
-inline std::string plain_name(std::string_view name) {
-    std::string plain;
-    while (!name.empty()) {
-        const std::size_t space = unicode_space_size(name);
-        const char c = name[0];
-        if (space == 0 && c != ' ' && c != '"' && c != '\'' && c != ':' && c != '-' && c != '_')
-            plain.push_back(c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c);
-        name.remove_prefix(std::max<std::size_t>(space, 1));
-    }
-    return plain;
-}
-
-inline constexpr std::string_view all_calls =
-    " read write cas get put append add remove broadcast enqueue dequeue drain increment inc incr "
-    "decrement dec decr acquire release lock unlock expire use txn ";
-
-inline bool append_decimal_number(std::string& out, std::string_view word) {
-    const bool is_negative = word.starts_with('-');
-    take_one_of(word, "+-");
-    const std::string_view whole = take_digits(word);
-    if (whole.empty() || (whole.size() > 1 && whole[0] == '0')) return false;
-    std::string digits(whole);
-    if (take_one_of(word, ".")) digits.append(take_digits(word));
-    const std::size_t zeros = std::min(digits.find_first_not_of('0'), digits.size());
-    auto point = static_cast<std::ptrdiff_t>(whole.size()) - static_cast<std::ptrdiff_t>(zeros);
-    if (take_one_of(word, "eE")) {
-        const bool is_below_one = word.starts_with('-');
-        take_one_of(word, "+-");
-        const std::string_view power = take_digits(word);
-        std::ptrdiff_t exponent = 0;
-        for (const char c : power.substr(0, 3)) exponent = 10 * exponent + (c - '0');
-        if (power.empty() || power.size() > 3 || (zeros == digits.size() && exponent != 0))
-            return false;
-        point += is_below_one ? -exponent : exponent;
-    }
-    take_one_of(word, "NM");
-    if (!word.empty()) return false;
-    if (zeros == digits.size()) return out.push_back('0'), true;
-    digits.erase(digits.find_last_not_of('0') + 1).erase(0, zeros);
-    if (is_negative) out.push_back('-');
-    if (point <= 0) {
-        out.append("0.").append(static_cast<std::size_t>(-point), '0');
-    } else if (const auto at = static_cast<std::size_t>(point); at < digits.size()) {
-        digits.insert(at, 1, '.');
-    } else {
-        digits.resize(at, '0');
-    }
-    out.append(digits);
-    return true;
-}
-
-}
-
-// <coterie/check/recorded_error.hpp>
-namespace coterie::inline v0::check {
-
-enum class recorded_errc : std::uint8_t {
-
-    not_an_event,
-
-    out_of_range,
-
-    already_open,
-
-    nothing_open,
-
-    wrong_operation,
-
-    no_events,
-
-    truncated,
-
-    too_deep,
-
-    unknown_call,
-
-    wrong_value,
-
-    no_operations,
-
-    unknown_drain,
-
-    unknown_field,
-
-    duplicate_field,
-
-    unreadable_time,
-
-    time_goes_back,
-
-    unknown_order,
-
-    equal_times,
-
-    unclear_key,
-};
-
-[[nodiscard]] constexpr const char* describe(recorded_errc code) noexcept {
-    switch (code) {
-        case recorded_errc::not_an_event: return "not an event of a history";
-        case recorded_errc::out_of_range: return "a number is out of range";
-        case recorded_errc::already_open: return "the process has an operation open already";
-        case recorded_errc::nothing_open: return "the process has no operation open";
-        case recorded_errc::wrong_operation: return "not an answer to what the process invoked";
-        case recorded_errc::no_events: return "the text ends without an event of a history";
-        case recorded_errc::truncated: return "the text ends in the middle of an event";
-        case recorded_errc::too_deep: return "too many collections inside each other";
-        case recorded_errc::unknown_call: return "the model does not have this call";
-        case recorded_errc::wrong_value: return "the call cannot have this value";
-        case recorded_errc::no_operations: return "no client invoked anything until here";
-        case recorded_errc::unknown_drain:
-            return "nobody knows what this drain took, since it did not end";
-        case recorded_errc::unknown_field:
-            return "this unknown field may hold an outcome, an argument or a key";
-        case recorded_errc::duplicate_field: return "the event has this field twice";
-        case recorded_errc::unreadable_time: return "the time cannot be read";
-        case recorded_errc::time_goes_back: return "the time of the process goes back";
-        case recorded_errc::unknown_order:
-            return "the lines are out of order, and times are missing";
-        case recorded_errc::equal_times:
-            return "the lines are out of order, and equal times leave the order open";
-        case recorded_errc::unclear_key: return "the key is not written like those before it";
-    }
-    return "unknown error of a recorded history";
-}
-
-struct recorded_error {
-    recorded_errc code;
-
-    std::size_t line;
-
-    std::size_t column = 0;
-
-    char field[48] = {};
-
-    template <class Out>
-    constexpr void append_to(Out& out) const {
-        out.append("line ");
-        coterie::detail::append_decimal(out, line);
-        if (column > 1) {
-            out.append(", column ");
-            coterie::detail::append_decimal(out, column);
-        }
-        out.append(": ");
-        out.append(describe(code));
-    }
-
-    friend constexpr bool operator==(const recorded_error&, const recorded_error&) = default;
-};
-
-}
-
-// <coterie/check/edn_reader.hpp>
-namespace coterie::inline v0::check::detail {
-
-inline bool ends_line(std::string_view text, std::size_t at) {
-    return text[at] == '\n' || (text[at] == '\r' && !text.substr(at + 1).starts_with('\n'));
-}
-
-inline void append_utf8(std::string& out, std::uint32_t code) {
-    const auto push = [&](std::uint32_t byte) { out.push_back(static_cast<char>(byte)); };
-    if (code < 0x80) return push(code);
-    if (code < 0x800) {
-        push(0xc0 | code >> 6);
-    } else {
-        if (code < 0x10000) {
-            push(0xe0 | code >> 12);
-        } else {
-            push(0xf0 | code >> 18);
-            push(0x80 | (code >> 12 & 0x3f));
-        }
-        push(0x80 | (code >> 6 & 0x3f));
-    }
-    push(0x80 | (code & 0x3f));
-}
-
-inline void append_quoted(std::string& out, std::string_view characters) {
-    static constexpr char digits[] = "0123456789abcdef";
-    out.push_back('"');
-    for (const char c : characters) {
-        const auto code = static_cast<unsigned char>(c);
-        if (c == '"' || c == '\\') out.push_back('\\');
-        if (code >= 0x20 && code != 0x7f) {
-            out.push_back(c);
-        } else {
-            out.append("\\u00");
-            out.push_back(digits[code >> 4]);
-            out.push_back(digits[code & 15]);
-        }
-    }
-    out.push_back('"');
-}
-
-inline std::vector<std::string_view> split_elements(std::string_view text) {
-    std::vector<std::string_view> all;
-    std::size_t depth = 0, begin = 0;
-    bool is_quoted = false;
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        const char c = text[i];
-        if (is_quoted) {
-            if (c == '\\') ++i;
-            is_quoted = c != '"';
-        } else if (c == ' ' && depth == 0) {
-            all.push_back(text.substr(begin, i - begin));
-            begin = i + 1;
-        } else {
-            is_quoted = c == '"';
-            if (c == '[' || c == '{') ++depth;
-            if (c == ']' || c == '}') --depth;
-        }
-    }
-    if (!text.empty()) all.push_back(text.substr(begin));
-    return all;
-}
-
-class edn_reader {
-public:
-
-    static constexpr std::size_t max_depth = 100;
-
-    explicit edn_reader(std::string_view text, std::size_t line = 1) : text_(text), line_(line) {}
-
-    std::string_view rest() {
-        while (at_ < text_.size()) {
-
-            const char c = text_[at_];
-            if (c == ';')
-                skip_line();
-            else if (is_blank(c) || (c == ':' && ends_token(at_ + 1)))
-                step();
-            else
-                break;
-        }
-        return text_.substr(at_);
-    }
-
-    [[nodiscard]] std::string_view unread() const { return text_.substr(at_); }
-
-    void skip_line() {
-        while (at_ < text_.size() && !ends_line(text_, at_)) ++at_;
-    }
-
-    bool take(std::string_view text) {
-        if (!rest().starts_with(text)) return false;
-        at_ += text.size();
-        return true;
-    }
-
-    bool take_prefix() {
-        const std::string_view next = rest();
-        if (next.empty()) return false;
-        if (std::string_view("'`~@").find(next[0]) != std::string_view::npos) return step(), true;
-        if (next[0] != '#' ||
-            (next.size() > 1 && std::string_view("{_\"<").find(next[1]) != std::string_view::npos))
-            return false;
-        const bool is_word_next = next.starts_with("##") || next.starts_with("#'");
-        at_ += is_word_next ? std::size_t{2} : std::size_t{1};
-        if (!is_word_next) token();
-        return true;
-    }
-
-    void take_left_out() {
-        while ((take("#_") || take("^")) && read(nullptr)) {
-        }
-    }
-
-    bool read_characters(std::string& out) { return take("\"") && read_string(out); }
-
-    bool read(std::string* out) {
-        std::vector<frame> open;
-        while (!error_.has_value()) {
-            if (take_prefix()) continue;
-            if (rest().empty()) return fail(recorded_errc::truncated);
-            frame next = take_opener(out != nullptr ? out->size() : 0);
-            if (next.closer != 0) {
-                if (open.size() == max_depth) return fail(recorded_errc::too_deep);
-                if (out != nullptr) out->append(next.spelling);
-                open.push_back(next);
-                continue;
-            }
-            if (!open.empty() && text_[at_] == open.back().closer) {
-                if (out != nullptr && !close(open.back(), *out)) return false;
-                step();
-                open.pop_back();
-            } else if (!read_atom(out)) {
-                return false;
-            }
-            if (open.empty()) return true;
-            if (open.back().closer != left_out) {
-                if (out != nullptr) out->push_back(' ');
-                continue;
-            }
-            if (out != nullptr) out->resize(open.back().begin);
-            open.pop_back();
-        }
-        return false;
-    }
-
-    [[nodiscard]] std::size_t line() const noexcept { return line_; }
-    [[nodiscard]] std::size_t column() const noexcept { return at_ - line_begin_ + 1; }
-
-    [[nodiscard]] const std::optional<recorded_error>& error() const noexcept { return error_; }
-
-    bool fail(recorded_errc code) { return fail(code, line_, column()); }
-    bool fail(recorded_errc code, std::size_t line, std::size_t column) {
-        if (!error_.has_value()) error_ = recorded_error{code, line, column};
-        return false;
-    }
-
-private:
-    static constexpr char left_out = ' ';
-
-    struct frame {
-        char closer = 0;
-        std::string_view spelling;
-        std::size_t begin = 0;
-    };
-
-    static bool is_blank(char c) { return c == ' ' || c == ',' || (c >= '\t' && c <= '\r'); }
-
-    bool ends_token(std::size_t at) const {
-        if (at >= text_.size() || is_blank(text_[at])) return true;
-        switch (text_[at]) {
-            case '"':
-            case '(':
-            case ')':
-            case '[':
-            case ']':
-            case '{':
-            case '}':
-            case ';': return true;
-            default: return false;
-        }
-    }
-
-    void step() {
-        const bool is_last = ends_line(text_, at_++);
-        if (!is_last) return;
-        ++line_;
-        line_begin_ = at_;
-    }
-
-    std::string_view token() {
-        const std::size_t begin = at_;
-        while (!ends_token(at_)) ++at_;
-        return text_.substr(begin, at_ - begin);
-    }
-
-    frame take_opener(std::size_t begin) {
-        const char first = text_[at_];
-        const bool may_open =
-            first == '#' || first == '{' || first == '[' || first == '(' || first == '^';
-        if (!may_open) return {};
-        if (take("#{")) return {'}', "#{", begin};
-        if (take("{")) return {'}', "{", begin};
-        if (take("[")) return {']', "[", begin};
-        if (take("(")) return {')', "[", begin};
-        if (take("#_") || take("^")) return {left_out, "", begin};
-        return {};
-    }
-
-    bool close(const frame& closed, std::string& out) {
-        if (out.back() == ' ') out.pop_back();
-        if (closed.spelling != "[" && !sort_elements(closed, out)) return false;
-        out.push_back(closed.spelling == "[" ? ']' : '}');
-        return true;
-    }
-
-    bool sort_elements(const frame& closed, std::string& out) {
-        const std::size_t begin = closed.begin + closed.spelling.size();
-        const std::string inner = out.substr(begin);
-        std::vector<std::string_view> all = split_elements(inner);
-        if (closed.spelling == "{") {
-            if (all.size() % 2 != 0) return fail(recorded_errc::not_an_event);
-            for (std::size_t i = 0; i < all.size() / 2; ++i) {
-                const std::string_view key = all[2 * i], value = all[2 * i + 1];
-                all[i] = {key.data(), key.size() + 1 + value.size()};
-            }
-            all.resize(all.size() / 2);
-        }
-        std::sort(all.begin(), all.end());
-        out.resize(begin);
-        for (const std::string_view x : all) out.append(x).push_back(' ');
-        if (!all.empty()) out.pop_back();
-        return true;
-    }
-
-    bool read_atom(std::string* out) {
-        const char first = text_[at_];
-        if (first != '#' && first != '"' && first != '\\') {
-            const std::string_view word = token();
-            if (word.empty()) return fail(recorded_errc::not_an_event);
-            if (out != nullptr) append_word(*out, word);
-            return true;
-        }
-        std::string characters;
-        if (take("#\"") || take("\"")) {
-            if (!read_string(characters)) return false;
-        } else if (take("#<")) {
-            for (std::size_t depth = 1; depth != 0; step()) {
-                if (at_ == text_.size()) return fail(recorded_errc::truncated);
-                if (text_[at_] == '<') ++depth;
-                if (text_[at_] == '>') --depth;
-                if (depth != 0) characters.push_back(text_[at_]);
-            }
-        } else {
-            ++at_;
-            if (at_ == text_.size()) return fail(recorded_errc::truncated);
-            characters.push_back(text_[at_]);
-            step();
-            characters.append(token());
-        }
-        if (out != nullptr) append_quoted(*out, characters);
-        return true;
-    }
-
-    bool read_string(std::string& out) {
-        const std::size_t first_line = line_, first_column = column() - 1;
-        for (; at_ < text_.size(); step()) {
-            if (text_[at_] == '"') {
-                ++at_;
-                if (text_.substr(at_).starts_with(':')) ++at_;
-                return true;
-            }
-            if (text_[at_] != '\\') {
-                out.push_back(text_[at_]);
-                continue;
-            }
-            if (++at_ == text_.size()) break;
-            if (!read_escape(out)) return false;
-        }
-        return fail(recorded_errc::truncated, first_line, first_column);
-    }
-
-    bool read_escape(std::string& out) {
-        static constexpr std::string_view escapes = "ntrbf", meanings = "\n\t\r\b\f";
-        const std::size_t which = escapes.find(text_[at_]);
-        if (which != std::string_view::npos) return out.push_back(meanings[which]), true;
-        if (text_[at_] != 'u') return out.push_back(text_[at_]), true;
-        std::uint32_t code = hex_at(at_ + 1);
-        if (code == no_hex) return fail(recorded_errc::not_an_event);
-        at_ += 4;
-        if (code >> 10 == 0x36 && text_.substr(at_ + 1).starts_with("\\u") &&
-            hex_at(at_ + 3) >> 10 == 0x37) {
-            code = 0x10000 + ((code - 0xd800) << 10) + (hex_at(at_ + 3) - 0xdc00);
-            at_ += 6;
-        }
-        append_utf8(out, code);
-        return true;
-    }
-
-    static constexpr std::uint32_t no_hex = 0x10000;
-
-    [[nodiscard]] std::uint32_t hex_at(std::size_t at) const {
-        static constexpr std::string_view digits = "0123456789abcdef0123456789ABCDEF";
-        std::uint32_t code = 0;
-        for (std::size_t i = at; i < at + 4; ++i) {
-            const std::size_t digit = i < text_.size() ? digits.find(text_[i]) : digits.npos;
-            if (digit == std::string_view::npos) return no_hex;
-            code = code << 4 | (digit & 15);
-        }
-        return code;
-    }
-
-    static void append_word(std::string& out, std::string_view word) {
-        const auto is_control = [](char c) {
-            return static_cast<unsigned char>(c) < ' ' || c == 0x7f;
-        };
-        if (std::any_of(word.begin(), word.end(), is_control)) return append_quoted(out, word);
-        if (!append_decimal_number(out, word)) out.append(word == "null" ? "nil" : word);
-    }
-
-    std::string_view text_;
-    std::size_t at_ = 0;
-    std::size_t line_;
-    std::size_t line_begin_ = 0;
-    std::optional<recorded_error> error_;
 };
 
 }
@@ -27150,6 +26523,757 @@ private:
 
     std::vector<std::string_view> sorted_;
     std::vector<read> reads_;
+};
+
+}
+
+// <coterie/check/detail/held_bytes.hpp>
+namespace coterie::inline v0::check::detail {
+
+template <class T>
+std::size_t bytes_to_grow(const std::vector<T>& v, std::size_t more = 1) noexcept {
+    const std::size_t bytes = v.capacity() * sizeof(T);
+    return v.size() + more <= v.capacity() ? bytes : 3 * bytes + more * sizeof(T);
+}
+
+template <class T>
+std::size_t heap_bytes_of(const T& x) {
+    constexpr std::size_t of_allocation = 16;
+    if constexpr (requires { x.has_value(), *x; }) {
+        return x.has_value() ? heap_bytes_of(*x) : 0;
+    } else if constexpr (requires { x.first, x.second; }) {
+        return heap_bytes_of(x.first) + heap_bytes_of(x.second);
+    } else if constexpr (requires { x.begin(), x.end(), x.size(); }) {
+        std::size_t bytes = 0;
+        for (const auto& element : x) bytes += heap_bytes_of(element);
+        if constexpr (requires { x.data(), x.capacity(); }) {
+
+            const auto at = reinterpret_cast<std::uintptr_t>(x.data()),
+                       self = reinterpret_cast<std::uintptr_t>(&x);
+            const bool is_inside = at >= self && at < self + sizeof(T);
+            if (x.capacity() != 0 && !is_inside)
+                bytes += x.capacity() * sizeof(*x.data()) + of_allocation;
+        } else {
+
+            bytes += x.size() * (sizeof(*x.begin()) + 4 * sizeof(void*) + of_allocation);
+        }
+        return bytes;
+    } else {
+        return 0;
+    }
+}
+
+}
+
+// <coterie/check/detail/timeline.hpp>
+namespace coterie::inline v0::check::detail {
+
+class slot_set {
+public:
+    explicit slot_set(std::size_t slot_count) : words_(slot_count / 64 + 1) {}
+
+    [[nodiscard]] bool contains(std::size_t slot) const noexcept {
+        return (words_[slot / 64] >> slot % 64 & 1) != 0;
+    }
+    void insert(std::size_t slot) noexcept { words_[slot / 64] |= std::uint64_t{1} << slot % 64; }
+    void erase(std::size_t slot) noexcept { words_[slot / 64] &= ~(std::uint64_t{1} << slot % 64); }
+    [[nodiscard]] std::span<const std::uint64_t> words() const noexcept { return words_; }
+
+private:
+    std::vector<std::uint64_t> words_;
+};
+
+struct interval {
+    steady_time invoked, ended;
+    bool has_return;
+};
+
+using index = std::uint32_t;
+inline constexpr index none = ~index{0};
+
+class timeline {
+public:
+    struct event {
+        index op;
+        bool is_return;
+    };
+
+    explicit timeline(std::span<const interval> intervals) : slots_(intervals.size()) {
+        std::vector<std::tuple<steady_time, bool, index>> in_order;
+        in_order.reserve(2 * intervals.size());
+        for (index op = 0; op < intervals.size(); ++op) {
+
+            in_order.emplace_back(intervals[op].invoked, false, op);
+            if (intervals[op].has_return) in_order.emplace_back(intervals[op].ended, true, op);
+        }
+        std::sort(in_order.begin(), in_order.end());
+        std::vector<index> free;
+        for (const auto& [time, is_return, op] : in_order) {
+            events_.push_back({op, is_return});
+            if (is_return)
+                free.push_back(slots_[op]);
+            else if (intervals[op].has_return)
+                slots_[op] = take_slot(free);
+            else
+                open_for_ever_.push_back(op);
+        }
+        for (index i = 0; i < open_for_ever_.size(); ++i)
+            slots_[open_for_ever_[i]] = returning_ + i;
+    }
+
+    [[nodiscard]] const std::vector<event>& events() const noexcept { return events_; }
+    [[nodiscard]] index slot(index op) const noexcept { return slots_[op]; }
+    [[nodiscard]] index returning() const noexcept { return returning_; }
+    [[nodiscard]] index slot_count() const noexcept {
+        return returning_ + static_cast<index>(open_for_ever_.size());
+    }
+
+    [[nodiscard]] const std::vector<index>& open_for_ever() const noexcept {
+        return open_for_ever_;
+    }
+    [[nodiscard]] bool returns(index op) const noexcept { return slots_[op] < returning_; }
+
+private:
+    index take_slot(std::vector<index>& free) {
+        if (free.empty()) return returning_++;
+        const index slot = free.back();
+        free.pop_back();
+        return slot;
+    }
+
+    std::vector<event> events_;
+    std::vector<index> slots_;
+    std::vector<index> open_for_ever_;
+    index returning_ = 0;
+};
+
+class place {
+public:
+    explicit place(const timeline& line)
+        : line_(&line), taken_(line.slot_count()), occupants_(line.returning(), none) {
+        move_on();
+    }
+
+    [[nodiscard]] index position() const noexcept { return position_; }
+    [[nodiscard]] bool is_at_end() const noexcept { return position_ == line_->events().size(); }
+
+    [[nodiscard]] index required() const noexcept { return line_->events()[position_].op; }
+
+    [[nodiscard]] index waiting() const noexcept { return waiting_; }
+
+    [[nodiscard]] const slot_set& taken() const noexcept { return taken_; }
+
+    [[nodiscard]] index waiting_in(index slot) const noexcept {
+        if (taken_.contains(slot)) return none;
+        if (slot < line_->returning()) return occupants_[slot];
+        const index i = slot - line_->returning();
+        return i < open_for_ever_ ? line_->open_for_ever()[i] : none;
+    }
+
+    void take(index op) noexcept {
+        taken_.insert(line_->slot(op));
+        --waiting_;
+        move_on();
+    }
+
+    void take_back(index op, index position) noexcept {
+        while (position_ != position) step_back(line_->events()[--position_]);
+        taken_.erase(line_->slot(op));
+        ++waiting_;
+    }
+
+private:
+    void move_on() noexcept {
+        for (; !is_at_end(); ++position_) {
+            const auto [op, is_return] = line_->events()[position_];
+            const index slot = line_->slot(op);
+            if (!is_return) ++waiting_;
+            if (!line_->returns(op)) {
+                ++open_for_ever_;
+            } else if (!is_return) {
+                occupants_[slot] = op;
+            } else {
+                if (!taken_.contains(slot)) return;
+                taken_.erase(slot);
+                occupants_[slot] = none;
+            }
+        }
+    }
+
+    void step_back(timeline::event e) noexcept {
+        const index slot = line_->slot(e.op);
+        if (!e.is_return) --waiting_;
+        if (!line_->returns(e.op)) {
+            --open_for_ever_;
+        } else if (!e.is_return) {
+            occupants_[slot] = none;
+        } else {
+            taken_.insert(slot);
+            occupants_[slot] = e.op;
+        }
+    }
+
+    const timeline* line_;
+    slot_set taken_;
+    std::vector<index> occupants_;
+    index open_for_ever_ = 0;
+    index waiting_ = 0;
+    index position_ = 0;
+};
+
+}
+
+// <coterie/check/detail/configurations.hpp>
+namespace coterie::inline v0::check::detail {
+
+class configurations {
+public:
+    explicit configurations(const timeline& line)
+        : returning_(line.slot_count() / 64 + 1),
+          stride_(1 + returning_.size()),
+          groups_(64, none) {
+        for (std::size_t slot = 0; slot < line.returning(); ++slot)
+            returning_[slot / 64] |= std::uint64_t{1} << slot % 64;
+    }
+
+    bool insert(index position, index state, std::span<const std::uint64_t> taken) {
+        const std::uint64_t where = std::uint64_t{position} << 32 | state;
+        index& group = groups_[place_of(where, taken.data())];
+        if (group != none && covers(group, taken.data())) return false;
+        const index leaf = 2 * static_cast<index>(size());
+        words_.push_back(where);
+        words_.insert(words_.end(), taken.begin(), taken.end());
+        if (group != none) {
+            join(group, leaf);
+        } else {
+            group = leaf;
+            if (++group_count_ > groups_.size() / 2) grow();
+        }
+        return true;
+    }
+
+    void clear() {
+        words_.clear();
+        forks_.clear();
+        groups_.assign(64, none);
+        group_count_ = 0;
+    }
+
+    [[nodiscard]] std::size_t size() const noexcept { return words_.size() / stride_; }
+
+    [[nodiscard]] std::size_t bytes() const noexcept {
+        const std::size_t more_groups =
+            2 * (group_count_ + 1) > groups_.size() ? groups_.size() : 0;
+        return bytes_to_grow(words_, stride_) + bytes_to_grow(forks_) + bytes_to_grow(waiting_) +
+               bytes_to_grow(groups_, more_groups);
+    }
+
+private:
+
+    struct fork {
+        index slot;
+        index sides[2];
+    };
+
+    [[nodiscard]] static bool is_fork(index node) noexcept { return node % 2 != 0; }
+
+    [[nodiscard]] const std::uint64_t* taken_of(index leaf) const noexcept {
+        return &words_[leaf / 2 * stride_ + 1];
+    }
+    [[nodiscard]] static bool contains(const std::uint64_t* taken, index slot) noexcept {
+        return (taken[slot / 64] >> slot % 64 & 1) != 0;
+    }
+
+    [[nodiscard]] bool covers(index group, const std::uint64_t* taken) {
+        waiting_.assign(1, group);
+        while (!waiting_.empty()) {
+            index node = waiting_.back();
+            waiting_.pop_back();
+            while (is_fork(node)) {
+                const fork& f = forks_[node / 2];
+                const bool has = contains(taken, f.slot);
+                if (has) waiting_.push_back(f.sides[0]);
+                node = f.sides[has ? 1 : 0];
+            }
+            if (is_subset(taken_of(node), taken)) return true;
+        }
+        return false;
+    }
+
+    [[nodiscard]] bool is_subset(const std::uint64_t* some,
+                                 const std::uint64_t* all) const noexcept {
+        for (std::size_t w = 0; w < returning_.size(); ++w)
+            if ((some[w] & ~all[w]) != 0) return false;
+        return true;
+    }
+
+    void join(index& group, index leaf) {
+        const std::uint64_t* const taken = taken_of(leaf);
+        index closest = group;
+        while (is_fork(closest)) closest = next(closest, taken);
+        std::size_t w = 0;
+        while (taken_of(closest)[w] == taken[w]) ++w;
+        const auto slot = static_cast<index>(64 * w) +
+                          static_cast<index>(std::countr_zero(taken_of(closest)[w] ^ taken[w]));
+        index* at = &group;
+        while (is_fork(*at) && forks_[*at / 2].slot < slot) at = &next(*at, taken);
+        const bool has_it = contains(taken, slot);
+        const fork f{slot, {has_it ? *at : leaf, has_it ? leaf : *at}};
+        *at = 2 * static_cast<index>(forks_.size()) + 1;
+        forks_.push_back(f);
+    }
+
+    [[nodiscard]] index& next(index node, const std::uint64_t* taken) noexcept {
+        fork& f = forks_[node / 2];
+        return f.sides[contains(taken, f.slot) ? 1 : 0];
+    }
+
+    [[nodiscard]] std::size_t place_of(std::uint64_t where,
+                                       const std::uint64_t* taken) const noexcept {
+        std::uint64_t hash = coterie::detail::mix64(where);
+        for (std::size_t w = 0; w < returning_.size(); ++w)
+            hash = coterie::detail::mix64(hash ^ (taken[w] & returning_[w]));
+        auto at = static_cast<std::size_t>(hash & (groups_.size() - 1));
+        while (groups_[at] != none && !is_of(groups_[at], where, taken))
+            at = (at + 1) & (groups_.size() - 1);
+        return at;
+    }
+
+    [[nodiscard]] bool is_of(index group, std::uint64_t where,
+                             const std::uint64_t* taken) const noexcept {
+        const index leaf = leaf_of(group);
+        if (taken_of(leaf)[-1] != where) return false;
+        for (std::size_t w = 0; w < returning_.size(); ++w)
+            if (((taken_of(leaf)[w] ^ taken[w]) & returning_[w]) != 0) return false;
+        return true;
+    }
+
+    [[nodiscard]] index leaf_of(index group) const noexcept {
+        while (is_fork(group)) group = forks_[group / 2].sides[0];
+        return group;
+    }
+
+    void grow() {
+        std::vector<index> old(2 * groups_.size(), none);
+        old.swap(groups_);
+        for (const index group : old) {
+            if (group == none) continue;
+            const std::uint64_t* const taken = taken_of(leaf_of(group));
+            groups_[place_of(taken[-1], taken)] = group;
+        }
+    }
+
+    std::vector<std::uint64_t> returning_;
+    std::size_t stride_;
+    std::vector<std::uint64_t> words_;
+    std::vector<fork> forks_;
+    std::vector<index> groups_;
+    std::size_t group_count_ = 0;
+    std::vector<index> waiting_;
+};
+
+}
+
+// <coterie/check/detail/state_table.hpp>
+namespace coterie::inline v0::check::detail {
+
+template <model M>
+class state_table {
+    using state = M::state;
+
+public:
+    explicit state_table(const M& m) : model_(&m), heads_(16, none) {}
+
+    index number_of(const state& s) {
+        const std::size_t hash = hash_of(s);
+        for (index i = heads_[hash % heads_.size()]; i != none; i = rows_[i].next)
+            if (rows_[i].hash == hash && rows_[i].value == s) return i;
+        if (size_ == rows_.size())
+            rows_.emplace_back();
+        else
+            on_heap_ -= heap_bytes(rows_[size_].value);
+        rows_[size_].value = s;
+        rows_[size_].hash = hash;
+        on_heap_ += heap_bytes(rows_[size_].value);
+        ++size_;
+        if (size_ > heads_.size())
+            link_all(2 * heads_.size());
+        else
+            link(size_ - 1);
+        return size_ - 1;
+    }
+
+    index keep_only(index number) {
+        constexpr std::size_t few = 128;
+        if (number != 0) std::swap(rows_[0], rows_[number]);
+        for (; rows_.size() > few; rows_.pop_back()) on_heap_ -= heap_bytes(rows_.back().value);
+        size_ = 1;
+        link_all(16);
+        return 0;
+    }
+
+    [[nodiscard]] const state& operator[](index number) const { return rows_[number].value; }
+
+    [[nodiscard]] std::size_t bytes() const noexcept {
+        const std::size_t more_heads = size_ == heads_.size() ? heads_.size() : 0;
+        return on_heap_ + bytes_to_grow(rows_) + bytes_to_grow(heads_, more_heads);
+    }
+
+private:
+    struct row {
+        state value{};
+        std::size_t hash = 0;
+        index next = none;
+    };
+
+    [[nodiscard]] std::size_t hash_of(const state& s) const {
+        if constexpr (has_own_hash<M>) {
+            return model_->hash(s);
+        } else {
+
+            return static_cast<std::size_t>(coterie::detail::mix64(std::hash<state>()(s)));
+        }
+    }
+
+    [[nodiscard]] std::size_t heap_bytes(const state& s) const {
+        if constexpr (has_own_bytes<M>) {
+            return model_->bytes(s);
+        } else {
+            return heap_bytes_of(s);
+        }
+    }
+
+    void link_all(std::size_t heads) {
+        heads_.assign(heads, none);
+        for (index i = 0; i < size_; ++i) link(i);
+    }
+
+    void link(index i) noexcept {
+        index& head = heads_[rows_[i].hash % heads_.size()];
+        rows_[i].next = head;
+        head = i;
+    }
+
+    const M* model_;
+    std::vector<row> rows_;
+    index size_ = 0;
+    std::vector<index> heads_;
+    std::size_t on_heap_ = 0;
+};
+
+}
+
+// <coterie/check/detail/linearization_search.hpp>
+namespace coterie::inline v0::check::detail {
+
+template <model M>
+bool only_reads(const M& m, const typename M::input& input, const typename M::output* output) {
+    if constexpr (reading_model<M>)
+        return m.only_reads(input, output);
+    else
+        return false;
+}
+
+template <model M>
+class search {
+public:
+
+    search(const history_of<M>& h, const M& m, const std::vector<operation_id>& ids,
+           const timeline& line, bool is_frugal = false)
+        : history_(&h),
+          model_(&m),
+          states_(m),
+          ids_(&ids),
+          line_(&line),
+          place_(line),
+          known_(line),
+          twins_(twins()),
+          resets_before_return_(resets_before_return()),
+          next_reads_(next_reads()),
+          state_(states_.number_of(m.initial())),
+          farthest_(place_.position()),
+          slots_a_look_(is_frugal ? 1 : 16) {}
+
+    answer run(std::uint64_t steps, std::size_t bytes) {
+        while (!place_.is_at_end()) {
+            lacks_bytes_ = tried_ == 0 && known_.bytes() + states_.bytes() > bytes;
+            if (lacks_bytes_ || steps_ + steps_of_a_try() > steps) return answer::unknown;
+            if (tried_ != tries()) {
+                try_next();
+            } else {
+                if (path_.empty()) return answer::no;
+                take_back();
+            }
+        }
+        return answer::yes;
+    }
+
+    [[nodiscard]] bool lacks_bytes() const noexcept { return lacks_bytes_; }
+    [[nodiscard]] std::uint64_t steps() const noexcept { return steps_; }
+
+    [[nodiscard]] index stuck() const noexcept {
+        return stuck_ != none ? stuck_ : line_->events()[farthest_].op;
+    }
+
+private:
+
+    struct move {
+        index op, position, state, tried;
+    };
+
+    std::vector<index> twins() const {
+        std::vector<index> result(line_->open_for_ever().size(), none);
+        if constexpr (std::equality_comparable<typename M::input>) {
+            constexpr index nearby = 256;
+            for (index i = 1; i < result.size(); ++i) {
+                const index first = i < nearby ? 0 : i - nearby;
+                for (index k = i; k > first && result[i] == none; --k)
+                    if (operation(line_->open_for_ever()[i]).input ==
+                        operation(line_->open_for_ever()[k - 1]).input)
+                        result[i] = k - 1 + line_->returning();
+            }
+        }
+        return result;
+    }
+
+    [[nodiscard]] index tries() const noexcept {
+        return 2 * line_->returning() + 1 + 2 * line_->slot_count();
+    }
+    [[nodiscard]] std::uint64_t steps_of_a_try() const noexcept {
+        return line_->returning() + 3 + line_->slot_count() / slots_a_step * 2;
+    }
+
+    static constexpr index slots_a_step = 256;
+
+    void try_next() {
+        const index n = tried_++, returning = line_->returning(), required = place_.required();
+        if (n < returning) {
+            if (n == 0) {
+                has_waiting_read_ = false;
+                const index next = next_reads_[place_.position()];
+                if (next != none && is_out_of_reach(next)) return give_up_because_of(next);
+            }
+            if (const index op = place_.waiting_in(n); op != none && is_read(op)) try_read(op);
+        } else if (n < 2 * returning) {
+            const index op = place_.waiting_in(n - returning);
+            if (!has_waiting_read_ || op == none || is_read(op)) return;
+            if (steps_to(scratch_, state_, op) && makes_a_read_right()) take(op);
+        } else if (n == 2 * returning) {
+            if (steps_to(scratch_, state_, required)) take(required);
+        } else {
+            const index pass = n - 2 * returning - 1, slot = pass % line_->slot_count();
+            if (slot >= slots_a_step && slot % slots_a_look_ == 0) ++steps_;
+            const index op = place_.waiting_in(slot);
+            if (op == none || op == required || has_twin_waiting(slot) || can_wait(op)) return;
+            if (!steps_to(scratch_, state_, op)) return;
+            if (pass < line_->slot_count() && !is_right_next(required)) return;
+            take(op);
+        }
+    }
+
+    void try_read(index op) {
+        if (steps_to(scratch_, state_, op)) {
+            tried_ = tries();
+            take(op);
+        } else if (is_out_of_reach(op)) {
+            give_up_because_of(op);
+        } else {
+            has_waiting_read_ = true;
+        }
+    }
+
+    void give_up_because_of(index read) {
+        tried_ = tries();
+        if (place_.position() == farthest_) stuck_ = read;
+    }
+
+    bool is_right_next(index op) {
+        without_ = scratch_;
+        return step(without_, op);
+    }
+
+    bool makes_a_read_right() {
+        for (index slot = 0; slot < line_->returning(); ++slot) {
+            const index op = place_.waiting_in(slot);
+            if (op != none && is_read(op) && is_right_next(op)) return true;
+        }
+        return false;
+    }
+
+    [[nodiscard]] bool is_read(index op) const {
+        const auto& o = operation(op);
+        return only_reads(*model_, o.input, &*o.output);
+    }
+
+    const typename history_of<M>::value_type& operation(index op) const {
+        return (*history_)[(*ids_)[op]];
+    }
+
+    bool step(M::state& s, index op) {
+        ++steps_;
+        const auto& o = operation(op);
+        return model_->step(s, o.input, line_->returns(op) ? &*o.output : nullptr);
+    }
+
+    bool steps_to(M::state& to, index from, index op) {
+        to = states_[from];
+        return step(to, op);
+    }
+
+    bool is_out_of_reach(index read) const {
+        if constexpr (growing_model<M>) {
+            const auto& o = operation(read);
+            return resets_before_return_[read] == resets_taken_ &&
+                   !model_->can_grow_to(states_[state_], o.input, *o.output);
+        } else {
+            return false;
+        }
+    }
+
+    bool resets(index op) const {
+        if constexpr (growing_model<M>) {
+            const auto& o = operation(op);
+            return !model_->only_adds(o.input) &&
+                   !only_reads(*model_, o.input, line_->returns(op) ? &*o.output : nullptr);
+        } else {
+            return false;
+        }
+    }
+
+    std::vector<index> resets_before_return() const {
+        std::vector<index> result(growing_model<M> ? ids_->size() : 0);
+        index resets_so_far = 0;
+        for (const auto& [op, is_return] : line_->events()) {
+            if (!is_return && resets(op)) ++resets_so_far;
+            if (is_return && growing_model<M>) result[op] = resets_so_far;
+        }
+        return result;
+    }
+
+    std::vector<index> next_reads() const {
+        std::vector<index> result(line_->events().size() + 1, none);
+        for (std::size_t i = line_->events().size(); growing_model<M> && i-- > 0;) {
+            const auto& [op, is_return] = line_->events()[i];
+            const bool is_call_of_read = !is_return && line_->returns(op) && is_read(op);
+            result[i] = is_call_of_read ? op : result[i + 1];
+        }
+        return result;
+    }
+
+    [[nodiscard]] bool can_wait(index op) const {
+        if constexpr (waiting_model<M>) {
+            const auto& input = operation(op).input;
+            if (line_->returns(op) || !model_->can_wait(input)) return false;
+            for (index slot = 0; slot < line_->returning(); ++slot) {
+                const index other = place_.waiting_in(slot);
+                if (other == none) continue;
+                if (is_next_for(other, op)) return false;
+            }
+            return true;
+        } else {
+            return false;
+        }
+    }
+
+    [[nodiscard]] bool is_next_for(index open, index op) const {
+        const auto& o = operation(open);
+        if constexpr (knows_missing<M>) {
+            const auto is_missing = [&](index x) {
+                return x != none &&
+                       model_->is_missing(states_[state_], operation(x).input, *o.output);
+            };
+            if (!is_read(open) || !is_missing(op)) return false;
+            for (index slot = line_->slot(op); slot-- > line_->returning();)
+                if (is_missing(place_.waiting_in(slot))) return false;
+            return true;
+        } else {
+            return model_->can_enable(operation(op).input, o.input, &*o.output);
+        }
+    }
+
+    [[nodiscard]] bool has_twin_waiting(index slot) const {
+        if (slot < line_->returning()) return false;
+        const index twin = twins_[slot - line_->returning()];
+        return twin != none && !place_.taken().contains(twin);
+    }
+
+    void take(index op) {
+        const bool is_same = scratch_ == states_[state_];
+        if (is_same && !line_->returns(op)) return;
+        if (does_not_need_last(op)) return;
+        const move m{op, place_.position(), state_, tried_};
+        const bool is_only_way = path_.empty() && is_only_way_on();
+        steps_ += line_->slot_count() / slots_a_step;
+        place_.take(op);
+        if (!is_same) state_ = states_.number_of(scratch_);
+        if (place_.position() > farthest_) {
+            farthest_ = place_.position();
+            stuck_ = none;
+        }
+        if (known_.insert(place_.position(), state_, place_.taken().words())) {
+            if (resets(op)) ++resets_taken_;
+            tried_ = 0;
+            if (is_only_way)
+                forget();
+            else
+                path_.push_back(m);
+        } else {
+            place_.take_back(op, m.position);
+            state_ = m.state;
+        }
+    }
+
+    [[nodiscard]] bool is_only_way_on() const {
+        if (tried_ == tries()) return true;
+        index others = place_.waiting() - 1;
+        for (index slot = 0; slot < line_->returning() && others != 0; ++slot) {
+            const index op = place_.waiting_in(slot);
+            if (op != none && is_read(op)) --others;
+        }
+        return others == 0;
+    }
+
+    void forget() {
+        constexpr std::size_t few = 64;
+        if (known_.size() < few) return;
+        known_.clear();
+        state_ = states_.keep_only(state_);
+    }
+
+    bool does_not_need_last(index op) {
+        if (path_.empty() || line_->returns(path_.back().op)) return false;
+        return steps_to(without_, path_.back().state, op) && without_ == scratch_;
+    }
+
+    void take_back() {
+        const move& m = path_.back();
+        place_.take_back(m.op, m.position);
+        if (resets(m.op)) --resets_taken_;
+        state_ = m.state;
+        tried_ = m.tried;
+        path_.pop_back();
+    }
+
+    const history_of<M>* history_;
+    const M* model_;
+    state_table<M> states_;
+    const std::vector<operation_id>* ids_;
+    const timeline* line_;
+    place place_;
+    configurations known_;
+    std::vector<index> twins_;
+    std::vector<index> resets_before_return_, next_reads_;
+    typename M::state scratch_{}, without_{};
+    std::vector<move> path_;
+    std::uint64_t steps_ = 0;
+    index state_;
+    index farthest_;
+    index slots_a_look_;
+    index stuck_ = none;
+    index resets_taken_ = 0;
+    index tried_ = 0;
+    bool has_waiting_read_ = false;
+    bool lacks_bytes_ = false;
 };
 
 }
@@ -27935,410 +28059,6 @@ private:
 
 }
 
-// <coterie/check/state_table.hpp>
-namespace coterie::inline v0::check::detail {
-
-template <model M>
-class state_table {
-    using state = M::state;
-
-public:
-    explicit state_table(const M& m) : model_(&m), heads_(16, none) {}
-
-    index number_of(const state& s) {
-        const std::size_t hash = hash_of(s);
-        for (index i = heads_[hash % heads_.size()]; i != none; i = rows_[i].next)
-            if (rows_[i].hash == hash && rows_[i].value == s) return i;
-        if (size_ == rows_.size())
-            rows_.emplace_back();
-        else
-            on_heap_ -= heap_bytes(rows_[size_].value);
-        rows_[size_].value = s;
-        rows_[size_].hash = hash;
-        on_heap_ += heap_bytes(rows_[size_].value);
-        ++size_;
-        if (size_ > heads_.size())
-            link_all(2 * heads_.size());
-        else
-            link(size_ - 1);
-        return size_ - 1;
-    }
-
-    index keep_only(index number) {
-        constexpr std::size_t few = 128;
-        if (number != 0) std::swap(rows_[0], rows_[number]);
-        for (; rows_.size() > few; rows_.pop_back()) on_heap_ -= heap_bytes(rows_.back().value);
-        size_ = 1;
-        link_all(16);
-        return 0;
-    }
-
-    [[nodiscard]] const state& operator[](index number) const { return rows_[number].value; }
-
-    [[nodiscard]] std::size_t bytes() const noexcept {
-        const std::size_t more_heads = size_ == heads_.size() ? heads_.size() : 0;
-        return on_heap_ + bytes_to_grow(rows_) + bytes_to_grow(heads_, more_heads);
-    }
-
-private:
-    struct row {
-        state value{};
-        std::size_t hash = 0;
-        index next = none;
-    };
-
-    [[nodiscard]] std::size_t hash_of(const state& s) const {
-        if constexpr (has_own_hash<M>) {
-            return model_->hash(s);
-        } else {
-
-            return static_cast<std::size_t>(coterie::detail::mix64(std::hash<state>()(s)));
-        }
-    }
-
-    [[nodiscard]] std::size_t heap_bytes(const state& s) const {
-        if constexpr (has_own_bytes<M>) {
-            return model_->bytes(s);
-        } else {
-            return heap_bytes_of(s);
-        }
-    }
-
-    void link_all(std::size_t heads) {
-        heads_.assign(heads, none);
-        for (index i = 0; i < size_; ++i) link(i);
-    }
-
-    void link(index i) noexcept {
-        index& head = heads_[rows_[i].hash % heads_.size()];
-        rows_[i].next = head;
-        head = i;
-    }
-
-    const M* model_;
-    std::vector<row> rows_;
-    index size_ = 0;
-    std::vector<index> heads_;
-    std::size_t on_heap_ = 0;
-};
-
-}
-
-// <coterie/check/linearization_search.hpp>
-namespace coterie::inline v0::check::detail {
-
-template <model M>
-bool only_reads(const M& m, const typename M::input& input, const typename M::output* output) {
-    if constexpr (reading_model<M>)
-        return m.only_reads(input, output);
-    else
-        return false;
-}
-
-template <model M>
-class search {
-public:
-
-    search(const history_of<M>& h, const M& m, const std::vector<operation_id>& ids,
-           const timeline& line, bool is_frugal = false)
-        : history_(&h),
-          model_(&m),
-          states_(m),
-          ids_(&ids),
-          line_(&line),
-          place_(line),
-          known_(line),
-          twins_(twins()),
-          resets_before_return_(resets_before_return()),
-          next_reads_(next_reads()),
-          state_(states_.number_of(m.initial())),
-          farthest_(place_.position()),
-          slots_a_look_(is_frugal ? 1 : 16) {}
-
-    answer run(std::uint64_t steps, std::size_t bytes) {
-        while (!place_.is_at_end()) {
-            lacks_bytes_ = tried_ == 0 && known_.bytes() + states_.bytes() > bytes;
-            if (lacks_bytes_ || steps_ + steps_of_a_try() > steps) return answer::unknown;
-            if (tried_ != tries()) {
-                try_next();
-            } else {
-                if (path_.empty()) return answer::no;
-                take_back();
-            }
-        }
-        return answer::yes;
-    }
-
-    [[nodiscard]] bool lacks_bytes() const noexcept { return lacks_bytes_; }
-    [[nodiscard]] std::uint64_t steps() const noexcept { return steps_; }
-
-    [[nodiscard]] index stuck() const noexcept {
-        return stuck_ != none ? stuck_ : line_->events()[farthest_].op;
-    }
-
-private:
-
-    struct move {
-        index op, position, state, tried;
-    };
-
-    std::vector<index> twins() const {
-        std::vector<index> result(line_->open_for_ever().size(), none);
-        if constexpr (std::equality_comparable<typename M::input>) {
-            constexpr index nearby = 256;
-            for (index i = 1; i < result.size(); ++i) {
-                const index first = i < nearby ? 0 : i - nearby;
-                for (index k = i; k > first && result[i] == none; --k)
-                    if (operation(line_->open_for_ever()[i]).input ==
-                        operation(line_->open_for_ever()[k - 1]).input)
-                        result[i] = k - 1 + line_->returning();
-            }
-        }
-        return result;
-    }
-
-    [[nodiscard]] index tries() const noexcept {
-        return 2 * line_->returning() + 1 + 2 * line_->slot_count();
-    }
-    [[nodiscard]] std::uint64_t steps_of_a_try() const noexcept {
-        return line_->returning() + 3 + line_->slot_count() / slots_a_step * 2;
-    }
-
-    static constexpr index slots_a_step = 256;
-
-    void try_next() {
-        const index n = tried_++, returning = line_->returning(), required = place_.required();
-        if (n < returning) {
-            if (n == 0) {
-                has_waiting_read_ = false;
-                const index next = next_reads_[place_.position()];
-                if (next != none && is_out_of_reach(next)) return give_up_because_of(next);
-            }
-            if (const index op = place_.waiting_in(n); op != none && is_read(op)) try_read(op);
-        } else if (n < 2 * returning) {
-            const index op = place_.waiting_in(n - returning);
-            if (!has_waiting_read_ || op == none || is_read(op)) return;
-            if (steps_to(scratch_, state_, op) && makes_a_read_right()) take(op);
-        } else if (n == 2 * returning) {
-            if (steps_to(scratch_, state_, required)) take(required);
-        } else {
-            const index pass = n - 2 * returning - 1, slot = pass % line_->slot_count();
-            if (slot >= slots_a_step && slot % slots_a_look_ == 0) ++steps_;
-            const index op = place_.waiting_in(slot);
-            if (op == none || op == required || has_twin_waiting(slot) || can_wait(op)) return;
-            if (!steps_to(scratch_, state_, op)) return;
-            if (pass < line_->slot_count() && !is_right_next(required)) return;
-            take(op);
-        }
-    }
-
-    void try_read(index op) {
-        if (steps_to(scratch_, state_, op)) {
-            tried_ = tries();
-            take(op);
-        } else if (is_out_of_reach(op)) {
-            give_up_because_of(op);
-        } else {
-            has_waiting_read_ = true;
-        }
-    }
-
-    void give_up_because_of(index read) {
-        tried_ = tries();
-        if (place_.position() == farthest_) stuck_ = read;
-    }
-
-    bool is_right_next(index op) {
-        without_ = scratch_;
-        return step(without_, op);
-    }
-
-    bool makes_a_read_right() {
-        for (index slot = 0; slot < line_->returning(); ++slot) {
-            const index op = place_.waiting_in(slot);
-            if (op != none && is_read(op) && is_right_next(op)) return true;
-        }
-        return false;
-    }
-
-    [[nodiscard]] bool is_read(index op) const {
-        const auto& o = operation(op);
-        return only_reads(*model_, o.input, &*o.output);
-    }
-
-    const typename history_of<M>::value_type& operation(index op) const {
-        return (*history_)[(*ids_)[op]];
-    }
-
-    bool step(M::state& s, index op) {
-        ++steps_;
-        const auto& o = operation(op);
-        return model_->step(s, o.input, line_->returns(op) ? &*o.output : nullptr);
-    }
-
-    bool steps_to(M::state& to, index from, index op) {
-        to = states_[from];
-        return step(to, op);
-    }
-
-    bool is_out_of_reach(index read) const {
-        if constexpr (growing_model<M>) {
-            const auto& o = operation(read);
-            return resets_before_return_[read] == resets_taken_ &&
-                   !model_->can_grow_to(states_[state_], o.input, *o.output);
-        } else {
-            return false;
-        }
-    }
-
-    bool resets(index op) const {
-        if constexpr (growing_model<M>) {
-            const auto& o = operation(op);
-            return !model_->only_adds(o.input) &&
-                   !only_reads(*model_, o.input, line_->returns(op) ? &*o.output : nullptr);
-        } else {
-            return false;
-        }
-    }
-
-    std::vector<index> resets_before_return() const {
-        std::vector<index> result(growing_model<M> ? ids_->size() : 0);
-        index resets_so_far = 0;
-        for (const auto& [op, is_return] : line_->events()) {
-            if (!is_return && resets(op)) ++resets_so_far;
-            if (is_return && growing_model<M>) result[op] = resets_so_far;
-        }
-        return result;
-    }
-
-    std::vector<index> next_reads() const {
-        std::vector<index> result(line_->events().size() + 1, none);
-        for (std::size_t i = line_->events().size(); growing_model<M> && i-- > 0;) {
-            const auto& [op, is_return] = line_->events()[i];
-            const bool is_call_of_read = !is_return && line_->returns(op) && is_read(op);
-            result[i] = is_call_of_read ? op : result[i + 1];
-        }
-        return result;
-    }
-
-    [[nodiscard]] bool can_wait(index op) const {
-        if constexpr (waiting_model<M>) {
-            const auto& input = operation(op).input;
-            if (line_->returns(op) || !model_->can_wait(input)) return false;
-            for (index slot = 0; slot < line_->returning(); ++slot) {
-                const index other = place_.waiting_in(slot);
-                if (other == none) continue;
-                if (is_next_for(other, op)) return false;
-            }
-            return true;
-        } else {
-            return false;
-        }
-    }
-
-    [[nodiscard]] bool is_next_for(index open, index op) const {
-        const auto& o = operation(open);
-        if constexpr (knows_missing<M>) {
-            const auto is_missing = [&](index x) {
-                return x != none &&
-                       model_->is_missing(states_[state_], operation(x).input, *o.output);
-            };
-            if (!is_read(open) || !is_missing(op)) return false;
-            for (index slot = line_->slot(op); slot-- > line_->returning();)
-                if (is_missing(place_.waiting_in(slot))) return false;
-            return true;
-        } else {
-            return model_->can_enable(operation(op).input, o.input, &*o.output);
-        }
-    }
-
-    [[nodiscard]] bool has_twin_waiting(index slot) const {
-        if (slot < line_->returning()) return false;
-        const index twin = twins_[slot - line_->returning()];
-        return twin != none && !place_.taken().contains(twin);
-    }
-
-    void take(index op) {
-        const bool is_same = scratch_ == states_[state_];
-        if (is_same && !line_->returns(op)) return;
-        if (does_not_need_last(op)) return;
-        const move m{op, place_.position(), state_, tried_};
-        const bool is_only_way = path_.empty() && is_only_way_on();
-        steps_ += line_->slot_count() / slots_a_step;
-        place_.take(op);
-        if (!is_same) state_ = states_.number_of(scratch_);
-        if (place_.position() > farthest_) {
-            farthest_ = place_.position();
-            stuck_ = none;
-        }
-        if (known_.insert(place_.position(), state_, place_.taken().words())) {
-            if (resets(op)) ++resets_taken_;
-            tried_ = 0;
-            if (is_only_way)
-                forget();
-            else
-                path_.push_back(m);
-        } else {
-            place_.take_back(op, m.position);
-            state_ = m.state;
-        }
-    }
-
-    [[nodiscard]] bool is_only_way_on() const {
-        if (tried_ == tries()) return true;
-        index others = place_.waiting() - 1;
-        for (index slot = 0; slot < line_->returning() && others != 0; ++slot) {
-            const index op = place_.waiting_in(slot);
-            if (op != none && is_read(op)) --others;
-        }
-        return others == 0;
-    }
-
-    void forget() {
-        constexpr std::size_t few = 64;
-        if (known_.size() < few) return;
-        known_.clear();
-        state_ = states_.keep_only(state_);
-    }
-
-    bool does_not_need_last(index op) {
-        if (path_.empty() || line_->returns(path_.back().op)) return false;
-        return steps_to(without_, path_.back().state, op) && without_ == scratch_;
-    }
-
-    void take_back() {
-        const move& m = path_.back();
-        place_.take_back(m.op, m.position);
-        if (resets(m.op)) --resets_taken_;
-        state_ = m.state;
-        tried_ = m.tried;
-        path_.pop_back();
-    }
-
-    const history_of<M>* history_;
-    const M* model_;
-    state_table<M> states_;
-    const std::vector<operation_id>* ids_;
-    const timeline* line_;
-    place place_;
-    configurations known_;
-    std::vector<index> twins_;
-    std::vector<index> resets_before_return_, next_reads_;
-    typename M::state scratch_{}, without_{};
-    std::vector<move> path_;
-    std::uint64_t steps_ = 0;
-    index state_;
-    index farthest_;
-    index slots_a_look_;
-    index stuck_ = none;
-    index resets_taken_ = 0;
-    index tried_ = 0;
-    bool has_waiting_read_ = false;
-    bool lacks_bytes_ = false;
-};
-
-}
-
 // <coterie/check/linearizable.hpp>
 namespace coterie::inline v0::check {
 
@@ -28855,6 +28575,202 @@ struct mutex_model {
 
 }
 
+// <coterie/check/detail/words.hpp>
+namespace coterie::inline v0::check::detail {
+
+constexpr bool is_digit(char c) noexcept { return c >= '0' && c <= '9'; }
+
+constexpr std::string_view take_digits(std::string_view& text) noexcept {
+    std::size_t size = 0;
+    while (size < text.size() && is_digit(text[size])) ++size;
+    const std::string_view digits = text.substr(0, size);
+    text.remove_prefix(size);
+    return digits;
+}
+
+constexpr bool take_one_of(std::string_view& text, std::string_view characters) noexcept {
+    if (text.empty() || characters.find(text[0]) == std::string_view::npos) return false;
+    text.remove_prefix(1);
+    return true;
+}
+
+constexpr std::string_view take_word(std::string_view& line,
+                                     std::string_view blanks = " \t\r") noexcept {
+    line.remove_prefix(std::min(line.find_first_not_of(blanks), line.size()));
+    const std::string_view word = line.substr(0, line.find_first_of(blanks));
+    line.remove_prefix(word.size());
+    return word;
+}
+
+constexpr bool is_one_of(std::string_view word, std::string_view list) noexcept {
+    if (word.empty() || word.find(' ') != std::string_view::npos) return false;
+    for (std::size_t at = list.find(word); at != std::string_view::npos;
+         at = list.find(word, at + 1))
+        if (list[at - 1] == ' ' && list[at + word.size()] == ' ') return true;
+    return false;
+}
+
+constexpr std::size_t unicode_space_size(std::string_view text) noexcept {
+    if (text.empty() || static_cast<unsigned char>(text[0]) < 0xc2) return 0;
+    if (text.starts_with("\xc2\xa0")) return 2;
+    const std::string_view c = text.substr(0, 3);
+    const bool is_space = (c >= "\xe2\x80\x80" && c <= "\xe2\x80\x8b") || c == "\xe2\x80\xaf" ||
+                          c == "\xe2\x81\xa0" || c == "\xe3\x80\x80" || c == "\xef\xbb\xbf";
+    return is_space && c.size() == 3 ? 3 : 0;
+}
+
+inline std::string plain_name(std::string_view name) {
+    std::string plain;
+    while (!name.empty()) {
+        const std::size_t space = unicode_space_size(name);
+        const char c = name[0];
+        if (space == 0 && c != ' ' && c != '"' && c != '\'' && c != ':' && c != '-' && c != '_')
+            plain.push_back(c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c);
+        name.remove_prefix(std::max<std::size_t>(space, 1));
+    }
+    return plain;
+}
+
+inline constexpr std::string_view all_calls =
+    " read write cas get put append add remove broadcast enqueue dequeue drain increment inc incr "
+    "decrement dec decr acquire release lock unlock expire use txn ";
+
+inline bool append_decimal_number(std::string& out, std::string_view word) {
+    const bool is_negative = word.starts_with('-');
+    take_one_of(word, "+-");
+    const std::string_view whole = take_digits(word);
+    if (whole.empty() || (whole.size() > 1 && whole[0] == '0')) return false;
+    std::string digits(whole);
+    if (take_one_of(word, ".")) digits.append(take_digits(word));
+    const std::size_t zeros = std::min(digits.find_first_not_of('0'), digits.size());
+    auto point = static_cast<std::ptrdiff_t>(whole.size()) - static_cast<std::ptrdiff_t>(zeros);
+    if (take_one_of(word, "eE")) {
+        const bool is_below_one = word.starts_with('-');
+        take_one_of(word, "+-");
+        const std::string_view power = take_digits(word);
+        std::ptrdiff_t exponent = 0;
+        for (const char c : power.substr(0, 3)) exponent = 10 * exponent + (c - '0');
+        if (power.empty() || power.size() > 3 || (zeros == digits.size() && exponent != 0))
+            return false;
+        point += is_below_one ? -exponent : exponent;
+    }
+    take_one_of(word, "NM");
+    if (!word.empty()) return false;
+    if (zeros == digits.size()) return out.push_back('0'), true;
+    digits.erase(digits.find_last_not_of('0') + 1).erase(0, zeros);
+    if (is_negative) out.push_back('-');
+    if (point <= 0) {
+        out.append("0.").append(static_cast<std::size_t>(-point), '0');
+    } else if (const auto at = static_cast<std::size_t>(point); at < digits.size()) {
+        digits.insert(at, 1, '.');
+    } else {
+        digits.resize(at, '0');
+    }
+    out.append(digits);
+    return true;
+}
+
+}
+
+// <coterie/check/recorded_error.hpp>
+namespace coterie::inline v0::check {
+
+enum class recorded_errc : std::uint8_t {
+
+    not_an_event,
+
+    out_of_range,
+
+    already_open,
+
+    nothing_open,
+
+    wrong_operation,
+
+    no_events,
+
+    truncated,
+
+    too_deep,
+
+    unknown_call,
+
+    wrong_value,
+
+    no_operations,
+
+    unknown_drain,
+
+    unknown_field,
+
+    duplicate_field,
+
+    unreadable_time,
+
+    time_goes_back,
+
+    unknown_order,
+
+    equal_times,
+
+    unclear_key,
+};
+
+[[nodiscard]] constexpr const char* describe(recorded_errc code) noexcept {
+    switch (code) {
+        case recorded_errc::not_an_event: return "not an event of a history";
+        case recorded_errc::out_of_range: return "a number is out of range";
+        case recorded_errc::already_open: return "the process has an operation open already";
+        case recorded_errc::nothing_open: return "the process has no operation open";
+        case recorded_errc::wrong_operation: return "not an answer to what the process invoked";
+        case recorded_errc::no_events: return "the text ends without an event of a history";
+        case recorded_errc::truncated: return "the text ends in the middle of an event";
+        case recorded_errc::too_deep: return "too many collections inside each other";
+        case recorded_errc::unknown_call: return "the model does not have this call";
+        case recorded_errc::wrong_value: return "the call cannot have this value";
+        case recorded_errc::no_operations: return "no client invoked anything until here";
+        case recorded_errc::unknown_drain:
+            return "nobody knows what this drain took, since it did not end";
+        case recorded_errc::unknown_field:
+            return "this unknown field may hold an outcome, an argument or a key";
+        case recorded_errc::duplicate_field: return "the event has this field twice";
+        case recorded_errc::unreadable_time: return "the time cannot be read";
+        case recorded_errc::time_goes_back: return "the time of the process goes back";
+        case recorded_errc::unknown_order:
+            return "the lines are out of order, and times are missing";
+        case recorded_errc::equal_times:
+            return "the lines are out of order, and equal times leave the order open";
+        case recorded_errc::unclear_key: return "the key is not written like those before it";
+    }
+    return "unknown error of a recorded history";
+}
+
+struct recorded_error {
+    recorded_errc code;
+
+    std::size_t line;
+
+    std::size_t column = 0;
+
+    char field[48] = {};
+
+    template <class Out>
+    constexpr void append_to(Out& out) const {
+        out.append("line ");
+        coterie::detail::append_decimal(out, line);
+        if (column > 1) {
+            out.append(", column ");
+            coterie::detail::append_decimal(out, column);
+        }
+        out.append(": ");
+        out.append(describe(code));
+    }
+
+    friend constexpr bool operator==(const recorded_error&, const recorded_error&) = default;
+};
+
+}
+
 // <coterie/check/detail/other_fields.hpp>
 namespace coterie::inline v0::check::detail {
 
@@ -28938,6 +28854,335 @@ private:
     std::map<std::string, bool> harmless_;
     std::map<std::string, std::string_view> first_keys_;
     std::vector<std::pair<std::string, const other_field*>> doubtful_;
+    std::optional<recorded_error> error_;
+};
+
+}
+
+// <coterie/check/detail/edn_reader.hpp>
+namespace coterie::inline v0::check::detail {
+
+inline bool ends_line(std::string_view text, std::size_t at) {
+    return text[at] == '\n' || (text[at] == '\r' && !text.substr(at + 1).starts_with('\n'));
+}
+
+inline void append_utf8(std::string& out, std::uint32_t code) {
+    const auto push = [&](std::uint32_t byte) { out.push_back(static_cast<char>(byte)); };
+    if (code < 0x80) return push(code);
+    if (code < 0x800) {
+        push(0xc0 | code >> 6);
+    } else {
+        if (code < 0x10000) {
+            push(0xe0 | code >> 12);
+        } else {
+            push(0xf0 | code >> 18);
+            push(0x80 | (code >> 12 & 0x3f));
+        }
+        push(0x80 | (code >> 6 & 0x3f));
+    }
+    push(0x80 | (code & 0x3f));
+}
+
+inline void append_quoted(std::string& out, std::string_view characters) {
+    static constexpr char digits[] = "0123456789abcdef";
+    out.push_back('"');
+    for (const char c : characters) {
+        const auto code = static_cast<unsigned char>(c);
+        if (c == '"' || c == '\\') out.push_back('\\');
+        if (code >= 0x20 && code != 0x7f) {
+            out.push_back(c);
+        } else {
+            out.append("\\u00");
+            out.push_back(digits[code >> 4]);
+            out.push_back(digits[code & 15]);
+        }
+    }
+    out.push_back('"');
+}
+
+inline std::vector<std::string_view> split_elements(std::string_view text) {
+    std::vector<std::string_view> all;
+    std::size_t depth = 0, begin = 0;
+    bool is_quoted = false;
+    for (std::size_t i = 0; i < text.size(); ++i) {
+        const char c = text[i];
+        if (is_quoted) {
+            if (c == '\\') ++i;
+            is_quoted = c != '"';
+        } else if (c == ' ' && depth == 0) {
+            all.push_back(text.substr(begin, i - begin));
+            begin = i + 1;
+        } else {
+            is_quoted = c == '"';
+            if (c == '[' || c == '{') ++depth;
+            if (c == ']' || c == '}') --depth;
+        }
+    }
+    if (!text.empty()) all.push_back(text.substr(begin));
+    return all;
+}
+
+class edn_reader {
+public:
+
+    static constexpr std::size_t max_depth = 100;
+
+    explicit edn_reader(std::string_view text, std::size_t line = 1) : text_(text), line_(line) {}
+
+    std::string_view rest() {
+        while (at_ < text_.size()) {
+
+            const char c = text_[at_];
+            if (c == ';')
+                skip_line();
+            else if (is_blank(c) || (c == ':' && ends_token(at_ + 1)))
+                step();
+            else
+                break;
+        }
+        return text_.substr(at_);
+    }
+
+    [[nodiscard]] std::string_view unread() const { return text_.substr(at_); }
+
+    void skip_line() {
+        while (at_ < text_.size() && !ends_line(text_, at_)) ++at_;
+    }
+
+    bool take(std::string_view text) {
+        if (!rest().starts_with(text)) return false;
+        at_ += text.size();
+        return true;
+    }
+
+    bool take_prefix() {
+        const std::string_view next = rest();
+        if (next.empty()) return false;
+        if (std::string_view("'`~@").find(next[0]) != std::string_view::npos) return step(), true;
+        if (next[0] != '#' ||
+            (next.size() > 1 && std::string_view("{_\"<").find(next[1]) != std::string_view::npos))
+            return false;
+        const bool is_word_next = next.starts_with("##") || next.starts_with("#'");
+        at_ += is_word_next ? std::size_t{2} : std::size_t{1};
+        if (!is_word_next) token();
+        return true;
+    }
+
+    void take_left_out() {
+        while ((take("#_") || take("^")) && read(nullptr)) {
+        }
+    }
+
+    bool read_characters(std::string& out) { return take("\"") && read_string(out); }
+
+    bool read(std::string* out) {
+        std::vector<frame> open;
+        while (!error_.has_value()) {
+            if (take_prefix()) continue;
+            if (rest().empty()) return fail(recorded_errc::truncated);
+            frame next = take_opener(out != nullptr ? out->size() : 0);
+            if (next.closer != 0) {
+                if (open.size() == max_depth) return fail(recorded_errc::too_deep);
+                if (out != nullptr) out->append(next.spelling);
+                open.push_back(next);
+                continue;
+            }
+            if (!open.empty() && text_[at_] == open.back().closer) {
+                if (out != nullptr && !close(open.back(), *out)) return false;
+                step();
+                open.pop_back();
+            } else if (!read_atom(out)) {
+                return false;
+            }
+            if (open.empty()) return true;
+            if (open.back().closer != left_out) {
+                if (out != nullptr) out->push_back(' ');
+                continue;
+            }
+            if (out != nullptr) out->resize(open.back().begin);
+            open.pop_back();
+        }
+        return false;
+    }
+
+    [[nodiscard]] std::size_t line() const noexcept { return line_; }
+    [[nodiscard]] std::size_t column() const noexcept { return at_ - line_begin_ + 1; }
+
+    [[nodiscard]] const std::optional<recorded_error>& error() const noexcept { return error_; }
+
+    bool fail(recorded_errc code) { return fail(code, line_, column()); }
+    bool fail(recorded_errc code, std::size_t line, std::size_t column) {
+        if (!error_.has_value()) error_ = recorded_error{code, line, column};
+        return false;
+    }
+
+private:
+    static constexpr char left_out = ' ';
+
+    struct frame {
+        char closer = 0;
+        std::string_view spelling;
+        std::size_t begin = 0;
+    };
+
+    static bool is_blank(char c) { return c == ' ' || c == ',' || (c >= '\t' && c <= '\r'); }
+
+    bool ends_token(std::size_t at) const {
+        if (at >= text_.size() || is_blank(text_[at])) return true;
+        switch (text_[at]) {
+            case '"':
+            case '(':
+            case ')':
+            case '[':
+            case ']':
+            case '{':
+            case '}':
+            case ';': return true;
+            default: return false;
+        }
+    }
+
+    void step() {
+        const bool is_last = ends_line(text_, at_++);
+        if (!is_last) return;
+        ++line_;
+        line_begin_ = at_;
+    }
+
+    std::string_view token() {
+        const std::size_t begin = at_;
+        while (!ends_token(at_)) ++at_;
+        return text_.substr(begin, at_ - begin);
+    }
+
+    frame take_opener(std::size_t begin) {
+        const char first = text_[at_];
+        const bool may_open =
+            first == '#' || first == '{' || first == '[' || first == '(' || first == '^';
+        if (!may_open) return {};
+        if (take("#{")) return {'}', "#{", begin};
+        if (take("{")) return {'}', "{", begin};
+        if (take("[")) return {']', "[", begin};
+        if (take("(")) return {')', "[", begin};
+        if (take("#_") || take("^")) return {left_out, "", begin};
+        return {};
+    }
+
+    bool close(const frame& closed, std::string& out) {
+        if (out.back() == ' ') out.pop_back();
+        if (closed.spelling != "[" && !sort_elements(closed, out)) return false;
+        out.push_back(closed.spelling == "[" ? ']' : '}');
+        return true;
+    }
+
+    bool sort_elements(const frame& closed, std::string& out) {
+        const std::size_t begin = closed.begin + closed.spelling.size();
+        const std::string inner = out.substr(begin);
+        std::vector<std::string_view> all = split_elements(inner);
+        if (closed.spelling == "{") {
+            if (all.size() % 2 != 0) return fail(recorded_errc::not_an_event);
+            for (std::size_t i = 0; i < all.size() / 2; ++i) {
+                const std::string_view key = all[2 * i], value = all[2 * i + 1];
+                all[i] = {key.data(), key.size() + 1 + value.size()};
+            }
+            all.resize(all.size() / 2);
+        }
+        std::sort(all.begin(), all.end());
+        out.resize(begin);
+        for (const std::string_view x : all) out.append(x).push_back(' ');
+        if (!all.empty()) out.pop_back();
+        return true;
+    }
+
+    bool read_atom(std::string* out) {
+        const char first = text_[at_];
+        if (first != '#' && first != '"' && first != '\\') {
+            const std::string_view word = token();
+            if (word.empty()) return fail(recorded_errc::not_an_event);
+            if (out != nullptr) append_word(*out, word);
+            return true;
+        }
+        std::string characters;
+        if (take("#\"") || take("\"")) {
+            if (!read_string(characters)) return false;
+        } else if (take("#<")) {
+            for (std::size_t depth = 1; depth != 0; step()) {
+                if (at_ == text_.size()) return fail(recorded_errc::truncated);
+                if (text_[at_] == '<') ++depth;
+                if (text_[at_] == '>') --depth;
+                if (depth != 0) characters.push_back(text_[at_]);
+            }
+        } else {
+            ++at_;
+            if (at_ == text_.size()) return fail(recorded_errc::truncated);
+            characters.push_back(text_[at_]);
+            step();
+            characters.append(token());
+        }
+        if (out != nullptr) append_quoted(*out, characters);
+        return true;
+    }
+
+    bool read_string(std::string& out) {
+        const std::size_t first_line = line_, first_column = column() - 1;
+        for (; at_ < text_.size(); step()) {
+            if (text_[at_] == '"') {
+                ++at_;
+                if (text_.substr(at_).starts_with(':')) ++at_;
+                return true;
+            }
+            if (text_[at_] != '\\') {
+                out.push_back(text_[at_]);
+                continue;
+            }
+            if (++at_ == text_.size()) break;
+            if (!read_escape(out)) return false;
+        }
+        return fail(recorded_errc::truncated, first_line, first_column);
+    }
+
+    bool read_escape(std::string& out) {
+        static constexpr std::string_view escapes = "ntrbf", meanings = "\n\t\r\b\f";
+        const std::size_t which = escapes.find(text_[at_]);
+        if (which != std::string_view::npos) return out.push_back(meanings[which]), true;
+        if (text_[at_] != 'u') return out.push_back(text_[at_]), true;
+        std::uint32_t code = hex_at(at_ + 1);
+        if (code == no_hex) return fail(recorded_errc::not_an_event);
+        at_ += 4;
+        if (code >> 10 == 0x36 && text_.substr(at_ + 1).starts_with("\\u") &&
+            hex_at(at_ + 3) >> 10 == 0x37) {
+            code = 0x10000 + ((code - 0xd800) << 10) + (hex_at(at_ + 3) - 0xdc00);
+            at_ += 6;
+        }
+        append_utf8(out, code);
+        return true;
+    }
+
+    static constexpr std::uint32_t no_hex = 0x10000;
+
+    [[nodiscard]] std::uint32_t hex_at(std::size_t at) const {
+        static constexpr std::string_view digits = "0123456789abcdef0123456789ABCDEF";
+        std::uint32_t code = 0;
+        for (std::size_t i = at; i < at + 4; ++i) {
+            const std::size_t digit = i < text_.size() ? digits.find(text_[i]) : digits.npos;
+            if (digit == std::string_view::npos) return no_hex;
+            code = code << 4 | (digit & 15);
+        }
+        return code;
+    }
+
+    static void append_word(std::string& out, std::string_view word) {
+        const auto is_control = [](char c) {
+            return static_cast<unsigned char>(c) < ' ' || c == 0x7f;
+        };
+        if (std::any_of(word.begin(), word.end(), is_control)) return append_quoted(out, word);
+        if (!append_decimal_number(out, word)) out.append(word == "null" ? "nil" : word);
+    }
+
+    std::string_view text_;
+    std::size_t at_ = 0;
+    std::size_t line_;
+    std::size_t line_begin_ = 0;
     std::optional<recorded_error> error_;
 };
 
@@ -29250,7 +29495,7 @@ auto with_model_of(recorded_object object, F&& f) {
 
 }
 
-// <coterie/check/recorded_calls.hpp>
+// <coterie/check/detail/recorded_calls.hpp>
 namespace coterie::inline v0::check::detail {
 
 template <class T>
@@ -32491,6 +32736,50 @@ private:
 
 }
 
+// <coterie/consensus/detail/record_positions.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+class record_positions {
+public:
+
+    [[gnu::always_inline]] void add(persist_token token, std::uint64_t last) {
+        if (!all_.empty() && all_.back().token == token) {
+            all_.back().last = std::max(all_.back().last, last);
+            return;
+        }
+        if (all_.size() == most) halve();
+        all_.push_back({token, last});
+    }
+
+    persist_token cover(std::uint64_t index) noexcept {
+        std::size_t covered = 0;
+        while (covered < all_.size() && all_[covered].last <= index) ++covered;
+        if (covered == 0) return 0;
+        const persist_token token = all_[covered - 1].token;
+        all_.erase(all_.begin(), all_.begin() + static_cast<std::ptrdiff_t>(covered));
+        return token;
+    }
+    void clear() noexcept { all_.clear(); }
+
+private:
+    static constexpr std::size_t most = 1'024;
+
+    struct position {
+        persist_token token;
+        std::uint64_t last;
+    };
+
+    [[gnu::noinline]] void halve() noexcept {
+        for (std::size_t i = 0; i < most / 2; ++i)
+            all_[i] = {all_[2 * i + 1].token, std::max(all_[2 * i].last, all_[2 * i + 1].last)};
+        all_.resize(most / 2);
+    }
+
+    std::vector<position> all_;
+};
+
+}
+
 // <coterie/consensus/quorum_config.hpp>
 namespace coterie::inline v0::consensus {
 
@@ -33075,65 +33364,23 @@ struct coterie::versioned_codec<coterie::consensus::raft_snapshot>
 // <coterie/consensus/raft_mistake.hpp>
 namespace coterie::inline v0::consensus {
 
-enum class raft_mistake : std::uint8_t {
-
-    vote_not_durable,
-    own_vote_not_durable,
-    campaign_not_durable,
-    vote_cleared_in_term,
-    vote_not_checked,
-    vote_ignores_log,
-    vote_compares_length,
-    votes_counted_twice,
-    pre_vote_is_vote,
-    late_vote_counts,
-
-    commits_old_term,
-    append_not_durable,
-    own_append_not_durable,
-    overwritten_append_counts,
-    previous_not_checked,
-    truncates_always,
-    commits_unmatched,
-    heartbeat_commits_all,
-    late_answer_counts,
-    refusal_is_answer,
-
-    second_change_allowed,
-    change_before_commit,
-    joint_commits_by_new,
-    joint_elects_by_new,
-    joint_left_twice,
-    learners_count,
-    removed_leader_counts,
-    empty_disk_votes,
-    unknown_disk_counts,
-    first_leader_by_majority,
-
-    old_snapshot_installed,
-    snapshot_without_members,
-    parts_mixed,
-    snapshot_keeps_log,
-
-    read_without_quorum,
-    read_before_commit,
-    read_by_old_round,
-    lease_from_answer,
-    lease_without_drift,
-    lease_kept_in_transfer,
-    lease_forgotten,
-    lease_not_promised,
-    stale_read_unbounded,
-
-    command_applied_twice,
-    sessions_not_saved,
-    answers_dropped_early,
-    sessions_expire_locally,
-    applied_again,
+enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") raft_mistake : std::uint8_t {
+    vote_not_durable, own_vote_not_durable, campaign_not_durable, vote_cleared_in_term,
+    vote_not_checked, vote_ignores_log, vote_compares_length, votes_counted_twice, pre_vote_is_vote,
+    late_vote_counts, commits_old_term, append_not_durable, own_append_not_durable,
+    overwritten_append_counts, previous_not_checked, truncates_always, commits_unmatched,
+    heartbeat_commits_all, late_answer_counts, refusal_is_answer, second_change_allowed,
+    change_before_commit, joint_commits_by_new, joint_elects_by_new, joint_left_twice,
+    learners_count, removed_leader_counts, empty_disk_votes, unknown_disk_counts,
+    first_leader_by_majority, old_snapshot_installed, snapshot_without_members, parts_mixed,
+    snapshot_keeps_log, read_without_quorum, read_before_commit, read_by_old_round,
+    lease_from_answer, lease_without_drift, lease_kept_in_transfer, lease_forgotten,
+    lease_not_promised, stale_read_unbounded, command_applied_twice, sessions_not_saved,
+    answers_dropped_early, sessions_expire_locally, applied_again
 };
 
 struct no_mistakes {
-    [[nodiscard]] static constexpr bool has(raft_mistake  ) noexcept { return false; }
+    [[nodiscard]] static constexpr bool has(auto  ) noexcept { return false; }
 };
 
 }
@@ -33231,50 +33478,6 @@ private:
     }
     [[gnu::noinline, gnu::cold]] static void release(entry_run<Command>& run) noexcept { run = {}; }
     [[gnu::noinline, gnu::cold]] void drop_snapshot() noexcept { snapshot.reset(); }
-};
-
-}
-
-// <coterie/consensus/record_positions.hpp>
-namespace coterie::inline v0::consensus::detail {
-
-class record_positions {
-public:
-
-    [[gnu::always_inline]] void add(persist_token token, std::uint64_t last) {
-        if (!all_.empty() && all_.back().token == token) {
-            all_.back().last = std::max(all_.back().last, last);
-            return;
-        }
-        if (all_.size() == most) halve();
-        all_.push_back({token, last});
-    }
-
-    persist_token cover(std::uint64_t index) noexcept {
-        std::size_t covered = 0;
-        while (covered < all_.size() && all_[covered].last <= index) ++covered;
-        if (covered == 0) return 0;
-        const persist_token token = all_[covered - 1].token;
-        all_.erase(all_.begin(), all_.begin() + static_cast<std::ptrdiff_t>(covered));
-        return token;
-    }
-    void clear() noexcept { all_.clear(); }
-
-private:
-    static constexpr std::size_t most = 1'024;
-
-    struct position {
-        persist_token token;
-        std::uint64_t last;
-    };
-
-    [[gnu::noinline]] void halve() noexcept {
-        for (std::size_t i = 0; i < most / 2; ++i)
-            all_[i] = {all_[2 * i + 1].token, std::max(all_[2 * i].last, all_[2 * i + 1].last)};
-        all_.resize(most / 2);
-    }
-
-    std::vector<position> all_;
 };
 
 }
@@ -33418,8 +33621,6 @@ private:
     static constexpr std::size_t max_members_bytes = std::size_t{64} << 10;
     static constexpr std::size_t most_writes = 1'024;
 
-    static constexpr bool is_mutant = !std::same_as<Mistakes, no_mistakes>;
-
     static constexpr bool checks_commands = !requires { Event::looks_by_itself; };
 
     struct write {
@@ -33495,8 +33696,7 @@ private:
         peers_[peer].heard_at = now;
         peers_[peer].was_heard = true;
     }
-    result<void> take_outdated(const std::string& from, std::size_t peer, const message& m,
-                               steady_time now, output& out);
+    result<void> take_outdated(const std::string& from, const message& m, output& out);
     result<void> refuse(raft_errc why) noexcept {
         ++refused_messages_;
         return std::unexpected(why);
@@ -33714,7 +33914,6 @@ private:
     std::vector<peer_progress> peers_;
     std::vector<std::uint64_t> acknowledged_;
     quorum_config quorums_;
-    quorum_config new_quorums_;
     bool has_unheard_ = false;
     std::size_t self_ = nobody;
     std::uint64_t pending_change_ = 0;
@@ -33735,7 +33934,6 @@ private:
     steady_time report_stranger_at_ = steady_time::min();
     quorum::node_set granted_;
     quorum::node_set refused_;
-    std::uint64_t extra_votes_ = 0;
 
     bool is_hibernating_ = false;
     steady_time active_at_;
@@ -33781,7 +33979,7 @@ private:
 
 }
 
-// <coterie/consensus/command_bytes.hpp>
+// <coterie/consensus/detail/command_bytes.hpp>
 namespace coterie::inline v0::consensus::detail {
 
 template <class T>
@@ -34556,12 +34754,11 @@ private:
     steady_time time_at_ = steady_time::max();
 
     std::vector<entry> sent_;
-    bool is_loaded_ = false;
 };
 
 }
 
-// <coterie/consensus/detail/raft_cluster.hpp>
+// <coterie/consensus/impl/raft/cluster_id.hpp>
 namespace coterie::inline v0::consensus {
 
 template <replicable C, class E, class M>
@@ -34658,6 +34855,261 @@ void basic_raft<C, E, M>::introduce(const std::string& to, steady_time now, outp
 
 }
 
+// <coterie/consensus/impl/raft/elections.hpp>
+namespace coterie::inline v0::consensus {
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::may_campaign() const noexcept {
+    const bool is_voter =
+        members_.counts(identity_.name) || counted_members().counts(identity_.name);
+    return is_voter && !has_lost_disk() && last_index() >= lost_until_ && !arriving_.is_ready &&
+           term_ < max_index;
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::is_alone() const noexcept {
+    return may_campaign() && self_ != nobody && peers_.size() == 1 &&
+           members_.members().size() == 1 && options_.steps_down_when_removed;
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::campaign(steady_time now, output& out) -> result<void> {
+    wake(now, out);
+    if (role_ == raft_role::leader) return {};
+    if (!may_campaign()) return std::unexpected(raft_errc::unknown_member);
+    if (now < promised_until_ && has_promised(identity_.name, now))
+        return std::unexpected(raft_errc::leader_is_there);
+    begin_election(options_.pre_vote ? raft_role::pre_candidate : raft_role::candidate, false, now,
+                   out);
+    return {};
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::begin_election(raft_role as, bool is_handed_over, steady_time now,
+                                         output& out) {
+    const bool is_real = as == raft_role::candidate;
+    COTERIE_ASSERT(role_ != raft_role::leader && term_ < max_index);
+    ++elections_;
+    role_ = as;
+    granted_ = refused_ = {};
+    set_leader({}, out);
+    wait_for_leader(now);
+    if (is_real) {
+        fail_reads(out);
+        term_ = std::min(term_ + 1 + std::exchange(skipped_terms_, 0), max_index);
+        verified_ = 0;
+        vote_ = identity_.name;
+        save_ballot(out);
+    }
+
+    for (std::size_t i = 0; i < peers_.size(); ++i) {
+        if (i == self_ || peers_[i].is_learner) continue;
+        message& m = send(peers_[i].name, is_real ? raft_kind::vote : raft_kind::pre_vote, out,
+                          is_real ? ballot_token_ : 0);
+        if (!is_real) ++m.term;
+        m.index = last_index();
+        m.log_term = term_of(last_index());
+        m.yes = is_handed_over;
+    }
+    if (!is_real) count_vote(self_, true, now, out);
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::take_vote_request(const std::string& from, const message& m,
+                                            steady_time now, output& out) -> result<void> {
+    const bool is_real = m.kind == raft_kind::vote;
+
+    const bool is_bound = !(is_real && m.yes) && has_promised(from, now);
+    if (is_bound && m.term > term_) return {};
+
+    const bool is_free =
+        is_real ? leader_.empty() && (vote_.empty() || vote_ == from) : m.term > term_;
+    const std::uint64_t log_term = term_of(last_index());
+    const bool is_complete =
+        m.log_term > log_term || (m.log_term == log_term && m.index >= last_index());
+    const bool yes =
+        is_free && !is_bound && is_complete && m.index >= lost_until_ && !has_lost_disk();
+
+    if (yes && m.index == 0 && disk_ != 0) introduce(from, now, out);
+    if (yes && is_real) {
+        COTERIE_ASSERT(m.term == term_ && role_ != raft_role::leader &&
+                       role_ != raft_role::candidate);
+        if (vote_ != from) {
+            vote_ = from;
+            save_ballot(out);
+        }
+        wait_for_leader(now);
+    }
+    const persist_token after = is_real ? ballot_written() : 0;
+    message& answer = answer_vote(from, m, after, out);
+    if (yes) {
+        answer.yes = true;
+        answer.term = m.term;
+    }
+    return {};
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::answer_vote(const std::string& to, const message& asked,
+                                      persist_token after, output& out) -> message& {
+    const bool is_real = asked.kind == raft_kind::vote;
+    message& answer =
+        send(to, is_real ? raft_kind::vote_answer : raft_kind::pre_vote_answer, out, after);
+    answer.number = asked.disk;
+    return answer;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::count_vote(std::size_t peer, bool yes, steady_time now, output& out) {
+    if (peer == nobody) return;
+    const auto node = static_cast<unsigned>(peer);
+    if ((yes ? refused_ : granted_).contains(node)) return;
+    (yes ? granted_ : refused_).insert(node);
+    judge_election(now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::judge_election(steady_time now, output& out) {
+    vote_result standing = quorums_.votes(granted_, refused_);
+
+    if (last_index() == 0 && disk_ != 0 && standing == vote_result::won &&
+        !quorums_.voters().is_subset_of(granted_))
+        standing = refused_.empty() ? vote_result::pending : vote_result::lost;
+    if (standing == vote_result::lost) return follow(term_, {}, now, out);
+    if (standing != vote_result::won) return;
+    if (role_ == raft_role::candidate) return lead(now, out);
+    begin_election(raft_role::candidate, false, now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::lead(steady_time now, output& out) {
+    COTERIE_ASSERT(role_ == raft_role::candidate && vote_ == identity_.name);
+    role_ = raft_role::leader;
+    set_leader(identity_.name, out);
+    first_of_term_ = log_.next();
+
+    pending_change_ = first_of_term_;
+    heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
+    quorum_at_ = now;
+    led_from_ = steady_time::min();
+    proving_ = {};
+    handed_over_at_ = 0;
+    offered_in_ = 0;
+    is_state_wanted_ = false;
+    waiting_bytes_ = detail::bytes_between(log_, std::max(commit_ + 1, log_.first()), log_.next());
+    for (std::size_t i = 0; i < peers_.size(); ++i) begin_progress(i, now);
+    if (self_ != nobody) {
+        acknowledge(self_, durable_);
+        peers_[self_].disk = disk_;
+    }
+    if (last_index() == 0 && disk_ != 0) {
+        cluster_id_ = 0;
+        if (may_draw_cluster_id(0)) draw_cluster_id(now, out);
+        (void)append_members(members_with_disks(), now, out);
+    } else {
+        (void)append_own([this](entry_run<C>& log) { log.push_nothing(term_); }, now, out);
+    }
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::begin_progress(std::size_t peer, steady_time now) {
+    peer_progress& p = peers_[peer];
+    p = {.name = std::move(p.name),
+         .disk = p.disk,
+         .is_learner = p.is_learner,
+         .next = log_.next(),
+         .window = std::move(p.window),
+         .heard_at = now,
+         .reads_version_2 = p.reads_version_2};
+    p.window.clear();
+    acknowledged_[peer] = 0;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::forget_leader() noexcept {
+    if (options_.leases || role_ != raft_role::follower) return;
+    leader_.clear();
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, output& out)
+    -> result<void> {
+    wake(now, out);
+    if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
+    const std::size_t peer = find(node);
+    if (peer == nobody || peers_[peer].is_learner)
+        return std::unexpected(raft_errc::unknown_member);
+    if (peer == self_) return {};
+    successor_ = node;
+    transfer_ends_at_ = saturating_add(now, options_.election_timeout);
+    if (!hand_over_to(peer, out)) (void)send_append(peer, true, now, out);
+    return {};
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::hand_over_to(std::size_t peer, output& out) {
+    if (peers_[peer].name != successor_ || peers_[peer].match != last_index()) return false;
+    const bool checks_log = cluster_id_ != 0 || peers_[peer].reads_version_2;
+    handed_over_at_ = std::max(handed_over_at_, checks_log ? last_index() : max_index);
+    message& m = send(successor_, raft_kind::campaign_now, out);
+    m.index = last_index();
+    m.log_term = term_of(last_index());
+    return true;
+}
+
+}
+
+// <coterie/consensus/impl/raft/hibernation.hpp>
+namespace coterie::inline v0::consensus {
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::may_hibernate(steady_time now) const noexcept {
+    const auto has_all = [this](const peer_progress& p) {
+        return p.match == last_index() && (p.told == last_index() || p.name == identity_.name);
+    };
+    return options_.hibernate_after.count() > 0 &&
+           now >= saturating_add(active_at_, options_.hibernate_after) && has_applied_all() &&
+           reads_.empty() && successor_.empty() &&
+           std::all_of(peers_.begin(), peers_.end(), has_all);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, steady_time now,
+                                         output& out) {
+    if (!m.yes || offered_in_ == 0 || m.number < offered_in_) return;
+    agreed_.insert(static_cast<unsigned>(peer));
+    if (agreed_.size() + 1 < peers_.size()) return;
+
+    change_by_itself(now, out);
+    if (offered_in_ == 0 || !may_hibernate(now)) return;
+    is_hibernating_ = true;
+    heartbeat_at_ = steady_time::max();
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::end_hibernation(steady_time now, output& out) {
+    is_hibernating_ = false;
+    if (role_ != raft_role::leader) return wait_for_leader(now);
+    quorum_at_ = now;
+    for (peer_progress& p : peers_) {
+        p.heard_at = p.moved_at = now;
+        p.was_heard = false;
+    }
+    proving_ = {};
+    send_heartbeats(now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::wake_voters(output& out) {
+
+    if (self_ == nobody && cluster_id_ != 0) return;
+    for (std::size_t i = 0; i < peers_.size(); ++i)
+        if (i != self_ && !peers_[i].is_learner)
+            (void)send(peers_[i].name, raft_kind::pre_vote, out);
+}
+
+}
+
 // <coterie/consensus/detail/names.hpp>
 namespace coterie::inline v0::consensus::detail {
 
@@ -34718,7 +35170,7 @@ namespace coterie::inline v0::detail {
 
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
 
-// <coterie/consensus/raft_details.hpp>
+// <coterie/consensus/impl/raft/lifecycle.hpp>
 namespace coterie::inline v0::consensus {
 
 template <replicable C, class E, class M>
@@ -34744,7 +35196,6 @@ void basic_raft<C, E, M>::run_on(const host_traits& host) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::check_invariants() const noexcept {
-    if (is_mutant) return;
     COTERIE_ASSERT(log_.first() <= applied_ + 1 && applied_ <= commit_ && commit_ <= last_index());
     COTERIE_ASSERT(durable_ <= last_index());
     COTERIE_ASSERT(acknowledged_.size() == peers_.size());
@@ -34784,11 +35235,11 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
                     .commit_rule = identity_.commit_rule};
     }
 
-    if (last_token_ != 0 && !M::has(raft_mistake::lease_forgotten))
+    if (last_token_ != 0)
         promised_until_ = saturating_add(now, std::max(stored_promise_, own_promise()));
 
     if (disk_ != 0 && last_index() > 0) skipped_terms_ = start_number_ >> 48;
-    const bool is_new_disk = disk_ == 0 && !M::has(raft_mistake::empty_disk_votes);
+    const bool is_new_disk = disk_ == 0;
     if (is_new_disk) disk_ = start_number_;
     if (is_new_disk || (cluster_id_ != 0 && stored_promise_ < own_promise()))
         save_identity(now, out);
@@ -34801,6 +35252,349 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
     if (commit_ > applied_) tell_committed(commit_, out);
     check_invariants();
 }
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::tick(steady_time now, output& out) {
+    expire_reads(now, out);
+    if (role_ == raft_role::leader) {
+        tick_leader(now, out);
+    } else if (now < election_at_) {
+        return;
+    } else if (now < promised_until_ && !is_alone()) {
+        election_at_ = promised_until_;
+    } else if (may_campaign()) {
+        begin_election(options_.pre_vote ? raft_role::pre_candidate : raft_role::candidate, false,
+                       now, out);
+    } else {
+        follow(term_, {}, now, out);
+        wait_for_leader(now);
+        wake_voters(out);
+    }
+    check_invariants();
+    COTERIE_ASSERT(next_deadline().value_or(steady_time::max()) >= now);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
+    if (is_hibernating_) return;
+    if (options_.check_quorum || options_.leases) {
+        if (now >= saturating_add(quorum_at_, options_.election_timeout))
+            return follow(term_, {}, now, out);
+        if (is_stalled(now)) {
+
+            follow(term_, {}, now, out);
+            election_at_ =
+                saturating_add(election_at_, stall_timeouts_ * options_.election_timeout);
+            stall_timeouts_ = std::min(2 * stall_timeouts_, 1'024U);
+            return;
+        }
+    }
+    if (now >= transfer_ends_at_) successor_.clear();
+
+    if (options_.leases && successor_.empty() && handed_over_at_ == last_index())
+        (void)append_own([this](entry_run<C>& log) { log.push_nothing(term_); }, now, out);
+    if (now < heartbeat_at_) return;
+    send_heartbeats(now, out);
+    change_by_itself(now, out);
+}
+
+template <replicable C, class E, class M>
+std::optional<steady_time> basic_raft<C, E, M>::next_deadline() const noexcept {
+    steady_time next = role_ == raft_role::leader ? heartbeat_at_ : election_at_;
+
+    for (const waiting_read& r : reads_) {
+        if (is_certain(r)) continue;
+        next = std::min(next, r.ends_at);
+        break;
+    }
+    return next == steady_time::max() ? std::nullopt : std::optional(next);
+}
+
+template <replicable C, class E, class M>
+raft_status basic_raft<C, E, M>::status() const {
+    raft_status s{.role = role_,
+                  .term = term_,
+                  .leader = leader_,
+                  .committed = commit_,
+                  .applied = applied_,
+                  .first = log_.first(),
+                  .last = last_index(),
+                  .durable = durable_,
+                  .members = {},
+                  .uncommitted_bytes = waiting_bytes_,
+                  .followers = {},
+                  .elections = elections_,
+                  .refused_messages = refused_messages_,
+                  .refused_proposals = refused_proposals_,
+                  .too_large_snapshots = too_large_snapshots_,
+                  .snapshots_installed = snapshots_installed_,
+                  .cluster_id = cluster_id_,
+                  .is_hibernating = is_hibernating_};
+    members_.append_to(s.members);
+    if (role_ != raft_role::leader) return s;
+
+    steady_time latest = quorum_at_;
+    if (!is_hibernating_) latest = std::max(latest, heartbeat_at_ - options_.heartbeat_interval);
+    for (const peer_progress& p : peers_) latest = std::max(latest, p.heard_at);
+    s.has_quorum =
+        is_hibernating_ || latest < saturating_add(quorum_at_, 3 * options_.heartbeat_interval);
+    s.has_lease = !is_hibernating_ && has_lease(latest);
+    for (std::size_t i = 0; i < peers_.size(); ++i) {
+        const peer_progress& p = peers_[i];
+        if (i == self_) continue;
+        const std::uint64_t has = p.new_disk != 0 ? 0 : std::min(p.match, last_index());
+        s.followers.push_back({.node = p.name,
+                               .state = p.state,
+                               .is_learner = p.is_learner,
+                               .matched = has,
+                               .lag = last_index() - has,
+                               .silent_for = latest - p.heard_at});
+    }
+    return s;
+}
+
+}
+
+// <coterie/consensus/impl/raft/members.hpp>
+namespace coterie::inline v0::consensus {
+
+template <replicable C, class E, class M>
+const configuration& basic_raft<C, E, M>::counted_members() const noexcept {
+    const bool has_applied_old = applied_ + 1 >= first_of_term_;
+    return role_ == raft_role::leader && has_applied_old ? members_ : latest_members();
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::use_members(steady_time now) {
+    const configuration& members = counted_members();
+    update_members(peers_, members, std::max<std::uint64_t>(last_index(), 1), now);
+    self_ = find(identity_.name);
+    std::vector<std::string> names;
+    acknowledged_.clear();
+    for (const peer_progress& p : peers_) {
+        names.push_back(p.name);
+        acknowledged_.push_back(p.match);
+    }
+    has_unheard_ = std::any_of(names.begin(), names.end(), [&](const std::string& name) {
+        return members.is_voter(name) && detail::disk_number(members, name) == 0;
+    });
+    auto quorums = quorum_config::of(members, names);
+    COTERIE_ASSERT(quorums.has_value());
+    quorums_ = *std::move(quorums);
+
+    proving_ = {};
+    lease_ = {};
+    granted_ = refused_ = {};
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::lead_members(steady_time now, output& out) {
+    use_members(now);
+
+    for (peer_progress& p : peers_) p.match_round = round_;
+    if (!members_.is_voter(identity_.name) && options_.steps_down_when_removed) {
+
+        for (std::size_t i = 0; i < peers_.size(); ++i) (void)send_append(i, true, now, out);
+        return follow(term_, {}, now, out);
+    }
+    if (!successor_.empty() && !members_.is_voter(successor_)) successor_.clear();
+    for (waiting_read& r : reads_)
+        if (!r.is_confirmed) r.round = 0;
+    (void)try_commit(now, out);
+    send_appends(now, out);
+    begin_reads(now, out);
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::has_lost_disk() const noexcept {
+    const std::uint64_t known = detail::disk_number(latest_members(), identity_.name);
+    return disk_ != 0 && known != 0 && known != disk_;
+}
+
+template <replicable C, class E, class M>
+const configuration* basic_raft<C, E, M>::members_from(std::uint64_t index) const noexcept {
+    const auto& marks = log_.marks();
+    for (auto mark = marks.rbegin(); mark != marks.rend() && mark->index >= index; ++mark)
+        if (mark->kind == entry_kind::members) return &mark->members;
+    return nullptr;
+}
+
+template <replicable C, class E, class M>
+const configuration& basic_raft<C, E, M>::latest_members() const noexcept {
+    const configuration* const later = members_from(applied_ + 1);
+    return later == nullptr ? members_ : *later;
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::check_change() const -> result<void> {
+    if (role_ != raft_role::leader || self_ == nobody)
+        return std::unexpected(raft_errc::not_leader);
+    if (!successor_.empty()) return std::unexpected(raft_errc::handing_over);
+    const bool is_pending = applied_ < pending_change_;
+    if (is_pending && options_.checks_changes) return std::unexpected(raft_errc::change_pending);
+    return {};
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::is_down(const std::string& name, steady_time now) const noexcept {
+    const std::size_t at = find(name);
+    if (at == nobody || at == self_) return at == nobody;
+    return peers_[at].new_disk != 0 ||
+           now >= saturating_add(peers_[at].heard_at, options_.election_timeout);
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::check_responding(const configuration& next, steady_time now) const
+    -> result<void> {
+    const auto stays = [&](const member_disk& d) {
+        return d.number == 0 || (detail::has_name(next.voters, d.node) && next.counts(d.node));
+    };
+    if (!options_.checks_changes ||
+        std::all_of(members_.disks.begin(), members_.disks.end(), stays))
+        return {};
+
+    for (const std::vector<std::string>& voters :
+         {next.is_joint() ? next.voters : detail::heard_among(next, next.voters),
+          detail::heard_among(next, next.outgoing)}) {
+        quorum::node_set kept, up, responding;
+        for (unsigned i = 0; i < voters.size(); ++i) {
+            const std::string& name = voters[i];
+            const bool is_new = next.disk_of(name) == nullptr;
+            const peer_progress* const p = is_new ? nullptr : &peers_[find(name)];
+            const bool is_replaced = !is_new && detail::disk_number(next, name) == 0;
+            if (!is_replaced || p->new_disk != 0) kept.insert(i);
+            if (is_replaced || (!is_new && is_down(name, now))) continue;
+
+            if (!is_new && now >= saturating_add(p->stored_at, options_.election_timeout)) continue;
+            up.insert(i);
+            if (is_new || name == identity_.name ||
+                (p->was_heard && now - p->heard_at <= 3 * options_.heartbeat_interval))
+                responding.insert(i);
+        }
+        const auto quorums = quorum_config::of({.voters = voters,
+                                                .election_rule = next.election_rule,
+                                                .commit_rule = next.commit_rule},
+                                               voters);
+        if (!quorums.has_value()) continue;
+
+        if (quorums->votes(kept, {}) != vote_result::won || !quorums->is_commit_quorum(up))
+            return std::unexpected(raft_errc::no_quorum);
+        if (!quorums->is_commit_quorum(responding))
+            return std::unexpected(raft_errc::change_pending);
+    }
+    return {};
+}
+
+template <replicable C, class E, class M>
+std::uint64_t basic_raft<C, E, M>::append_members(configuration members, steady_time now,
+                                                  output& out) {
+
+    COTERIE_ASSERT(!options_.checks_changes || last_index() == 0 ||
+                   (has_committed_in_term() && members_from(applied_ + 1) == nullptr));
+    pending_change_ = log_.next();
+    return append_own([&](entry_run<C>& log) { log.push_members(term_, std::move(members)); }, now,
+                      out);
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes, change_path path,
+                                         steady_time now, output& out) -> result<std::uint64_t> {
+    wake(now, out);
+    if (const auto free = check_change(); !free.has_value()) return std::unexpected(free.error());
+    std::vector<member_change> all(changes.begin(), changes.end());
+
+    for (const member_change& c : changes)
+        if (c.what == change_kind::remove && detail::has_rule(members_) &&
+            members_.disk_of(c.node) != nullptr && is_down(c.node, now))
+            all.push_back({change_kind::add_voter, c.node});
+    auto next = change(latest_members(), all, path);
+    if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
+    if (const auto safe = check_responding(*next, now); !safe.has_value()) {
+
+        active_at_ = saturating_add(now, std::chrono::minutes(1));
+        return std::unexpected(safe.error());
+    }
+    return append_members(*std::move(next), now, out);
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::leave_joint(steady_time now, output& out) -> result<std::uint64_t> {
+    wake(now, out);
+    if (const auto free = check_change(); !free.has_value()) return std::unexpected(free.error());
+    auto next = consensus::leave_joint(latest_members());
+    if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
+    return append_members(*std::move(next), now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::change_by_itself(steady_time now, output& out) {
+    const bool leaves = members_.is_joint() && members_.auto_leave;
+    if (applied_ < pending_change_) return;
+    if (leaves)
+        if (auto next = consensus::leave_joint(members_); next.has_value()) {
+            (void)append_members(*std::move(next), now, out);
+            return;
+        }
+    for (const peer_progress& p : peers_)
+        if (p.new_disk != 0 && relearn(p, now, out)) return;
+    if (!has_unheard_ && may_draw_cluster_id(pending_change_)) {
+        draw_cluster_id(now, out);
+        wake(now, out);
+    }
+    if (disk_ == 0 || !has_unheard_) return;
+    configuration known = members_with_disks();
+    if (known != members_) (void)append_members(std::move(known), now, out);
+}
+
+template <replicable C, class E, class M>
+configuration basic_raft<C, E, M>::members_with_disks() const {
+    std::vector<member_disk> heard;
+    for (const peer_progress& p : peers_)
+        if (p.disk != 0 && (members_.disks.empty() || p.match >= pending_change_))
+            heard.push_back({p.name, p.disk});
+    return add_disks(members_, heard);
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::relearn(const peer_progress& p, steady_time now, output& out) {
+    if (options_.on_lost_disk != lost_disk::relearns || members_.is_joint() ||
+        members_.disk_of(p.name) == nullptr || !check_change().has_value())
+        return false;
+    const member_change learner{change_kind::add_learner, p.name};
+    auto next = change_one(members_, std::span(&learner, 1));
+    if (!next.has_value()) return false;
+    (void)append_members(*std::move(next), now, out);
+    return true;
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_time now,
+                                        output& out) -> result<void> {
+    std::sort(voters.begin(), voters.end());
+    configuration forced{.voters = std::move(voters)};
+    if (!forced.is_voter(identity_.name) || !forced.validate().has_value() || term_ >= max_index)
+        return std::unexpected(raft_errc::unknown_member);
+    if (disk_ != 0) forced.disks.push_back({identity_.name, disk_});
+    wake(now, out);
+    follow(term_ + 1, {}, now, out);
+    vote_ = identity_.name;
+    promised_until_ = steady_time::min();
+    lost_until_ = 0;
+    if (disk_ != 0 && forced.voters.size() == 1) draw_cluster_id(now, out);
+    const std::uint64_t index = log_.next();
+    log_.push_members(term_, std::move(forced));
+    use_members(now);
+    save_entries(index, out);
+    set_commit(index, out);
+    save_ballot(out);
+    tell({.what = raft_event::kind::majority_forced}, out, last_token_);
+    return {};
+}
+
+}
+
+// <coterie/consensus/impl/raft/messages.hpp>
+namespace coterie::inline v0::consensus {
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::send_inline(const std::string& to, raft_kind kind, output& out,
@@ -34940,7 +35734,7 @@ auto basic_raft<C, E, M>::receive_any(const std::string& from, const message& m,
         wake(now, out);
         if (was_hibernating && (m.kind == raft_kind::pre_vote || *peer == nobody)) return {};
     }
-    if (!is_current) return take_outdated(from, *peer, m, now, out);
+    if (!is_current) return take_outdated(from, m, out);
     if (m.term > term_) {
         switch (m.kind) {
             case raft_kind::pre_vote: break;
@@ -35015,8 +35809,8 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
 }
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_outdated(const std::string& from, std::size_t peer, const message& m,
-                                        steady_time now, output& out) -> result<void> {
+auto basic_raft<C, E, M>::take_outdated(const std::string& from, const message& m, output& out)
+    -> result<void> {
     switch (m.kind) {
         case raft_kind::heartbeat:
 
@@ -35033,120 +35827,14 @@ auto basic_raft<C, E, M>::take_outdated(const std::string& from, std::size_t pee
             return {};
         case raft_kind::pre_vote:
         case raft_kind::vote: (void)answer_vote(from, m, ballot_written(), out); return {};
-        case raft_kind::vote_answer:
-            if (M::has(raft_mistake::late_vote_counts) && role_ == raft_role::candidate &&
-                peer != nobody)
-                count_vote(peer, m.yes, now, out);
-            break;
-        case raft_kind::append_answer:
-            if (M::has(raft_mistake::late_answer_counts) && role_ == raft_role::leader && m.yes &&
-                peer != nobody && m.index <= last_index())
-                return take_append_answer(peer, m, now, out);
-            break;
-        default: break;
+        default: return refuse(raft_errc::outdated);
     }
-    return refuse(raft_errc::outdated);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::tick(steady_time now, output& out) {
-    expire_reads(now, out);
-    if (role_ == raft_role::leader) {
-        tick_leader(now, out);
-    } else if (now < election_at_) {
-        return;
-    } else if (now < promised_until_ && !is_alone()) {
-        election_at_ = promised_until_;
-    } else if (may_campaign()) {
-        begin_election(options_.pre_vote ? raft_role::pre_candidate : raft_role::candidate, false,
-                       now, out);
-    } else {
-        follow(term_, {}, now, out);
-        wait_for_leader(now);
-        wake_voters(out);
-    }
-    check_invariants();
-    COTERIE_ASSERT(is_mutant || next_deadline().value_or(steady_time::max()) >= now);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
-    if (is_hibernating_) return;
-    if (options_.check_quorum || options_.leases) {
-        if (now >= saturating_add(quorum_at_, options_.election_timeout))
-            return follow(term_, {}, now, out);
-        if (is_stalled(now)) {
-
-            follow(term_, {}, now, out);
-            election_at_ =
-                saturating_add(election_at_, stall_timeouts_ * options_.election_timeout);
-            stall_timeouts_ = std::min(2 * stall_timeouts_, 1'024U);
-            return;
-        }
-    }
-    if (now >= transfer_ends_at_) successor_.clear();
-
-    if (options_.leases && successor_.empty() && handed_over_at_ == last_index())
-        (void)append_own([this](entry_run<C>& log) { log.push_nothing(term_); }, now, out);
-    if (now < heartbeat_at_) return;
-    send_heartbeats(now, out);
-    change_by_itself(now, out);
-}
-
-template <replicable C, class E, class M>
-std::optional<steady_time> basic_raft<C, E, M>::next_deadline() const noexcept {
-    steady_time next = role_ == raft_role::leader ? heartbeat_at_ : election_at_;
-
-    for (const waiting_read& r : reads_) {
-        if (is_certain(r)) continue;
-        next = std::min(next, r.ends_at);
-        break;
-    }
-    return next == steady_time::max() ? std::nullopt : std::optional(next);
-}
-
-template <replicable C, class E, class M>
-raft_status basic_raft<C, E, M>::status() const {
-    raft_status s{.role = role_,
-                  .term = term_,
-                  .leader = leader_,
-                  .committed = commit_,
-                  .applied = applied_,
-                  .first = log_.first(),
-                  .last = last_index(),
-                  .durable = durable_,
-                  .members = {},
-                  .uncommitted_bytes = waiting_bytes_,
-                  .followers = {},
-                  .elections = elections_,
-                  .refused_messages = refused_messages_,
-                  .refused_proposals = refused_proposals_,
-                  .too_large_snapshots = too_large_snapshots_,
-                  .snapshots_installed = snapshots_installed_,
-                  .cluster_id = cluster_id_,
-                  .is_hibernating = is_hibernating_};
-    members_.append_to(s.members);
-    if (role_ != raft_role::leader) return s;
-
-    steady_time latest = quorum_at_;
-    if (!is_hibernating_) latest = std::max(latest, heartbeat_at_ - options_.heartbeat_interval);
-    for (const peer_progress& p : peers_) latest = std::max(latest, p.heard_at);
-    s.has_quorum =
-        is_hibernating_ || latest < saturating_add(quorum_at_, 3 * options_.heartbeat_interval);
-    s.has_lease = !is_hibernating_ && has_lease(latest);
-    for (std::size_t i = 0; i < peers_.size(); ++i) {
-        const peer_progress& p = peers_[i];
-        if (i == self_) continue;
-        const std::uint64_t has = p.new_disk != 0 ? 0 : std::min(p.match, last_index());
-        s.followers.push_back({.node = p.name,
-                               .state = p.state,
-                               .is_learner = p.is_learner,
-                               .matched = has,
-                               .lag = last_index() - has,
-                               .silent_for = latest - p.heard_at});
-    }
-    return s;
-}
+// <coterie/consensus/impl/raft/persistence.hpp>
+namespace coterie::inline v0::consensus {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::add_write() {
@@ -35194,10 +35882,9 @@ void basic_raft<C, E, M>::save_entries(std::uint64_t begin, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::cut(std::uint64_t next) noexcept {
     if (next >= log_.next()) return;
-    COTERIE_ASSERT(is_mutant || (role_ == raft_role::follower && next > commit_));
+    COTERIE_ASSERT(role_ == raft_role::follower && next > commit_);
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, next, log_.next()));
     log_.truncate(next);
-    if (M::has(raft_mistake::overwritten_append_counts)) return;
     durable_ = std::min(durable_, next - 1);
     for (write& w : writes_) w.last = std::min(w.last, next - 1);
 }
@@ -35267,600 +35954,9 @@ void basic_raft<C, E, M>::replay(persist_token token, const record& r) {
     commit_ = std::max(commit_, std::min(r.commit, last_index()));
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::follow(std::uint64_t term, const std::string& leader, steady_time now,
-                                 output& out) {
-    COTERIE_ASSERT(term >= term_);
-    const bool is_new_term = term != term_;
-    if (is_new_term) verified_ = 0;
-    if (is_new_term || role_ == raft_role::leader) fail_reads(out);
-    if (is_new_term || M::has(raft_mistake::vote_cleared_in_term)) vote_.clear();
-    term_ = term;
-    if (is_new_term) save_ballot(out);
-    successor_.clear();
-    const raft_role was = std::exchange(role_, raft_role::follower);
-    if (was == raft_role::leader && members_from(applied_ + 1) != nullptr) use_members(now);
-    set_leader(leader, out);
-    if (was != raft_role::follower || !leader.empty()) wait_for_leader(now);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::hear_leader(const std::string& from, steady_time now, output& out) {
-    if (role_ != raft_role::follower || M::has(raft_mistake::vote_cleared_in_term))
-        follow(term_, from, now, out);
-    if (leader_.empty()) set_leader(from, out);
-    skipped_terms_ = 0;
-    if (is_hibernating_) wait_for_leader(now);
-    restart_timers(now);
-    if (stored_promise_ > own_promise() && now >= saturating_add(started_at_, stored_promise_))
-        save_identity(now, out);
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::restart_timers(steady_time now) noexcept {
-    const nanoseconds patience = election_at_ - silent_since_;
-    silent_since_ = now;
-    election_at_ = saturating_add(now, patience);
-    led_until_ = saturating_add(now, options_.election_timeout);
-    if (options_.leases) promised_until_ = std::max(promised_until_, led_until_);
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::set_leader(const std::string& leader, output& out) {
-    if (leader_ == leader) return;
-    leader_ = leader;
-    tell({.what = raft_event::kind::leader_changed, .index = term_, .node = leader}, out);
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::wait_for_leader(steady_time now) {
-    is_hibernating_ = false;
-    silent_since_ = now;
-    const nanoseconds t = options_.election_timeout;
-    const auto more = static_cast<nanoseconds::rep>(
-        uniform_below(random_, static_cast<std::uint64_t>(t.count())));
-    election_at_ = saturating_add(now, t + nanoseconds(more));
-}
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::has_promised(const std::string& candidate,
-                                       steady_time now) const noexcept {
-    if (M::has(raft_mistake::lease_not_promised)) return false;
-
-    if (!leader_.empty() && leader_ == candidate) return false;
-    if (now < promised_until_) return true;
-
-    if (leader_.empty() || (!options_.check_quorum && !options_.leases)) return false;
-    return now < (role_ == raft_role::leader ? saturating_add(quorum_at_, options_.election_timeout)
-                                             : led_until_);
-}
-
-}
-
-// <coterie/consensus/raft_elections.hpp>
-namespace coterie::inline v0::consensus {
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::may_campaign() const noexcept {
-    const bool is_voter =
-        members_.counts(identity_.name) || counted_members().counts(identity_.name);
-    return is_voter && !has_lost_disk() && last_index() >= lost_until_ && !arriving_.is_ready &&
-           term_ < max_index;
-}
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::is_alone() const noexcept {
-    return may_campaign() && self_ != nobody && peers_.size() == 1 &&
-           members_.members().size() == 1 && options_.steps_down_when_removed;
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::campaign(steady_time now, output& out) -> result<void> {
-    wake(now, out);
-    if (role_ == raft_role::leader) return {};
-    if (!may_campaign()) return std::unexpected(raft_errc::unknown_member);
-    if (now < promised_until_ && has_promised(identity_.name, now))
-        return std::unexpected(raft_errc::leader_is_there);
-    begin_election(options_.pre_vote ? raft_role::pre_candidate : raft_role::candidate, false, now,
-                   out);
-    return {};
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::begin_election(raft_role as, bool is_handed_over, steady_time now,
-                                         output& out) {
-    const bool is_real = as == raft_role::candidate;
-    COTERIE_ASSERT(role_ != raft_role::leader && term_ < max_index);
-    ++elections_;
-    role_ = as;
-    granted_ = refused_ = {};
-    extra_votes_ = 0;
-    set_leader({}, out);
-    wait_for_leader(now);
-    if (is_real) {
-        fail_reads(out);
-        term_ = std::min(term_ + 1 + std::exchange(skipped_terms_, 0), max_index);
-        verified_ = 0;
-        vote_ = identity_.name;
-        save_ballot(out);
-    }
-
-    const bool waits = is_real && !M::has(raft_mistake::campaign_not_durable);
-    for (std::size_t i = 0; i < peers_.size(); ++i) {
-        if (i == self_ || peers_[i].is_learner) continue;
-        message& m = send(peers_[i].name, is_real ? raft_kind::vote : raft_kind::pre_vote, out,
-                          waits ? ballot_token_ : 0);
-        if (!is_real) ++m.term;
-        m.index = last_index();
-        m.log_term = term_of(last_index());
-        m.yes = is_handed_over;
-    }
-    if (!is_real || M::has(raft_mistake::own_vote_not_durable)) count_vote(self_, true, now, out);
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::take_vote_request(const std::string& from, const message& m,
-                                            steady_time now, output& out) -> result<void> {
-    const bool is_real = m.kind == raft_kind::vote;
-
-    const bool is_bound = !(is_real && m.yes) && has_promised(from, now);
-    if (is_bound && m.term > term_) return {};
-
-    const bool is_free =
-        (is_real ? leader_.empty() && (vote_.empty() || vote_ == from) : m.term > term_) ||
-        M::has(raft_mistake::vote_not_checked);
-    const std::uint64_t log_term = term_of(last_index());
-    bool is_complete = m.log_term > log_term || (m.log_term == log_term && m.index >= last_index());
-    if (M::has(raft_mistake::vote_ignores_log)) is_complete = true;
-    if (M::has(raft_mistake::vote_compares_length)) is_complete = m.index >= last_index();
-    const bool yes =
-        is_free && !is_bound && is_complete && m.index >= lost_until_ && !has_lost_disk();
-
-    if (yes && m.index == 0 && disk_ != 0) introduce(from, now, out);
-    if (yes && is_real) {
-        COTERIE_ASSERT(is_mutant || (m.term == term_ && role_ != raft_role::leader &&
-                                     role_ != raft_role::candidate));
-        if (vote_ != from) {
-            vote_ = from;
-            save_ballot(out);
-        }
-        wait_for_leader(now);
-    }
-    const persist_token after =
-        is_real && !M::has(raft_mistake::vote_not_durable) ? ballot_written() : 0;
-    message& answer = answer_vote(from, m, after, out);
-    if (yes) {
-        answer.yes = true;
-        answer.term = m.term;
-    }
-    return {};
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::answer_vote(const std::string& to, const message& asked,
-                                      persist_token after, output& out) -> message& {
-    const bool is_real = asked.kind == raft_kind::vote;
-    message& answer =
-        send(to, is_real ? raft_kind::vote_answer : raft_kind::pre_vote_answer, out, after);
-    answer.number = asked.disk;
-    return answer;
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::count_vote(std::size_t peer, bool yes, steady_time now, output& out) {
-    if (peer == nobody) return;
-    const auto node = static_cast<unsigned>(peer);
-    if ((yes ? refused_ : granted_).contains(node)) return;
-    if (M::has(raft_mistake::votes_counted_twice) && granted_.contains(node)) ++extra_votes_;
-    (yes ? granted_ : refused_).insert(node);
-    judge_election(now, out);
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::judge_election(steady_time now, output& out) {
-    const quorum_config& quorums =
-        M::has(raft_mistake::joint_elects_by_new) ? new_quorums_ : quorums_;
-    vote_result standing = quorums.votes(granted_, refused_);
-    if (extra_votes_ > 0 && granted_.size() + extra_votes_ > quorums.voters().size() / 2)
-        standing = vote_result::won;
-
-    if (last_index() == 0 && disk_ != 0 && !M::has(raft_mistake::first_leader_by_majority) &&
-        standing == vote_result::won && !quorums.voters().is_subset_of(granted_))
-        standing = refused_.empty() ? vote_result::pending : vote_result::lost;
-    if (standing == vote_result::lost) return follow(term_, {}, now, out);
-    if (standing != vote_result::won) return;
-    if (role_ == raft_role::candidate) return lead(now, out);
-    if (M::has(raft_mistake::pre_vote_is_vote)) {
-        ++term_;
-        return lead(now, out);
-    }
-    begin_election(raft_role::candidate, false, now, out);
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::lead(steady_time now, output& out) {
-    COTERIE_ASSERT(is_mutant || (role_ == raft_role::candidate && vote_ == identity_.name));
-    role_ = raft_role::leader;
-    set_leader(identity_.name, out);
-    first_of_term_ = log_.next();
-
-    pending_change_ = M::has(raft_mistake::change_before_commit) ? 0 : first_of_term_;
-    heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
-    quorum_at_ = now;
-    led_from_ = steady_time::min();
-    proving_ = {};
-    handed_over_at_ = 0;
-    offered_in_ = 0;
-    is_state_wanted_ = false;
-    waiting_bytes_ = detail::bytes_between(log_, std::max(commit_ + 1, log_.first()), log_.next());
-    for (std::size_t i = 0; i < peers_.size(); ++i) begin_progress(i, now);
-    if (self_ != nobody) {
-        acknowledge(self_, durable_);
-        peers_[self_].disk = disk_;
-    }
-    if (last_index() == 0 && disk_ != 0) {
-        cluster_id_ = 0;
-        if (may_draw_cluster_id(0)) draw_cluster_id(now, out);
-        (void)append_members(members_with_disks(), now, out);
-    } else {
-        (void)append_own([this](entry_run<C>& log) { log.push_nothing(term_); }, now, out);
-    }
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::begin_progress(std::size_t peer, steady_time now) {
-    peer_progress& p = peers_[peer];
-    p = {.name = std::move(p.name),
-         .disk = p.disk,
-         .is_learner = p.is_learner,
-         .next = log_.next(),
-         .window = std::move(p.window),
-         .heard_at = now,
-         .reads_version_2 = p.reads_version_2};
-    p.window.clear();
-    acknowledged_[peer] = 0;
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::forget_leader() noexcept {
-    if (options_.leases || role_ != raft_role::follower) return;
-    leader_.clear();
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, output& out)
-    -> result<void> {
-    wake(now, out);
-    if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
-    const std::size_t peer = find(node);
-    if (peer == nobody || peers_[peer].is_learner)
-        return std::unexpected(raft_errc::unknown_member);
-    if (peer == self_) return {};
-    successor_ = node;
-    transfer_ends_at_ = saturating_add(now, options_.election_timeout);
-    if (!hand_over_to(peer, out)) (void)send_append(peer, true, now, out);
-    return {};
-}
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::hand_over_to(std::size_t peer, output& out) {
-    if (peers_[peer].name != successor_ || peers_[peer].match != last_index()) return false;
-    const bool checks_log = cluster_id_ != 0 || peers_[peer].reads_version_2;
-    handed_over_at_ = std::max(handed_over_at_, checks_log ? last_index() : max_index);
-    message& m = send(successor_, raft_kind::campaign_now, out);
-    m.index = last_index();
-    m.log_term = term_of(last_index());
-    return true;
-}
-
-}
-
-// <coterie/consensus/raft_hibernation.hpp>
-namespace coterie::inline v0::consensus {
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::may_hibernate(steady_time now) const noexcept {
-    const auto has_all = [this](const peer_progress& p) {
-        return p.match == last_index() && (p.told == last_index() || p.name == identity_.name);
-    };
-    return options_.hibernate_after.count() > 0 &&
-           now >= saturating_add(active_at_, options_.hibernate_after) && has_applied_all() &&
-           reads_.empty() && successor_.empty() &&
-           std::all_of(peers_.begin(), peers_.end(), has_all);
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, steady_time now,
-                                         output& out) {
-    if (!m.yes || offered_in_ == 0 || m.number < offered_in_) return;
-    agreed_.insert(static_cast<unsigned>(peer));
-    if (agreed_.size() + 1 < peers_.size()) return;
-
-    change_by_itself(now, out);
-    if (offered_in_ == 0 || !may_hibernate(now)) return;
-    is_hibernating_ = true;
-    heartbeat_at_ = steady_time::max();
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::end_hibernation(steady_time now, output& out) {
-    is_hibernating_ = false;
-    if (role_ != raft_role::leader) return wait_for_leader(now);
-    quorum_at_ = now;
-    for (peer_progress& p : peers_) {
-        p.heard_at = p.moved_at = now;
-        p.was_heard = false;
-    }
-    proving_ = {};
-    send_heartbeats(now, out);
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::wake_voters(output& out) {
-
-    if (self_ == nobody && cluster_id_ != 0) return;
-    for (std::size_t i = 0; i < peers_.size(); ++i)
-        if (i != self_ && !peers_[i].is_learner)
-            (void)send(peers_[i].name, raft_kind::pre_vote, out);
-}
-
-}
-
-// <coterie/consensus/raft_members.hpp>
-namespace coterie::inline v0::consensus {
-
-template <replicable C, class E, class M>
-const configuration& basic_raft<C, E, M>::counted_members() const noexcept {
-    const bool has_applied_old = applied_ + 1 >= first_of_term_;
-    return role_ == raft_role::leader && has_applied_old ? members_ : latest_members();
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::use_members(steady_time now) {
-    const configuration& members = counted_members();
-    update_members(peers_, members, std::max<std::uint64_t>(last_index(), 1), now);
-    self_ = find(identity_.name);
-    std::vector<std::string> names;
-    acknowledged_.clear();
-    for (const peer_progress& p : peers_) {
-        names.push_back(p.name);
-        acknowledged_.push_back(p.match);
-    }
-    has_unheard_ = std::any_of(names.begin(), names.end(), [&](const std::string& name) {
-        return members.is_voter(name) && detail::disk_number(members, name) == 0;
-    });
-    auto quorums = quorum_config::of(members, names);
-    COTERIE_ASSERT(quorums.has_value());
-    quorums_ = *std::move(quorums);
-    if (M::has(raft_mistake::unknown_disk_counts)) {
-        configuration all = members;
-        all.disks.clear();
-        quorums_ = quorum_config::of(all, names).value_or(quorum_config());
-        for (peer_progress& p : peers_) p.is_learner = !all.is_voter(p.name);
-    }
-
-    proving_ = {};
-    lease_ = {};
-    granted_ = refused_ = {};
-    if (M::has(raft_mistake::joint_commits_by_new) || M::has(raft_mistake::joint_elects_by_new)) {
-        configuration counted = members;
-        counted.outgoing.clear();
-        counted.learners_next.clear();
-        counted.auto_leave = false;
-        std::erase_if(counted.disks,
-                      [&](const member_disk& d) { return !counted.is_voter(d.node); });
-        new_quorums_ = quorum_config::of(counted, names).value_or(quorum_config());
-    }
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::lead_members(steady_time now, output& out) {
-    use_members(now);
-
-    for (peer_progress& p : peers_) p.match_round = round_;
-    if (!members_.is_voter(identity_.name) && options_.steps_down_when_removed) {
-
-        for (std::size_t i = 0; i < peers_.size(); ++i) (void)send_append(i, true, now, out);
-        return follow(term_, {}, now, out);
-    }
-    if (!successor_.empty() && !members_.is_voter(successor_)) successor_.clear();
-    for (waiting_read& r : reads_)
-        if (!r.is_confirmed) r.round = 0;
-    (void)try_commit(now, out);
-    send_appends(now, out);
-    begin_reads(now, out);
-}
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::has_lost_disk() const noexcept {
-    const std::uint64_t known = detail::disk_number(latest_members(), identity_.name);
-    return disk_ != 0 && known != 0 && known != disk_;
-}
-
-template <replicable C, class E, class M>
-const configuration* basic_raft<C, E, M>::members_from(std::uint64_t index) const noexcept {
-    const auto& marks = log_.marks();
-    for (auto mark = marks.rbegin(); mark != marks.rend() && mark->index >= index; ++mark)
-        if (mark->kind == entry_kind::members) return &mark->members;
-    return nullptr;
-}
-
-template <replicable C, class E, class M>
-const configuration& basic_raft<C, E, M>::latest_members() const noexcept {
-    const configuration* const later = members_from(applied_ + 1);
-    return later == nullptr ? members_ : *later;
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_change() const -> result<void> {
-    if (role_ != raft_role::leader || self_ == nobody)
-        return std::unexpected(raft_errc::not_leader);
-    if (!successor_.empty()) return std::unexpected(raft_errc::handing_over);
-    const bool is_pending = applied_ < pending_change_;
-    if (is_pending && options_.checks_changes && !M::has(raft_mistake::second_change_allowed))
-        return std::unexpected(raft_errc::change_pending);
-    return {};
-}
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::is_down(const std::string& name, steady_time now) const noexcept {
-    const std::size_t at = find(name);
-    if (at == nobody || at == self_) return at == nobody;
-    return peers_[at].new_disk != 0 ||
-           now >= saturating_add(peers_[at].heard_at, options_.election_timeout);
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_responding(const configuration& next, steady_time now) const
-    -> result<void> {
-    const auto stays = [&](const member_disk& d) {
-        return d.number == 0 || (detail::has_name(next.voters, d.node) && next.counts(d.node));
-    };
-    if (!options_.checks_changes ||
-        std::all_of(members_.disks.begin(), members_.disks.end(), stays))
-        return {};
-
-    for (const std::vector<std::string>& voters :
-         {next.is_joint() ? next.voters : detail::heard_among(next, next.voters),
-          detail::heard_among(next, next.outgoing)}) {
-        quorum::node_set kept, up, responding;
-        for (unsigned i = 0; i < voters.size(); ++i) {
-            const std::string& name = voters[i];
-            const bool is_new = next.disk_of(name) == nullptr;
-            const peer_progress* const p = is_new ? nullptr : &peers_[find(name)];
-            const bool is_replaced = !is_new && detail::disk_number(next, name) == 0;
-            if (!is_replaced || p->new_disk != 0) kept.insert(i);
-            if (is_replaced || (!is_new && is_down(name, now))) continue;
-
-            if (!is_new && now >= saturating_add(p->stored_at, options_.election_timeout)) continue;
-            up.insert(i);
-            if (is_new || name == identity_.name ||
-                (p->was_heard && now - p->heard_at <= 3 * options_.heartbeat_interval))
-                responding.insert(i);
-        }
-        const auto quorums = quorum_config::of({.voters = voters,
-                                                .election_rule = next.election_rule,
-                                                .commit_rule = next.commit_rule},
-                                               voters);
-        if (!quorums.has_value()) continue;
-
-        if (quorums->votes(kept, {}) != vote_result::won || !quorums->is_commit_quorum(up))
-            return std::unexpected(raft_errc::no_quorum);
-        if (!quorums->is_commit_quorum(responding))
-            return std::unexpected(raft_errc::change_pending);
-    }
-    return {};
-}
-
-template <replicable C, class E, class M>
-std::uint64_t basic_raft<C, E, M>::append_members(configuration members, steady_time now,
-                                                  output& out) {
-
-    COTERIE_ASSERT(is_mutant || !options_.checks_changes || last_index() == 0 ||
-                   (has_committed_in_term() && members_from(applied_ + 1) == nullptr));
-    pending_change_ = log_.next();
-    return append_own([&](entry_run<C>& log) { log.push_members(term_, std::move(members)); }, now,
-                      out);
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes, change_path path,
-                                         steady_time now, output& out) -> result<std::uint64_t> {
-    wake(now, out);
-    if (const auto free = check_change(); !free.has_value()) return std::unexpected(free.error());
-    std::vector<member_change> all(changes.begin(), changes.end());
-
-    for (const member_change& c : changes)
-        if (c.what == change_kind::remove && detail::has_rule(members_) &&
-            members_.disk_of(c.node) != nullptr && is_down(c.node, now))
-            all.push_back({change_kind::add_voter, c.node});
-    auto next = change(latest_members(), all, path);
-    if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
-    if (const auto safe = check_responding(*next, now); !safe.has_value()) {
-
-        active_at_ = saturating_add(now, std::chrono::minutes(1));
-        return std::unexpected(safe.error());
-    }
-    return append_members(*std::move(next), now, out);
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::leave_joint(steady_time now, output& out) -> result<std::uint64_t> {
-    wake(now, out);
-    if (const auto free = check_change(); !free.has_value()) return std::unexpected(free.error());
-    auto next = consensus::leave_joint(latest_members());
-    if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
-    return append_members(*std::move(next), now, out);
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::change_by_itself(steady_time now, output& out) {
-    const bool leaves = members_.is_joint() && members_.auto_leave;
-    if (applied_ < pending_change_ && !(leaves && M::has(raft_mistake::joint_left_twice))) return;
-    if (leaves)
-        if (auto next = consensus::leave_joint(members_); next.has_value()) {
-            (void)append_members(*std::move(next), now, out);
-            return;
-        }
-    for (const peer_progress& p : peers_)
-        if (p.new_disk != 0 && relearn(p, now, out)) return;
-    if (!has_unheard_ && may_draw_cluster_id(pending_change_)) {
-        draw_cluster_id(now, out);
-        wake(now, out);
-    }
-    if (disk_ == 0 || !has_unheard_) return;
-    configuration known = members_with_disks();
-    if (known != members_) (void)append_members(std::move(known), now, out);
-}
-
-template <replicable C, class E, class M>
-configuration basic_raft<C, E, M>::members_with_disks() const {
-    std::vector<member_disk> heard;
-    for (const peer_progress& p : peers_)
-        if (p.disk != 0 && (members_.disks.empty() || p.match >= pending_change_))
-            heard.push_back({p.name, p.disk});
-    return add_disks(members_, heard);
-}
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::relearn(const peer_progress& p, steady_time now, output& out) {
-    if (options_.on_lost_disk != lost_disk::relearns || members_.is_joint() ||
-        members_.disk_of(p.name) == nullptr || !check_change().has_value())
-        return false;
-    const member_change learner{change_kind::add_learner, p.name};
-    auto next = change_one(members_, std::span(&learner, 1));
-    if (!next.has_value()) return false;
-    (void)append_members(*std::move(next), now, out);
-    return true;
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_time now,
-                                        output& out) -> result<void> {
-    std::sort(voters.begin(), voters.end());
-    configuration forced{.voters = std::move(voters)};
-    if (!forced.is_voter(identity_.name) || !forced.validate().has_value() || term_ >= max_index)
-        return std::unexpected(raft_errc::unknown_member);
-    if (disk_ != 0) forced.disks.push_back({identity_.name, disk_});
-    wake(now, out);
-    follow(term_ + 1, {}, now, out);
-    vote_ = identity_.name;
-    promised_until_ = steady_time::min();
-    lost_until_ = 0;
-    if (disk_ != 0 && forced.voters.size() == 1) draw_cluster_id(now, out);
-    const std::uint64_t index = log_.next();
-    log_.push_members(term_, std::move(forced));
-    use_members(now);
-    save_entries(index, out);
-    set_commit(index, out);
-    save_ballot(out);
-    tell({.what = raft_event::kind::majority_forced}, out, last_token_);
-    return {};
-}
-
-}
-
-// <coterie/consensus/raft_reads.hpp>
+// <coterie/consensus/impl/raft/reads.hpp>
 namespace coterie::inline v0::consensus {
 
 template <replicable C, class E, class M>
@@ -35878,7 +35974,7 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
     }
     const bool begins = proving_.number == 0;
     if (begins) {
-        const bool knows_all = has_committed_in_term() || M::has(raft_mistake::read_before_commit);
+        const bool knows_all = has_committed_in_term();
         proving_ = {.number = round_,
                     .began = now,
                     .answered = {},
@@ -35897,8 +35993,7 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
         if (begins) p.asked_clock = p.clock;
         p.told = std::max(p.told, std::min(p.match, commit_));
         message& m = send(p.name, raft_kind::heartbeat, out);
-        m.commit =
-            M::has(raft_mistake::heartbeat_commits_all) ? commit_ : std::min(p.match, commit_);
+        m.commit = std::min(p.match, commit_);
         m.number = round_;
         m.yes = offered_in_ != 0;
         m.clock = p.proven_clock;
@@ -35922,8 +36017,7 @@ void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message&
     if (m.index >= last_index() || m.index > p.arrived) p.moved_at = now;
     p.arrived = std::max(p.arrived, m.index);
     p.clock = m.clock;
-    const bool is_in_time = m.number >= proving_.number || M::has(raft_mistake::read_by_old_round);
-    if (proving_.number != 0 && is_in_time && m.number <= round_) {
+    if (proving_.number != 0 && m.number >= proving_.number && m.number <= round_) {
         proving_.answered.insert(static_cast<unsigned>(peer));
         if (m.cluster_id != 0 && !p.is_learner)
             proving_.promise = std::min(proving_.promise, m.promise);
@@ -35944,7 +36038,7 @@ void basic_raft<C, E, M>::judge_round(steady_time now, output& out) {
     if (!quorums_.is_commit_quorum(proving_.answered)) return;
     const round proven = std::exchange(proving_, {});
     quorum_at_ = now;
-    led_from_ = M::has(raft_mistake::lease_from_answer) ? now : proven.began;
+    led_from_ = proven.began;
     lease_ = proven.promise;
     if (proven.commit > 0) {
         fresh_clock_ = clock_value(proven.began);
@@ -35964,7 +36058,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::take_heartbeat(const std::string& from, const message& m, steady_time now,
                                          output& out) {
 
-    const bool is_proven = last_term() == term_ || M::has(raft_mistake::heartbeat_commits_all);
+    const bool is_proven = last_term() == term_;
     const std::uint64_t shared =
         is_proven ? last_index() : std::min(std::max(commit_, verified_), last_index());
     set_commit(std::min(m.commit, shared), out);
@@ -35987,7 +36081,7 @@ void basic_raft<C, E, M>::answer_heartbeat(const std::string& from, const messag
     const std::uint64_t age = clock_value(now) - m.clock;
     if (m.clock != 0 && age <= static_cast<std::uint64_t>((now - started_at_).count()) &&
         m.clock >= fresh_clock_) {
-        fresh_clock_ = M::has(raft_mistake::stale_read_unbounded) ? clock_value(now) : m.clock;
+        fresh_clock_ = m.clock;
         fresh_commit_ = m.index;
     }
     message& answer = send(from, raft_kind::heartbeat_answer, out, ballot_written());
@@ -36012,9 +36106,6 @@ auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint
         {.number = number, .from = {}, .ends_at = saturating_add(now, options_.election_timeout)});
     if (role_ != raft_role::leader) {
         ask_leader(now, out);
-    } else if (M::has(raft_mistake::read_without_quorum)) {
-        reads_.back().is_confirmed = true;
-        release_reads(out);
     } else {
         begin_reads(now, out);
     }
@@ -36033,7 +36124,7 @@ void basic_raft<C, E, M>::ask_leader(steady_time now, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::begin_reads(steady_time now, output& out) {
     if (role_ != raft_role::leader || proving_.number != 0) return;
-    if (!has_committed_in_term() && !M::has(raft_mistake::read_before_commit)) return;
+    if (!has_committed_in_term()) return;
     const bool is_asked = std::any_of(reads_.begin(), reads_.end(), [](const waiting_read& r) {
         return !r.is_confirmed && r.round == 0;
     });
@@ -36108,15 +36199,13 @@ auto basic_raft<C, E, M>::take_read_answer(const message& m, steady_time now, ou
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::shortened(nanoseconds by_my_clock) const noexcept -> nanoseconds {
-    if (M::has(raft_mistake::lease_without_drift)) return by_my_clock;
     const nanoseconds::rep drift = options_.max_drift_ppm;
     return by_my_clock / (1'000'000 + drift) * (1'000'000 - drift);
 }
 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::has_lease(steady_time now) const noexcept {
-    const bool is_handing_over = handed_over_at_ >= commit_ && handed_over_at_ != 0 &&
-                                 !M::has(raft_mistake::lease_kept_in_transfer);
+    const bool is_handing_over = handed_over_at_ >= commit_ && handed_over_at_ != 0;
     return role_ == raft_role::leader && lease_.count() > 0 && !is_handing_over &&
            now < saturating_add(led_from_, shortened(lease_));
 }
@@ -36124,8 +36213,7 @@ bool basic_raft<C, E, M>::has_lease(steady_time now) const noexcept {
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read_by_lease(steady_time now) const -> result<void> {
     if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
-    const bool knows_all = has_committed_in_term() || M::has(raft_mistake::read_before_commit);
-    if (!has_lease(now) || !knows_all || applied_ < commit_)
+    if (!has_lease(now) || !has_committed_in_term() || applied_ < commit_)
         return std::unexpected(raft_errc::no_lease);
     return {};
 }
@@ -36141,7 +36229,7 @@ auto basic_raft<C, E, M>::read_stale(std::chrono::nanoseconds max_age, steady_ti
 
 }
 
-// <coterie/consensus/raft_replication.hpp>
+// <coterie/consensus/impl/raft/replication.hpp>
 namespace coterie::inline v0::consensus {
 
 template <replicable C, class E, class M>
@@ -36221,10 +36309,6 @@ std::uint64_t basic_raft<C, E, M>::append_own(Push&& push, steady_time now, outp
     waiting_bytes_ += detail::bytes_between(log_, begin, log_.next());
     save_entries(begin, out);
     for (std::size_t i = 0, size = peers_.size(); i < size; ++i) send_all(i, now, out);
-    if (M::has(raft_mistake::own_append_not_durable) && self_ != nobody) {
-        acknowledge(self_, last_index());
-        (void)try_commit(now, out);
-    }
     return begin;
 }
 
@@ -36244,8 +36328,7 @@ bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, stea
                                       output& out) {
     peer_progress& p = peers_[peer];
     if (peer == self_ || p.is_paused || p.state == progress_state::snapshot) return false;
-    COTERIE_ASSERT(is_mutant ||
-                   (role_ == raft_role::leader && p.match < p.next && p.next <= log_.next()));
+    COTERIE_ASSERT(role_ == raft_role::leader && p.match < p.next && p.next <= log_.next());
     if (p.next < log_.first()) {
         begin_snapshot(peer, now, out);
         return false;
@@ -36303,7 +36386,7 @@ bool basic_raft<C, E, M>::extend_append(peer_progress& p, message& m, std::uint6
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_append_answer(std::size_t peer, const message& m, steady_time now,
                                              output& out) -> result<void> {
-    if (!m.yes && !M::has(raft_mistake::refusal_is_answer)) {
+    if (!m.yes) {
         take_refusal(peer, m, now, out);
         return {};
     }
@@ -36348,7 +36431,7 @@ void basic_raft<C, E, M>::take_refusal(std::size_t peer, const message& m, stead
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::acknowledge(std::size_t peer, std::uint64_t index) noexcept {
     peer_progress& p = peers_[peer];
-    COTERIE_ASSERT(is_mutant || index <= last_index());
+    COTERIE_ASSERT(index <= last_index());
     p.match = std::max(p.match, index);
     p.match_round = round_;
     p.next = std::max(p.next, p.match + 1);
@@ -36358,18 +36441,9 @@ void basic_raft<C, E, M>::acknowledge(std::size_t peer, std::uint64_t index) noe
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::try_commit(steady_time now, output& out) {
     COTERIE_ASSERT(role_ == raft_role::leader);
-    const quorum_config& quorums =
-        M::has(raft_mistake::joint_commits_by_new) ? new_quorums_ : quorums_;
-    if (M::has(raft_mistake::removed_leader_counts) && self_ == nobody)
-        *std::min_element(acknowledged_.begin(), acknowledged_.end()) = durable_;
-    std::uint64_t index = std::min(quorums.committed(acknowledged_), last_index());
-    if (M::has(raft_mistake::learners_count) && !members_.is_joint()) {
-        std::vector<std::uint64_t> all = acknowledged_;
-        std::sort(all.begin(), all.end());
-        index = all[all.size() - 1 - members_.voters.size() / 2];
-    }
+    const std::uint64_t index = std::min(quorums_.committed(acknowledged_), last_index());
     if (index <= commit_) return false;
-    if (term_of(index) != term_ && !M::has(raft_mistake::commits_old_term)) return false;
+    if (term_of(index) != term_) return false;
     const bool is_first = !has_committed_in_term();
     set_commit(index, out);
     if (is_first) begin_reads(now, out);
@@ -36379,7 +36453,7 @@ bool basic_raft<C, E, M>::try_commit(steady_time now, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::set_commit(std::uint64_t index, output& out) {
     if (index <= commit_) return;
-    COTERIE_ASSERT(is_mutant || index <= last_index());
+    COTERIE_ASSERT(index <= last_index());
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, commit_ + 1, index + 1));
     const bool is_told = applied_ < commit_;
     commit_ = index;
@@ -36403,8 +36477,7 @@ void basic_raft<C, E, M>::tell_commit(std::size_t peer, output& out) {
     if (message* const m = unsent_append(p, out)) {
         m->commit = commit_;
     } else {
-        send_inline(p.name, raft_kind::heartbeat, out).commit =
-            M::has(raft_mistake::heartbeat_commits_all) ? commit_ : common;
+        send_inline(p.name, raft_kind::heartbeat, out).commit = common;
     }
 }
 
@@ -36452,14 +36525,12 @@ auto basic_raft<C, E, M>::check_entries(const message& m) const -> result<void> 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m, steady_time now,
                                       output& out) -> result<void> {
-    const bool is_cut = M::has(raft_mistake::truncates_always) && !m.entries.empty() &&
-                        m.index + 1 >= log_.first() && m.index + m.entries.size() >= applied_;
-    if (m.index < commit_ && !is_cut) {
+    if (m.index < commit_) {
         answer_append(from, commit_, out);
         return {};
     }
     const bool is_same = m.index <= last_index() && term_of(m.index) == m.log_term;
-    if (!is_same && (!M::has(raft_mistake::previous_not_checked) || m.index > last_index())) {
+    if (!is_same) {
         std::uint64_t same = std::min(m.index, last_index());
         same = std::min(same, std::max(log_.first_after(m.log_term), log_.first()) - 1);
         message& answer = send(from, raft_kind::append_answer, out, ballot_written());
@@ -36470,13 +36541,10 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
     }
     std::uint64_t begin = m.index + 1;
     const std::uint64_t end = begin + m.entries.size();
-    if (!is_cut)
-        while (begin < end && begin < log_.next() &&
-               log_.term_at(begin) == m.entries.term_at(begin))
-            ++begin;
+    while (begin < end && begin < log_.next() && log_.term_at(begin) == m.entries.term_at(begin))
+        ++begin;
     const bool has_new = begin < end;
     if (has_new) {
-        if (is_cut) commit_ = std::min(commit_, end - 1);
         const bool loses_members = members_from(begin) != nullptr;
         if (begin < log_.next()) cut(begin);
         log_.append(m.entries, begin, end);
@@ -36484,8 +36552,7 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
         if (loses_members || members_from(begin) != nullptr) use_members(now);
     }
     verified_ = std::max(verified_, end - 1);
-    const std::uint64_t known = M::has(raft_mistake::commits_unmatched) ? last_index() : end - 1;
-    set_commit(std::min(m.commit, known), out);
+    set_commit(std::min(m.commit, end - 1), out);
 
     if (has_new) save_entries(begin, out);
     answer_append(from, end - 1, out);
@@ -36494,8 +36561,7 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::answer_append(const std::string& to, std::uint64_t index, output& out) {
-    persist_token after = index <= durable_ ? ballot_written() : last_token_;
-    if (M::has(raft_mistake::append_not_durable)) after = 0;
+    const persist_token after = index <= durable_ ? ballot_written() : last_token_;
     message& answer = send_inline(to, raft_kind::append_answer, out, after);
     answer.yes = true;
     answer.index = index;
@@ -36549,7 +36615,78 @@ void basic_raft<C, E, M>::apply_members(std::uint64_t after, steady_time now, ou
 
 }
 
-// <coterie/consensus/raft_snapshots.hpp>
+// <coterie/consensus/impl/raft/roles.hpp>
+namespace coterie::inline v0::consensus {
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::follow(std::uint64_t term, const std::string& leader, steady_time now,
+                                 output& out) {
+    COTERIE_ASSERT(term >= term_);
+    const bool is_new_term = term != term_;
+    if (is_new_term) verified_ = 0;
+    if (is_new_term || role_ == raft_role::leader) fail_reads(out);
+    if (is_new_term) vote_.clear();
+    term_ = term;
+    if (is_new_term) save_ballot(out);
+    successor_.clear();
+    const raft_role was = std::exchange(role_, raft_role::follower);
+    if (was == raft_role::leader && members_from(applied_ + 1) != nullptr) use_members(now);
+    set_leader(leader, out);
+    if (was != raft_role::follower || !leader.empty()) wait_for_leader(now);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::hear_leader(const std::string& from, steady_time now, output& out) {
+    if (role_ != raft_role::follower) follow(term_, from, now, out);
+    if (leader_.empty()) set_leader(from, out);
+    skipped_terms_ = 0;
+    if (is_hibernating_) wait_for_leader(now);
+    restart_timers(now);
+    if (stored_promise_ > own_promise() && now >= saturating_add(started_at_, stored_promise_))
+        save_identity(now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::restart_timers(steady_time now) noexcept {
+    const nanoseconds patience = election_at_ - silent_since_;
+    silent_since_ = now;
+    election_at_ = saturating_add(now, patience);
+    led_until_ = saturating_add(now, options_.election_timeout);
+    if (options_.leases) promised_until_ = std::max(promised_until_, led_until_);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::set_leader(const std::string& leader, output& out) {
+    if (leader_ == leader) return;
+    leader_ = leader;
+    tell({.what = raft_event::kind::leader_changed, .index = term_, .node = leader}, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::wait_for_leader(steady_time now) {
+    is_hibernating_ = false;
+    silent_since_ = now;
+    const nanoseconds t = options_.election_timeout;
+    const auto more = static_cast<nanoseconds::rep>(
+        uniform_below(random_, static_cast<std::uint64_t>(t.count())));
+    election_at_ = saturating_add(now, t + nanoseconds(more));
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::has_promised(const std::string& candidate,
+                                       steady_time now) const noexcept {
+
+    if (!leader_.empty() && leader_ == candidate) return false;
+    if (now < promised_until_) return true;
+
+    if (leader_.empty() || (!options_.check_quorum && !options_.leases)) return false;
+    return now < (role_ == raft_role::leader ? saturating_add(quorum_at_, options_.election_timeout)
+                                             : led_until_);
+}
+
+}
+
+// <coterie/consensus/impl/raft/snapshots.hpp>
 namespace coterie::inline v0::consensus {
 
 template <replicable C, class E, class M>
@@ -36582,7 +36719,6 @@ void basic_raft<C, E, M>::compact(raft_snapshot s, bool keeps_for_all, steady_ti
     out.snapshot = {.covers = covers, .snapshot = snapshot_of_applied(std::move(s.state))};
     out.snapshot->snapshot.index = s.index;
     out.snapshot->snapshot.log_term = s.log_term;
-    if (M::has(raft_mistake::snapshot_without_members)) s.members = {};
     out.snapshot->snapshot.members = std::move(s.members);
     base_term_ = term_of(first - 1);
     log_.drop_before(first);
@@ -36691,8 +36827,7 @@ auto basic_raft<C, E, M>::send_snapshot(std::span<const std::byte> state, steady
     }
     leaving_ = {.index = applied_, .log_term = term_of(applied_), .bytes = {}};
     writer w(leaving_.bytes);
-    codec<configuration>::encode(
-        w, M::has(raft_mistake::snapshot_without_members) ? configuration() : members_);
+    codec<configuration>::encode(w, members_);
     w.raw(state);
     leaving_.sum = crc32c(leaving_.bytes);
     for (std::size_t i = 0; i < peers_.size(); ++i) {
@@ -36758,7 +36893,7 @@ auto basic_raft<C, E, M>::check_part(const message& m) const -> result<void> {
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& m,
                                         steady_time  , output& out) -> result<void> {
-    if (m.index <= commit_ && !M::has(raft_mistake::old_snapshot_installed)) {
+    if (m.index <= commit_) {
         answer_append(from, commit_, out);
         return {};
     }
@@ -36771,7 +36906,7 @@ auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& 
     if (a.is_ready || a.is_installed) return {};
     const bool is_same =
         a.index == m.index && a.log_term == m.log_term && a.size == m.size && a.sum == m.sum;
-    if (!is_same && !(M::has(raft_mistake::parts_mixed) && a.index != 0))
+    if (!is_same)
         a = {.index = m.index,
              .log_term = m.log_term,
              .size = m.size,
@@ -36788,7 +36923,7 @@ auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& 
     }
     reader r(std::span(a.bytes).first(std::min(a.bytes.size(), max_members_bytes)));
     auto members = codec<configuration>::decode(r);
-    const bool is_whole = crc32c(a.bytes) == m.sum || M::has(raft_mistake::parts_mixed);
+    const bool is_whole = crc32c(a.bytes) == m.sum;
     if (!is_whole || !members.has_value()) {
 
         ++refused_messages_;
@@ -36809,16 +36944,13 @@ void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
 
     const bool is_known =
         a.index <= commit_ || (a.index <= last_index() && term_of(a.index) == a.log_term);
-    if (is_known && !M::has(raft_mistake::old_snapshot_installed)) {
+    if (is_known) {
         set_commit(a.index, out);
         if (applied_ < a.index) set_applied(a.index, now, out);
         return;
     }
-    if (M::has(raft_mistake::snapshot_keeps_log) && a.index <= last_index())
-        log_.drop_before(a.index + 1);
-    else
-        log_.begin_at(a.index + 1);
-    COTERIE_ASSERT(is_mutant || role_ != raft_role::leader);
+    log_.begin_at(a.index + 1);
+    COTERIE_ASSERT(role_ != raft_role::leader);
     leaving_ = {};
     base_term_ = a.log_term;
     commit_ = applied_ = a.index;
@@ -36848,305 +36980,8 @@ using raft = basic_raft<Command>;
 
 }
 
-// <coterie/consensus/replicated_details.hpp>
+// <coterie/consensus/impl/replicated/client.hpp>
 namespace coterie::inline v0::consensus {
-
-template <replicable_machine S, class M>
-basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicated_options options,
-                                         S machine)
-    : options_(options),
-      raft_(identity, options.raft),
-      name_(identity.name),
-      boot_(identity.boot),
-      machine_(std::move(machine)) {
-    COTERIE_DETAIL_REQUIRE_VALID(options_);
-    COTERIE_ASSERT(encodable<S> || is_on_disk());
-    patience_ = options_.raft.election_timeout;
-}
-
-template <replicable_machine S, class M>
-replicated_status basic_replicated<S, M>::status() const {
-    const auto open = std::count_if(requests_.begin() + static_cast<std::ptrdiff_t>(begin_),
-                                    requests_.end(), [](const request& r) { return !r.is_done; });
-    return {.raft = raft_.status(),
-            .under_way = static_cast<std::size_t>(open),
-            .sessions = sessions_.size(),
-            .unreadable_snapshots = unreadable_snapshots_,
-            .state_bytes = snapshot_bytes_};
-}
-
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::run_on(const host_traits& host) {
-    if (boot_ == 0) boot_ = host.boot;
-    check_.run_on(host, options_.raft);
-    raft_.run_on(host);
-}
-
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::start(steady_time now, output& out) {
-    if (stopped_by_) return;
-    random_ =
-        rng(coterie::detail::start_number(name_, boot_, now), "replicated", raft_.log().next());
-    if constexpr (is_stored)
-        if (is_on_disk() && !disk_.open(*this, out)) return;
-    raft_.start(now, out);
-    raft_.install_snapshot(now, out);
-    if constexpr (is_stored)
-        if (is_on_disk()) disk_.start(*this, now, out);
-    settle(now, out);
-}
-
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::receive(const std::string& from, const message& m, steady_time now,
-                                     output& out) -> result<void> {
-    if (stopped_by_) return std::unexpected(*stopped_by_);
-    if constexpr (is_stored)
-        if (disk_.must_refuse(m)) return std::unexpected(raft_errc::busy);
-    const result<void> taken = raft_.receive(from, m, now, out);
-    if constexpr (is_stored)
-        if (taken.has_value() && is_on_disk()) disk_.receive(*this, from, m, now, out);
-    settle(now, out);
-    return taken;
-}
-
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::tick(steady_time now, output& out) {
-    if (stopped_by_) return;
-    if (now >= raft_.next_deadline().value_or(steady_time::max())) raft_.tick(now, out);
-    if (now >= retry_at_) retry(now);
-    if (now >= time_at_) pass_time(now, out);
-    settle(now, out);
-}
-
-template <replicable_machine S, class M>
-std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcept {
-    if (stopped_by_) return std::nullopt;
-    steady_time next =
-        std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_, time_at_});
-    if constexpr (is_stored) next = std::min(next, disk_.next_deadline());
-    return next == steady_time::max() ? std::nullopt : std::optional(next);
-}
-
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
-    if (try_restore(token, s).has_value()) return;
-    stopped_by_ = raft_errc::unreadable;
-    ++unreadable_snapshots_;
-    raft_.restore(token, s);
-}
-
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
-    -> std::expected<void, decode_error> {
-    std::expected<void, decode_error> loaded;
-    if constexpr (is_stored)
-        if (is_on_disk()) loaded = disk_.restore(*this, s);
-    if constexpr (encodable<S>)
-        if (!is_on_disk()) loaded = load_state(s.state);
-    if (loaded.has_value()) raft_.restore(token, s);
-    return loaded;
-}
-
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::persisted(persist_token token, steady_time now, output& out) {
-    if (stopped_by_) return;
-    raft_.persisted(token, now, out);
-    settle(now, out);
-}
-
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::stream_changed(const std::string& peer, stream_state state,
-                                            steady_time now, output& out) {
-    if (stopped_by_) return;
-    raft_.stream_changed(peer, state, now, out);
-    settle(now, out);
-}
-
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
-    if (stopped_by_) return std::unexpected(*stopped_by_);
-    const result<std::uint64_t> number = raft_.read(now, out);
-    settle(now, out);
-    return number;
-}
-
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::settle(steady_time now, output& out) {
-    if (stopped_by_) return;
-    const std::uint64_t applied = raft_.applied();
-    if constexpr (is_stored) {
-        if (is_on_disk()) disk_.settle(*this, now, out);
-        if (stopped_by_) return;
-    }
-    if constexpr (encodable<S>)
-        if (!is_on_disk()) settle_in_memory(now, out);
-    if (options_.tells_applied && raft_.applied() != applied)
-        out.events.push_back({event(event::applied, raft_.applied())});
-    if (raft_.leader() != leader_ || raft_.term() != term_) {
-        leader_ = raft_.leader();
-        term_ = raft_.term();
-        must_send_ = !leader_.empty();
-        const bool leads = raft_.role() == raft_role::leader;
-        led_from_ = now;
-        led_from_time_ = sessions_.now();
-        time_at_ = leads ? saturating_add(now, options_.session_timeout / 8) : steady_time::max();
-    }
-    if (must_send_ && begin_ < requests_.size()) send_requests(now, out);
-}
-
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
-    if (raft_.has_arrived_state()) {
-        if (load_state(raft_.arrived_state()).has_value()) {
-            raft_.install_snapshot(now, out);
-            finish_known(out);
-        } else {
-            ++unreadable_snapshots_;
-            raft_.refuse_snapshot();
-        }
-    }
-    if (raft_.applied() < raft_.committed()) {
-        raft_.apply(now, out, [&](std::uint64_t index, const entry& e) { take(index, e, out); });
-        if (is_snapshot_due()) save_state(now, out);
-    }
-    if (!raft_.is_state_wanted()) return;
-    const std::vector<std::byte> state = encode_state();
-    if (is_readable(state))
-        (void)raft_.send_snapshot(state, now, out);
-    else
-        raft_.decline_snapshot(now, out);
-}
-
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& out) {
-    applied_bytes_ += detail::command_bytes(e);
-    if (e.client != 0) return take_command(e, out);
-
-    const bool is_time = e.sequence % 2 == 0;
-    const std::uint64_t limit = is_time ? e.sequence / 2 : e.acknowledged;
-    has_used_options_ = has_used_options_ || limit == 0;
-    if (is_time) {
-        if (M::has(raft_mistake::sessions_expire_locally)) return;
-        const auto time = [](std::uint64_t count) {
-            return nanoseconds(static_cast<nanoseconds::rep>(std::min(count, max_index)));
-        };
-        return sessions_.pass_time(time(e.acknowledged),
-                                   limit == 0 ? options_.session_timeout : time(limit));
-    }
-    sessions_.open(index, limit == 0 ? options_.max_sessions
-                                     : static_cast<std::size_t>(
-                                           std::min<std::uint64_t>(limit, ~std::size_t{0})));
-    if (e.sequence != asked_by_) return;
-    asked_by_ = 0;
-    session_ = index;
-    session_base_ = first_ - 1;
-    must_send_ = true;
-}
-
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::take_command(const entry& e, output& out) {
-
-    const session_verdict verdict =
-        sessions_.judge(e.client, e.sequence, e.acknowledged, ~std::uint64_t{0});
-    if (verdict == session_verdict::repeated && M::has(raft_mistake::command_applied_twice)) {
-        (void)machine_.apply(e.command);
-    }
-    if (verdict == session_verdict::apply) {
-        if (M::has(raft_mistake::applied_again) && std::exchange(is_loaded_, false))
-            (void)machine_.apply(e.command);
-        answer a = machine_.apply(e.command);
-        if (e.client == session_) finish(session_base_ + e.sequence, &a, out);
-        if (!M::has(raft_mistake::answers_dropped_early))
-            sessions_.keep(e.client, e.sequence, std::move(a));
-        return;
-    }
-    if (e.client != session_) return;
-    if (verdict == session_verdict::repeated) {
-        finish(session_base_ + e.sequence, sessions_.find_answer(e.client, e.sequence), out);
-    } else if (verdict == session_verdict::unknown) {
-
-        session_ = 0;
-        must_send_ = true;
-    }
-}
-
-template <replicable_machine S, class M>
-std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
-    std::vector<std::byte> bytes;
-    bytes.reserve(snapshot_bytes_ + applied_bytes_);
-    writer w(bytes);
-    codec<session_table<answer>>::encode(
-        w, M::has(raft_mistake::sessions_not_saved) ? session_table<answer>() : sessions_);
-    codec<S>::encode(w, machine_);
-    return bytes;
-}
-
-template <replicable_machine S, class M>
-template <class State>
-auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
-    -> std::expected<std::pair<session_table<answer>, State>, decode_error> {
-    constexpr std::size_t any = ~std::size_t{0};
-    reader r(state, {.max_bytes = any, .max_elements = any, .max_memory = any});
-    auto sessions = r.read<session_table<answer>>();
-    auto machine = r.read<State>();
-    if (!r.finish() || !sessions.has_value() || !machine.has_value())
-        return std::unexpected(r.error());
-    return std::pair(*std::move(sessions), *std::move(machine));
-}
-
-template <replicable_machine S, class M>
-auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
-    -> std::expected<void, decode_error> {
-    auto decoded = decode_state<S>(state);
-    if (!decoded.has_value()) return std::unexpected(decoded.error());
-    sessions_ = std::move(decoded->first);
-    machine_ = std::move(decoded->second);
-    snapshot_bytes_ = state.size();
-    is_loaded_ = true;
-    return {};
-}
-
-template <replicable_machine S, class M>
-bool basic_replicated<S, M>::is_readable(std::span<const std::byte> own_state) {
-    if (decode_state<S>(own_state).has_value()) return true;
-    ++unreadable_snapshots_;
-    return false;
-}
-
-template <replicable_machine S, class M>
-bool basic_replicated<S, M>::is_snapshot_due() const noexcept {
-    const std::size_t most = options_.max_state_bytes;
-    return has_used_options_ ||
-           applied_bytes_ >= std::max(options_.snapshot_after_bytes, snapshot_bytes_) ||
-           (snapshot_bytes_ <= most && applied_bytes_ > std::max(most - snapshot_bytes_, most / 4));
-}
-
-template <replicable_machine S, class M>
-void basic_replicated<S, M>::save_state(steady_time now, output& out) {
-    std::vector<std::byte> state = encode_state();
-    if (snapshot_bytes_ <= options_.max_state_bytes && state.size() > options_.max_state_bytes)
-        out.events.push_back({event(event::state_too_large, state.size())});
-    snapshot_bytes_ = state.size();
-    applied_bytes_ = 0;
-    has_used_options_ = false;
-    measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
-
-    if (is_readable(state)) raft_.save_snapshot(std::move(state), now, out);
-}
-
-template <replicable_machine S, class M>
-bool basic_replicated<S, M>::has_room_for(std::span<const typename S::command> commands,
-                                          steady_time now, output& out) {
-    if constexpr (requires { std::as_const(machine_).may_grow(commands.front()); }) {
-        if (std::none_of(commands.begin(), commands.end(),
-                         [this](const auto& c) { return std::as_const(machine_).may_grow(c); }))
-            return true;
-    }
-
-    if constexpr (encodable<S>)
-        if (applied_bytes_ > 0 && now >= measure_at_ && !out.snapshot) save_state(now, out);
-    return snapshot_bytes_ <= options_.max_state_bytes;
-}
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
@@ -37289,6 +37124,304 @@ void basic_replicated<S, M>::finish_known(output& out) {
     if (!is_open) session_ = 0;
 }
 
+}
+
+// <coterie/consensus/impl/replicated/lifecycle.hpp>
+namespace coterie::inline v0::consensus {
+
+template <replicable_machine S, class M>
+basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicated_options options,
+                                         S machine)
+    : options_(options),
+      raft_(identity, options.raft),
+      name_(identity.name),
+      boot_(identity.boot),
+      machine_(std::move(machine)) {
+    COTERIE_DETAIL_REQUIRE_VALID(options_);
+    COTERIE_ASSERT(encodable<S> || is_on_disk());
+    patience_ = options_.raft.election_timeout;
+}
+
+template <replicable_machine S, class M>
+replicated_status basic_replicated<S, M>::status() const {
+    const auto open = std::count_if(requests_.begin() + static_cast<std::ptrdiff_t>(begin_),
+                                    requests_.end(), [](const request& r) { return !r.is_done; });
+    return {.raft = raft_.status(),
+            .under_way = static_cast<std::size_t>(open),
+            .sessions = sessions_.size(),
+            .unreadable_snapshots = unreadable_snapshots_,
+            .state_bytes = snapshot_bytes_};
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::run_on(const host_traits& host) {
+    if (boot_ == 0) boot_ = host.boot;
+    check_.run_on(host, options_.raft);
+    raft_.run_on(host);
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::start(steady_time now, output& out) {
+    if (stopped_by_) return;
+    random_ =
+        rng(coterie::detail::start_number(name_, boot_, now), "replicated", raft_.log().next());
+    if constexpr (is_stored)
+        if (is_on_disk() && !disk_.open(*this, out)) return;
+    raft_.start(now, out);
+    raft_.install_snapshot(now, out);
+    if constexpr (is_stored)
+        if (is_on_disk()) disk_.start(*this, now, out);
+    settle(now, out);
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::receive(const std::string& from, const message& m, steady_time now,
+                                     output& out) -> result<void> {
+    if (stopped_by_) return std::unexpected(*stopped_by_);
+    if constexpr (is_stored)
+        if (disk_.must_refuse(m)) return std::unexpected(raft_errc::busy);
+    const result<void> taken = raft_.receive(from, m, now, out);
+    if constexpr (is_stored)
+        if (taken.has_value() && is_on_disk()) disk_.receive(*this, from, m, now, out);
+    settle(now, out);
+    return taken;
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::tick(steady_time now, output& out) {
+    if (stopped_by_) return;
+    if (now >= raft_.next_deadline().value_or(steady_time::max())) raft_.tick(now, out);
+    if (now >= retry_at_) retry(now);
+    if (now >= time_at_) pass_time(now, out);
+    settle(now, out);
+}
+
+template <replicable_machine S, class M>
+std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcept {
+    if (stopped_by_) return std::nullopt;
+    steady_time next =
+        std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_, time_at_});
+    if constexpr (is_stored) next = std::min(next, disk_.next_deadline());
+    return next == steady_time::max() ? std::nullopt : std::optional(next);
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
+    if (try_restore(token, s).has_value()) return;
+    stopped_by_ = raft_errc::unreadable;
+    ++unreadable_snapshots_;
+    raft_.restore(token, s);
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
+    -> std::expected<void, decode_error> {
+    std::expected<void, decode_error> loaded;
+    if constexpr (is_stored)
+        if (is_on_disk()) loaded = disk_.restore(*this, s);
+    if constexpr (encodable<S>)
+        if (!is_on_disk()) loaded = load_state(s.state);
+    if (loaded.has_value()) raft_.restore(token, s);
+    return loaded;
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::persisted(persist_token token, steady_time now, output& out) {
+    if (stopped_by_) return;
+    raft_.persisted(token, now, out);
+    settle(now, out);
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::stream_changed(const std::string& peer, stream_state state,
+                                            steady_time now, output& out) {
+    if (stopped_by_) return;
+    raft_.stream_changed(peer, state, now, out);
+    settle(now, out);
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
+    if (stopped_by_) return std::unexpected(*stopped_by_);
+    const result<std::uint64_t> number = raft_.read(now, out);
+    settle(now, out);
+    return number;
+}
+
+}
+
+// <coterie/consensus/impl/replicated/state_machine.hpp>
+namespace coterie::inline v0::consensus {
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::settle(steady_time now, output& out) {
+    if (stopped_by_) return;
+    const std::uint64_t applied = raft_.applied();
+    if constexpr (is_stored) {
+        if (is_on_disk()) disk_.settle(*this, now, out);
+        if (stopped_by_) return;
+    }
+    if constexpr (encodable<S>)
+        if (!is_on_disk()) settle_in_memory(now, out);
+    if (options_.tells_applied && raft_.applied() != applied)
+        out.events.push_back({event(event::applied, raft_.applied())});
+    if (raft_.leader() != leader_ || raft_.term() != term_) {
+        leader_ = raft_.leader();
+        term_ = raft_.term();
+        must_send_ = !leader_.empty();
+        const bool leads = raft_.role() == raft_role::leader;
+        led_from_ = now;
+        led_from_time_ = sessions_.now();
+        time_at_ = leads ? saturating_add(now, options_.session_timeout / 8) : steady_time::max();
+    }
+    if (must_send_ && begin_ < requests_.size()) send_requests(now, out);
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
+    if (raft_.has_arrived_state()) {
+        if (load_state(raft_.arrived_state()).has_value()) {
+            raft_.install_snapshot(now, out);
+            finish_known(out);
+        } else {
+            ++unreadable_snapshots_;
+            raft_.refuse_snapshot();
+        }
+    }
+    if (raft_.applied() < raft_.committed()) {
+        raft_.apply(now, out, [&](std::uint64_t index, const entry& e) { take(index, e, out); });
+        if (is_snapshot_due()) save_state(now, out);
+    }
+    if (!raft_.is_state_wanted()) return;
+    const std::vector<std::byte> state = encode_state();
+    if (is_readable(state))
+        (void)raft_.send_snapshot(state, now, out);
+    else
+        raft_.decline_snapshot(now, out);
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& out) {
+    applied_bytes_ += detail::command_bytes(e);
+    if (e.client != 0) return take_command(e, out);
+
+    const bool is_time = e.sequence % 2 == 0;
+    const std::uint64_t limit = is_time ? e.sequence / 2 : e.acknowledged;
+    has_used_options_ = has_used_options_ || limit == 0;
+    if (is_time) {
+        const auto time = [](std::uint64_t count) {
+            return nanoseconds(static_cast<nanoseconds::rep>(std::min(count, max_index)));
+        };
+        return sessions_.pass_time(time(e.acknowledged),
+                                   limit == 0 ? options_.session_timeout : time(limit));
+    }
+    sessions_.open(index, limit == 0 ? options_.max_sessions
+                                     : static_cast<std::size_t>(
+                                           std::min<std::uint64_t>(limit, ~std::size_t{0})));
+    if (e.sequence != asked_by_) return;
+    asked_by_ = 0;
+    session_ = index;
+    session_base_ = first_ - 1;
+    must_send_ = true;
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::take_command(const entry& e, output& out) {
+
+    const session_verdict verdict =
+        sessions_.judge(e.client, e.sequence, e.acknowledged, ~std::uint64_t{0});
+    if (verdict == session_verdict::apply) {
+        answer a = machine_.apply(e.command);
+        if (e.client == session_) finish(session_base_ + e.sequence, &a, out);
+        sessions_.keep(e.client, e.sequence, std::move(a));
+        return;
+    }
+    if (e.client != session_) return;
+    if (verdict == session_verdict::repeated) {
+        finish(session_base_ + e.sequence, sessions_.find_answer(e.client, e.sequence), out);
+    } else if (verdict == session_verdict::unknown) {
+
+        session_ = 0;
+        must_send_ = true;
+    }
+}
+
+template <replicable_machine S, class M>
+std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
+    std::vector<std::byte> bytes;
+    bytes.reserve(snapshot_bytes_ + applied_bytes_);
+    writer w(bytes);
+    codec<session_table<answer>>::encode(w, sessions_);
+    codec<S>::encode(w, machine_);
+    return bytes;
+}
+
+template <replicable_machine S, class M>
+template <class State>
+auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
+    -> std::expected<std::pair<session_table<answer>, State>, decode_error> {
+    constexpr std::size_t any = ~std::size_t{0};
+    reader r(state, {.max_bytes = any, .max_elements = any, .max_memory = any});
+    auto sessions = r.read<session_table<answer>>();
+    auto machine = r.read<State>();
+    if (!r.finish() || !sessions.has_value() || !machine.has_value())
+        return std::unexpected(r.error());
+    return std::pair(*std::move(sessions), *std::move(machine));
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
+    -> std::expected<void, decode_error> {
+    auto decoded = decode_state<S>(state);
+    if (!decoded.has_value()) return std::unexpected(decoded.error());
+    sessions_ = std::move(decoded->first);
+    machine_ = std::move(decoded->second);
+    snapshot_bytes_ = state.size();
+    return {};
+}
+
+template <replicable_machine S, class M>
+bool basic_replicated<S, M>::is_readable(std::span<const std::byte> own_state) {
+    if (decode_state<S>(own_state).has_value()) return true;
+    ++unreadable_snapshots_;
+    return false;
+}
+
+template <replicable_machine S, class M>
+bool basic_replicated<S, M>::is_snapshot_due() const noexcept {
+    const std::size_t most = options_.max_state_bytes;
+    return has_used_options_ ||
+           applied_bytes_ >= std::max(options_.snapshot_after_bytes, snapshot_bytes_) ||
+           (snapshot_bytes_ <= most && applied_bytes_ > std::max(most - snapshot_bytes_, most / 4));
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::save_state(steady_time now, output& out) {
+    std::vector<std::byte> state = encode_state();
+    if (snapshot_bytes_ <= options_.max_state_bytes && state.size() > options_.max_state_bytes)
+        out.events.push_back({event(event::state_too_large, state.size())});
+    snapshot_bytes_ = state.size();
+    applied_bytes_ = 0;
+    has_used_options_ = false;
+    measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
+
+    if (is_readable(state)) raft_.save_snapshot(std::move(state), now, out);
+}
+
+template <replicable_machine S, class M>
+bool basic_replicated<S, M>::has_room_for(std::span<const typename S::command> commands,
+                                          steady_time now, output& out) {
+    if constexpr (requires { std::as_const(machine_).may_grow(commands.front()); }) {
+        if (std::none_of(commands.begin(), commands.end(),
+                         [this](const auto& c) { return std::as_const(machine_).may_grow(c); }))
+            return true;
+    }
+
+    if constexpr (encodable<S>)
+        if (applied_bytes_ > 0 && now >= measure_at_ && !out.snapshot) save_state(now, out);
+    return snapshot_bytes_ <= options_.max_state_bytes;
+}
+
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
     time_at_ = saturating_add(now, options_.session_timeout / 8);
@@ -37296,8 +37429,6 @@ void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
     if (raft_.role() != raft_role::leader || sessions_.size() == 0 || raft_.cluster_id() == 0)
         return;
     const nanoseconds time = led_from_time_ + (now - led_from_);
-    if (M::has(raft_mistake::sessions_expire_locally))
-        return sessions_.pass_time(time, options_.session_timeout);
     const auto timeout = static_cast<std::uint64_t>(options_.session_timeout.count());
     const entry e{.sequence = 2 * timeout,
                   .acknowledged = static_cast<std::uint64_t>(time.count())};
@@ -39428,6 +39559,205 @@ struct task_context {
 
 }
 
+// <coterie/coordination/detail/registration.hpp>
+namespace coterie::inline v0::coordination::detail {
+
+class registration_task {
+public:
+    registration_task(std::string key, std::string value)
+        : key_(std::move(key)), value_(std::move(value)) {}
+
+    void advance(const task_context& c) {
+        const lease& own = c.store.own();
+        if (lease_ != 0 && own.number() != lease_) {
+
+            c.store.take_back(c.number);
+            lease_ = modified_ = 0;
+            retry_at_ = steady_time::max();
+            is_putting_ = false;
+        }
+        if (is_done_ || (is_ending_ && lease_ != 0)) return;
+        if (is_ending_) return finish({.what = client_event::released}, c);
+        if (lease_ == 0) retry_at_ = steady_time::max();
+        if (!own.is_held(c.now)) return c.store.want_lease(c.now);
+        if (lease_ != 0 && c.now < retry_at_) return;
+        lease_ = own.number();
+        is_putting_ = true;
+        retry_at_ = steady_time::max();
+        c.commit({.then = {put(key_, value_, own_lease)}});
+    }
+    void take(const session_result& r, const task_context& c);
+
+    void stop(const task_context& c) {
+        if (std::exchange(is_ending_, true)) return;
+        if (is_putting_ && c.store.take_back(c.number)) is_putting_ = false;
+        if (!is_putting_) give_back(c);
+    }
+
+    [[nodiscard]] bool is_done() const noexcept { return is_done_; }
+    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
+        return retry_at_ == steady_time::max() ? std::nullopt : std::optional(retry_at_);
+    }
+
+private:
+    void give_back(const task_context& c) {
+        retry_at_ = steady_time::max();
+        if (modified_ == 0) return finish({.what = client_event::released}, c);
+        c.give_back(
+            {.when = {{.key = key_, .modified = modified_}}, .then = {coordination::erase(key_)}});
+    }
+    void finish(client_event e, const task_context& c) {
+        is_done_ = true;
+        c.tell(std::move(e));
+    }
+
+    std::string key_;
+    std::string value_;
+    std::uint64_t lease_ = 0;
+    std::uint64_t modified_ = 0;
+    steady_time retry_at_ = steady_time::max();
+    bool is_putting_ = false;
+    bool was_put_ = false;
+    bool is_ending_ = false;
+    bool is_done_ = false;
+};
+
+inline void registration_task::take(const session_result& r, const task_context& c) {
+    const store_errc error = r.answer.error;
+    const bool is_refused = error != store_errc::none && error != store_errc::unavailable;
+    if (r.what == request_kind::grant) {
+        if (lease_ != 0) return;
+
+        if (!was_put_) return finish(failure(r.answer), c);
+        retry_at_ = saturating_add(c.now, std::chrono::seconds(1));
+        return;
+    }
+    if (lease_ != c.store.own().number()) return;
+    if (!std::exchange(is_putting_, false)) return finish({.what = client_event::released}, c);
+    if (error == store_errc::none) modified_ = r.answer.revision;
+    if (is_ending_) return give_back(c);
+    if (is_refused && !was_put_) return finish(failure(r.answer), c);
+    was_put_ = was_put_ || error == store_errc::none;
+    if (error != store_errc::none)
+        retry_at_ = saturating_add(c.now, std::chrono::seconds(1));
+    else
+        c.tell({.what = client_event::committed, .revision = modified_});
+}
+
+}
+
+// <coterie/coordination/detail/watch.hpp>
+namespace coterie::inline v0::coordination::detail {
+
+class watch_task {
+public:
+
+    watch_task(key_range keys, std::uint64_t after)
+        : keys_(std::move(keys)), seen_(after), wants_all_(after == 0) {}
+
+    void advance(const task_context& c) {
+        if (!std::exchange(has_begun_, true)) list(c);
+    }
+    void take(const session_result& r, const task_context& c) {
+        if (r.what == request_kind::grant) return;
+        const reply& a = r.answer;
+        const bool is_check = r.what == request_kind::list && !wants_all_;
+        if (a.error == store_errc::no_answer) return list(c);
+
+        if (is_check && a.error == store_errc::too_large) return poll(c);
+        if (a.error != store_errc::none) {
+            is_done_ = true;
+            return c.tell(failure(a));
+        }
+        if (r.what == request_kind::poll && !a.is_whole) return take_changes(a, c);
+        is_restored_ = is_restored_ || contradicts(a);
+        if (is_check && !is_restored_ && a.revision >= seen_)
+            resume(a);
+        else
+            tell_all(a, c);
+        poll(c);
+    }
+    void stop(const task_context& c) {
+        if (is_done_) return;
+        c.drop();
+        c.tell({.what = client_event::released});
+        is_done_ = true;
+    }
+    [[nodiscard]] bool is_done() const noexcept { return is_done_; }
+    [[nodiscard]] static std::optional<steady_time> next_deadline() noexcept { return {}; }
+
+private:
+    using fingerprints = std::map<std::string, std::uint64_t>;
+
+    void list(const task_context& c) const { c.ask({.what = request_kind::list, .keys = keys_}); }
+    void poll(const task_context& c) const {
+        c.ask({.what = request_kind::poll, .revision = seen_, .keys = keys_});
+    }
+    [[nodiscard]] static std::uint64_t fingerprint(const key_value& k) noexcept {
+
+        return k.modified + std::hash<std::string>()(k.value);
+    }
+
+    [[nodiscard]] bool contradicts(const reply& all) const {
+        if (all.revision < seen_ && !all.is_lower_bound) return true;
+        return knows_all_ && std::ranges::any_of(all.keys, [this](const key_value& k) {
+                   const auto at = known_.find(k.key);
+                   return k.modified <= seen_ &&
+                          (at == known_.end() || at->second != fingerprint(k));
+               });
+    }
+    void resume(const reply& all) {
+        missing_ = known_;
+        for (const key_value& k : all.keys) {
+            missing_.erase(k.key);
+            if (k.modified <= seen_) known_[k.key] = fingerprint(k);
+        }
+        checked_ = all.revision;
+        knows_all_ = true;
+    }
+    void tell_all(const reply& all, const task_context& c) {
+        seen_ = all.revision;
+        wants_all_ = false;
+        known_.clear();
+        resume(all);
+        c.tell({.what = client_event::listed,
+                .revision = seen_,
+                .keys = all.keys,
+                .is_restored = std::exchange(is_restored_, false)});
+    }
+    void take_changes(const reply& a, const task_context& c) {
+
+        seen_ = std::max(seen_, a.revision);
+        for (const key_value& k : a.keys) {
+            missing_.erase(k.key);
+            if (k.exists())
+                known_[k.key] = fingerprint(k);
+            else
+                known_.erase(k.key);
+        }
+        if (!missing_.empty() && (a.keys.empty() || seen_ >= checked_)) {
+            wants_all_ = is_restored_ = true;
+            return list(c);
+        }
+        c.tell({.what = client_event::changed, .revision = seen_, .keys = a.keys});
+        poll(c);
+    }
+
+    key_range keys_;
+    std::uint64_t seen_;
+    fingerprints known_;
+
+    fingerprints missing_;
+    std::uint64_t checked_ = 0;
+    bool wants_all_;
+    bool knows_all_ = false;
+    bool is_restored_ = false;
+    bool has_begun_ = false;
+    bool is_done_ = false;
+};
+
+}
+
 // <coterie/coordination/detail/held_keys.hpp>
 namespace coterie::inline v0::coordination::detail {
 
@@ -39737,205 +40067,6 @@ inline void lock_task::take(const session_result& r, const task_context& c) {
 }
 
 }
-
-}
-
-// <coterie/coordination/registration.hpp>
-namespace coterie::inline v0::coordination::detail {
-
-class registration_task {
-public:
-    registration_task(std::string key, std::string value)
-        : key_(std::move(key)), value_(std::move(value)) {}
-
-    void advance(const task_context& c) {
-        const lease& own = c.store.own();
-        if (lease_ != 0 && own.number() != lease_) {
-
-            c.store.take_back(c.number);
-            lease_ = modified_ = 0;
-            retry_at_ = steady_time::max();
-            is_putting_ = false;
-        }
-        if (is_done_ || (is_ending_ && lease_ != 0)) return;
-        if (is_ending_) return finish({.what = client_event::released}, c);
-        if (lease_ == 0) retry_at_ = steady_time::max();
-        if (!own.is_held(c.now)) return c.store.want_lease(c.now);
-        if (lease_ != 0 && c.now < retry_at_) return;
-        lease_ = own.number();
-        is_putting_ = true;
-        retry_at_ = steady_time::max();
-        c.commit({.then = {put(key_, value_, own_lease)}});
-    }
-    void take(const session_result& r, const task_context& c);
-
-    void stop(const task_context& c) {
-        if (std::exchange(is_ending_, true)) return;
-        if (is_putting_ && c.store.take_back(c.number)) is_putting_ = false;
-        if (!is_putting_) give_back(c);
-    }
-
-    [[nodiscard]] bool is_done() const noexcept { return is_done_; }
-    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
-        return retry_at_ == steady_time::max() ? std::nullopt : std::optional(retry_at_);
-    }
-
-private:
-    void give_back(const task_context& c) {
-        retry_at_ = steady_time::max();
-        if (modified_ == 0) return finish({.what = client_event::released}, c);
-        c.give_back(
-            {.when = {{.key = key_, .modified = modified_}}, .then = {coordination::erase(key_)}});
-    }
-    void finish(client_event e, const task_context& c) {
-        is_done_ = true;
-        c.tell(std::move(e));
-    }
-
-    std::string key_;
-    std::string value_;
-    std::uint64_t lease_ = 0;
-    std::uint64_t modified_ = 0;
-    steady_time retry_at_ = steady_time::max();
-    bool is_putting_ = false;
-    bool was_put_ = false;
-    bool is_ending_ = false;
-    bool is_done_ = false;
-};
-
-inline void registration_task::take(const session_result& r, const task_context& c) {
-    const store_errc error = r.answer.error;
-    const bool is_refused = error != store_errc::none && error != store_errc::unavailable;
-    if (r.what == request_kind::grant) {
-        if (lease_ != 0) return;
-
-        if (!was_put_) return finish(failure(r.answer), c);
-        retry_at_ = saturating_add(c.now, std::chrono::seconds(1));
-        return;
-    }
-    if (lease_ != c.store.own().number()) return;
-    if (!std::exchange(is_putting_, false)) return finish({.what = client_event::released}, c);
-    if (error == store_errc::none) modified_ = r.answer.revision;
-    if (is_ending_) return give_back(c);
-    if (is_refused && !was_put_) return finish(failure(r.answer), c);
-    was_put_ = was_put_ || error == store_errc::none;
-    if (error != store_errc::none)
-        retry_at_ = saturating_add(c.now, std::chrono::seconds(1));
-    else
-        c.tell({.what = client_event::committed, .revision = modified_});
-}
-
-}
-
-// <coterie/coordination/watch.hpp>
-namespace coterie::inline v0::coordination::detail {
-
-class watch_task {
-public:
-
-    watch_task(key_range keys, std::uint64_t after)
-        : keys_(std::move(keys)), seen_(after), wants_all_(after == 0) {}
-
-    void advance(const task_context& c) {
-        if (!std::exchange(has_begun_, true)) list(c);
-    }
-    void take(const session_result& r, const task_context& c) {
-        if (r.what == request_kind::grant) return;
-        const reply& a = r.answer;
-        const bool is_check = r.what == request_kind::list && !wants_all_;
-        if (a.error == store_errc::no_answer) return list(c);
-
-        if (is_check && a.error == store_errc::too_large) return poll(c);
-        if (a.error != store_errc::none) {
-            is_done_ = true;
-            return c.tell(failure(a));
-        }
-        if (r.what == request_kind::poll && !a.is_whole) return take_changes(a, c);
-        is_restored_ = is_restored_ || contradicts(a);
-        if (is_check && !is_restored_ && a.revision >= seen_)
-            resume(a);
-        else
-            tell_all(a, c);
-        poll(c);
-    }
-    void stop(const task_context& c) {
-        if (is_done_) return;
-        c.drop();
-        c.tell({.what = client_event::released});
-        is_done_ = true;
-    }
-    [[nodiscard]] bool is_done() const noexcept { return is_done_; }
-    [[nodiscard]] static std::optional<steady_time> next_deadline() noexcept { return {}; }
-
-private:
-    using fingerprints = std::map<std::string, std::uint64_t>;
-
-    void list(const task_context& c) const { c.ask({.what = request_kind::list, .keys = keys_}); }
-    void poll(const task_context& c) const {
-        c.ask({.what = request_kind::poll, .revision = seen_, .keys = keys_});
-    }
-    [[nodiscard]] static std::uint64_t fingerprint(const key_value& k) noexcept {
-
-        return k.modified + std::hash<std::string>()(k.value);
-    }
-
-    [[nodiscard]] bool contradicts(const reply& all) const {
-        if (all.revision < seen_ && !all.is_lower_bound) return true;
-        return knows_all_ && std::ranges::any_of(all.keys, [this](const key_value& k) {
-                   const auto at = known_.find(k.key);
-                   return k.modified <= seen_ &&
-                          (at == known_.end() || at->second != fingerprint(k));
-               });
-    }
-    void resume(const reply& all) {
-        missing_ = known_;
-        for (const key_value& k : all.keys) {
-            missing_.erase(k.key);
-            if (k.modified <= seen_) known_[k.key] = fingerprint(k);
-        }
-        checked_ = all.revision;
-        knows_all_ = true;
-    }
-    void tell_all(const reply& all, const task_context& c) {
-        seen_ = all.revision;
-        wants_all_ = false;
-        known_.clear();
-        resume(all);
-        c.tell({.what = client_event::listed,
-                .revision = seen_,
-                .keys = all.keys,
-                .is_restored = std::exchange(is_restored_, false)});
-    }
-    void take_changes(const reply& a, const task_context& c) {
-
-        seen_ = std::max(seen_, a.revision);
-        for (const key_value& k : a.keys) {
-            missing_.erase(k.key);
-            if (k.exists())
-                known_[k.key] = fingerprint(k);
-            else
-                known_.erase(k.key);
-        }
-        if (!missing_.empty() && (a.keys.empty() || seen_ >= checked_)) {
-            wants_all_ = is_restored_ = true;
-            return list(c);
-        }
-        c.tell({.what = client_event::changed, .revision = seen_, .keys = a.keys});
-        poll(c);
-    }
-
-    key_range keys_;
-    std::uint64_t seen_;
-    fingerprints known_;
-
-    fingerprints missing_;
-    std::uint64_t checked_ = 0;
-    bool wants_all_;
-    bool knows_all_ = false;
-    bool is_restored_ = false;
-    bool has_begun_ = false;
-    bool is_done_ = false;
-};
 
 }
 
@@ -41460,7 +41591,7 @@ void observe(host_observer& observer, const any_hosted& p, const Event& e) {
 
 }
 
-// <coterie/core/record_frame.hpp>
+// <coterie/core/detail/record_frame.hpp>
 namespace coterie::inline v0::detail {
 
 struct log_file_header {
@@ -41529,7 +41660,7 @@ struct record_frame {
 
 }
 
-// <coterie/core/log_files.hpp>
+// <coterie/core/detail/log_files.hpp>
 namespace coterie::inline v0::detail {
 
 template <class T>
@@ -41654,7 +41785,7 @@ private:
 
 }
 
-// <coterie/core/segment_reader.hpp>
+// <coterie/core/detail/segment_reader.hpp>
 namespace coterie::inline v0::detail {
 
 template <file_system Files>
@@ -43563,7 +43694,7 @@ inline std::expected<replicated_server, host_error> add_replicated_server(
 
 #if defined(COTERIE_WITH_MEMBERSHIP)
 
-// <coterie/membership/broadcast_queue.hpp>
+// <coterie/membership/detail/broadcast_queue.hpp>
 namespace coterie::inline v0::membership::detail {
 
 struct queued_broadcast {
@@ -43644,6 +43775,366 @@ private:
 
 }
 
+// <coterie/membership/detail/news_filter.hpp>
+namespace coterie::inline v0::membership::detail {
+
+class news_filter {
+public:
+    static constexpr std::size_t size = 2048;
+    static constexpr std::size_t ways = 8;
+
+    news_filter() : key_(default_hash_key()), seen_(size) {}
+
+    [[nodiscard]] std::uint64_t hash(std::span<const std::byte> news) const noexcept {
+        coterie::detail::word_hash h(key_);
+        h.absorb(news.size());
+        const std::byte* at = news.data();
+        std::size_t left = news.size();
+        for (; left > 8; at += 8, left -= 8)
+            h.absorb(coterie::detail::load<std::uint64_t, std::endian::native>(at));
+        std::uint64_t last = 0;
+        for (; left > 0; --left) last = last << 8 | static_cast<std::uint64_t>(at[left - 1]);
+        h.absorb(last);
+        return h.finish();
+    }
+
+    void prefetch(std::uint64_t hash) const noexcept { coterie::detail::prefetch(places(hash)); }
+
+    [[nodiscard]] bool has(std::uint64_t hash) const noexcept {
+        const std::uint32_t* const at = places(hash);
+        bool is_there = false;
+        for (std::size_t i = 0; i < ways; ++i) is_there |= at[i] == hash >> 32;
+        return is_there;
+    }
+    void add(std::uint64_t hash) noexcept {
+        std::uint32_t* const at = seen_.data() + (places(hash) - seen_.data());
+        at[next_++ % ways] = static_cast<std::uint32_t>(hash >> 32);
+    }
+
+private:
+    [[nodiscard]] const std::uint32_t* places(std::uint64_t hash) const noexcept {
+        return &seen_[hash % (size / ways) * ways];
+    }
+
+    std::size_t next_ = 0;
+    hash_key key_;
+    std::vector<std::uint32_t> seen_;
+};
+
+}
+
+// <coterie/membership/detail/rumor_queue.hpp>
+namespace coterie::inline v0::membership::detail {
+
+class rumor_queue {
+public:
+    using row_id = std::uint32_t;
+
+    static constexpr std::size_t most_sent = 32;
+
+    [[nodiscard]] bool is_empty() const noexcept { return size_ == 0; }
+    [[nodiscard]] std::size_t size() const noexcept { return size_; }
+
+    [[nodiscard]] bool has(row_id id) const noexcept { return sent_[id] != not_there; }
+
+    void reserve(std::size_t bound) {
+        if (sent_.size() < bound) sent_.resize(bound, not_there);
+    }
+
+    void put(row_id id) {
+        take(id);
+        ++size_;
+        put_back(id, 0);
+    }
+
+    void clear() noexcept {
+        for (std::vector<row_id>& rows : rows_) {
+            for (const row_id id : rows) sent_[id] = not_there;
+            rows.clear();
+        }
+        size_ = 0;
+    }
+
+    void take(row_id id) {
+        if (sent_[id] == not_there) return;
+        sent_[id] = not_there;
+        --size_;
+    }
+
+    [[nodiscard]] std::span<const row_id> upcoming(std::size_t most) const noexcept {
+        for (const std::vector<row_id>& rows : rows_) {
+            if (!rows.empty()) return std::span(rows).last(std::min(rows.size(), most));
+        }
+        return {};
+    }
+
+    template <class Send, class Full>
+    void send(std::size_t limit, Send&& send, Full&& is_full) {
+        std::array<sent_row, 64> sent;
+        std::array<row_id, 8> missed;
+        std::size_t sent_count = 0;
+        std::size_t missed_count = 0;
+        for (std::uint8_t times = 0; times < most_sent && size_ > sent_count + missed_count;
+             ++times) {
+            std::vector<row_id>& rows = rows_[times];
+
+            const std::size_t missed_before = missed_count;
+            bool is_over = false;
+            while (!rows.empty()) {
+                is_over = is_full() || sent_count == sent.size() || missed_count == missed.size();
+                if (is_over) break;
+                const row_id id = rows.back();
+                rows.pop_back();
+                if (sent_[id] != times) continue;
+                sent_[id] = taken_out;
+                if (send(id)) {
+                    sent[sent_count++] = {id, times};
+                } else {
+                    missed[missed_count++] = id;
+                }
+            }
+            for (std::size_t i = missed_count; i > missed_before; --i)
+                put_back(missed[i - 1], times);
+            if (is_over) break;
+        }
+
+        for (std::size_t i = sent_count; i > 0; --i) {
+            const auto [id, times] = sent[i - 1];
+            if (times + std::size_t{1} < std::min(limit, most_sent)) {
+                put_back(id, times + std::size_t{1});
+            } else {
+                sent_[id] = not_there;
+                --size_;
+            }
+        }
+    }
+
+private:
+    static constexpr std::uint8_t not_there = 0xFF;
+    static constexpr std::uint8_t taken_out = 0xFE;
+
+    struct sent_row {
+        row_id id;
+        std::uint8_t times;
+    };
+
+    void put_back(row_id id, std::size_t times) {
+        sent_[id] = static_cast<std::uint8_t>(times);
+        rows_[times].push_back(id);
+
+        if (rows_[times].size() > 2 * size_ + 64) tidy(times);
+    }
+    void tidy(std::size_t times) {
+        std::vector<row_id>& rows = rows_[times];
+        std::vector<row_id> kept;
+        for (std::size_t i = rows.size(); i > 0; --i) {
+            const row_id id = rows[i - 1];
+            if (sent_[id] != times) continue;
+            sent_[id] = taken_out;
+            kept.push_back(id);
+        }
+        std::ranges::reverse(kept);
+        for (const row_id id : kept) sent_[id] = static_cast<std::uint8_t>(times);
+        rows = std::move(kept);
+    }
+
+    std::array<std::vector<row_id>, most_sent>
+        rows_;
+    std::vector<std::uint8_t> sent_;
+    std::size_t size_ = 0;
+};
+
+}
+
+// <coterie/membership/detail/deadline_heap.hpp>
+namespace coterie::inline v0::membership::detail {
+
+class deadline_heap {
+public:
+    using row = std::uint32_t;
+
+    void push(steady_time due) {
+        const auto r = static_cast<row>(rows_.size());
+        rows_.push_back({due, heap_.size()});
+        heap_.push_back(r);
+        settle(r);
+    }
+
+    void set(row r, steady_time due) {
+        rows_[r].due = due;
+        settle(r);
+    }
+
+    void erase(row r) {
+        const std::size_t free = rows_[r].place;
+        const row moved = heap_.back();
+        heap_.pop_back();
+        if (moved != r) {
+            put(moved, free);
+            settle(moved);
+        }
+        const auto last = static_cast<row>(rows_.size() - 1);
+        if (r != last) {
+            rows_[r] = rows_[last];
+            heap_[rows_[r].place] = r;
+        }
+        rows_.pop_back();
+    }
+
+    [[nodiscard]] row first() const noexcept { return heap_.front(); }
+
+    [[nodiscard]] steady_time due(row r) const noexcept { return rows_[r].due; }
+
+private:
+    void put(row r, std::size_t place) {
+        heap_[place] = r;
+        rows_[r].place = place;
+    }
+
+    void settle(row r) {
+        const steady_time due = rows_[r].due;
+        std::size_t place = rows_[r].place;
+        for (; place > 0; place = (place - 1) / 2) {
+            const row above = heap_[(place - 1) / 2];
+            if (rows_[above].due <= due) break;
+            put(above, place);
+        }
+        for (std::size_t below = 2 * place + 1; below < heap_.size(); below = 2 * place + 1) {
+            if (below + 1 < heap_.size() && rows_[heap_[below + 1]].due < rows_[heap_[below]].due)
+                ++below;
+            if (rows_[heap_[below]].due >= due) break;
+            put(heap_[below], place);
+            place = below;
+        }
+        put(r, place);
+    }
+
+    struct entry {
+        steady_time due;
+        std::size_t place;
+    };
+
+    std::vector<entry> rows_;
+    std::vector<row> heap_;
+};
+
+}
+
+// <coterie/membership/swim_timing.hpp>
+namespace coterie::inline v0::membership {
+
+[[nodiscard]] constexpr std::size_t retransmit_limit(std::size_t multiplier,
+                                                     std::size_t members) noexcept {
+    std::size_t digits = 0;
+    for (; members > 0; members /= 10) ++digits;
+    return multiplier * digits;
+}
+
+[[nodiscard]] constexpr std::chrono::nanoseconds push_pull_interval(
+    std::chrono::nanoseconds interval, std::size_t members) noexcept {
+    return members <= 32 ? interval : interval * static_cast<int>(std::bit_width(members - 1) - 4);
+}
+
+[[nodiscard]] constexpr std::chrono::nanoseconds suspicion_timeout(
+    std::size_t multiplier, std::size_t members, std::chrono::nanoseconds probe_interval) noexcept {
+
+    const double exact =
+        coterie::detail::natural_log(static_cast<double>(std::max<std::size_t>(members, 10))) /
+        coterie::detail::natural_log(10);
+    const auto thousandths = static_cast<std::int64_t>((exact + 1e-12) * 1000);
+    return static_cast<std::int64_t>(multiplier) * thousandths * probe_interval / 1000;
+}
+
+[[nodiscard]] constexpr std::chrono::nanoseconds suspicion_time(std::size_t confirmed,
+                                                                std::size_t expected,
+                                                                std::chrono::nanoseconds least,
+                                                                std::chrono::nanoseconds most) {
+    COTERIE_ASSERT(least <= most);
+    if (confirmed >= expected) return least;
+    const double part = coterie::detail::natural_log(static_cast<double>(confirmed) + 1) /
+                        coterie::detail::natural_log(static_cast<double>(expected) + 1);
+    const double seconds =
+        std::chrono::duration<double>(most).count() -
+        coterie::detail::unfused(part * std::chrono::duration<double>(most - least).count());
+    const std::chrono::milliseconds whole(static_cast<std::int64_t>(seconds * 1000));
+    return std::max<std::chrono::nanoseconds>(least, whole);
+}
+
+}
+
+// <coterie/membership/detail/suspicion_table.hpp>
+namespace coterie::inline v0::membership::detail {
+
+struct suspicion_terms {
+    std::size_t expected = 0;
+    std::chrono::nanoseconds least{};
+    std::chrono::nanoseconds most{};
+};
+
+class suspicion_table {
+public:
+    using place = deadline_heap::row;
+    static constexpr std::size_t max_expected = 7;
+
+    place begin(std::uint32_t member, std::uint32_t accuser, const suspicion_terms& terms,
+                steady_time now) {
+        suspicion s{.terms = terms, .begun = now, .member = member};
+        s.accusers[0] = accuser;
+        all_.push_back(s);
+        deadlines_.push(deadline_of(s));
+        return static_cast<place>(all_.size() - 1);
+    }
+
+    bool confirm(place at, std::uint32_t accuser) {
+        suspicion& s = all_[at];
+        const auto end = s.accusers.begin() + s.count;
+        const bool is_known = std::find(s.accusers.begin(), end, accuser) != end;
+        if (s.count > s.terms.expected || is_known) return false;
+        s.accusers[s.count++] = accuser;
+        deadlines_.set(at, deadline_of(s));
+        return true;
+    }
+
+    [[nodiscard]] std::uint32_t last_accuser(place at) const {
+        return all_[at].accusers[all_[at].count - std::size_t{1}];
+    }
+
+    std::optional<std::uint32_t> end(place at) {
+        deadlines_.erase(at);
+        all_[at] = all_.back();
+        all_.pop_back();
+        if (at == all_.size()) return std::nullopt;
+        return all_[at].member;
+    }
+
+    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
+        if (all_.empty()) return std::nullopt;
+        return deadlines_.due(deadlines_.first());
+    }
+
+    [[nodiscard]] std::uint32_t first() const noexcept { return all_[deadlines_.first()].member; }
+
+private:
+    struct suspicion {
+        suspicion_terms terms;
+
+        steady_time begun{};
+        std::uint32_t member = 0;
+        std::array<std::uint32_t, max_expected + 1> accusers{};
+        std::uint8_t count = 1;
+    };
+
+    [[nodiscard]] static steady_time deadline_of(const suspicion& s) {
+        return saturating_add(s.begun, suspicion_time(s.count - std::size_t{1}, s.terms.expected,
+                                                      s.terms.least, s.terms.most));
+    }
+
+    std::vector<suspicion> all_;
+    deadline_heap deadlines_;
+};
+
+}
+
 // <coterie/membership/local_health.hpp>
 namespace coterie::inline v0::membership {
 
@@ -43695,7 +44186,7 @@ enum class member_state : std::uint8_t {
 
 }
 
-// <coterie/membership/message_body.hpp>
+// <coterie/membership/detail/message_body.hpp>
 namespace coterie::inline v0::membership::detail {
 
 class message_body {
@@ -44335,366 +44826,6 @@ private:
 
 }
 
-// <coterie/membership/news_filter.hpp>
-namespace coterie::inline v0::membership::detail {
-
-class news_filter {
-public:
-    static constexpr std::size_t size = 2048;
-    static constexpr std::size_t ways = 8;
-
-    news_filter() : key_(default_hash_key()), seen_(size) {}
-
-    [[nodiscard]] std::uint64_t hash(std::span<const std::byte> news) const noexcept {
-        coterie::detail::word_hash h(key_);
-        h.absorb(news.size());
-        const std::byte* at = news.data();
-        std::size_t left = news.size();
-        for (; left > 8; at += 8, left -= 8)
-            h.absorb(coterie::detail::load<std::uint64_t, std::endian::native>(at));
-        std::uint64_t last = 0;
-        for (; left > 0; --left) last = last << 8 | static_cast<std::uint64_t>(at[left - 1]);
-        h.absorb(last);
-        return h.finish();
-    }
-
-    void prefetch(std::uint64_t hash) const noexcept { coterie::detail::prefetch(places(hash)); }
-
-    [[nodiscard]] bool has(std::uint64_t hash) const noexcept {
-        const std::uint32_t* const at = places(hash);
-        bool is_there = false;
-        for (std::size_t i = 0; i < ways; ++i) is_there |= at[i] == hash >> 32;
-        return is_there;
-    }
-    void add(std::uint64_t hash) noexcept {
-        std::uint32_t* const at = seen_.data() + (places(hash) - seen_.data());
-        at[next_++ % ways] = static_cast<std::uint32_t>(hash >> 32);
-    }
-
-private:
-    [[nodiscard]] const std::uint32_t* places(std::uint64_t hash) const noexcept {
-        return &seen_[hash % (size / ways) * ways];
-    }
-
-    std::size_t next_ = 0;
-    hash_key key_;
-    std::vector<std::uint32_t> seen_;
-};
-
-}
-
-// <coterie/membership/rumor_queue.hpp>
-namespace coterie::inline v0::membership::detail {
-
-class rumor_queue {
-public:
-    using row_id = std::uint32_t;
-
-    static constexpr std::size_t most_sent = 32;
-
-    [[nodiscard]] bool is_empty() const noexcept { return size_ == 0; }
-    [[nodiscard]] std::size_t size() const noexcept { return size_; }
-
-    [[nodiscard]] bool has(row_id id) const noexcept { return sent_[id] != not_there; }
-
-    void reserve(std::size_t bound) {
-        if (sent_.size() < bound) sent_.resize(bound, not_there);
-    }
-
-    void put(row_id id) {
-        take(id);
-        ++size_;
-        put_back(id, 0);
-    }
-
-    void clear() noexcept {
-        for (std::vector<row_id>& rows : rows_) {
-            for (const row_id id : rows) sent_[id] = not_there;
-            rows.clear();
-        }
-        size_ = 0;
-    }
-
-    void take(row_id id) {
-        if (sent_[id] == not_there) return;
-        sent_[id] = not_there;
-        --size_;
-    }
-
-    [[nodiscard]] std::span<const row_id> upcoming(std::size_t most) const noexcept {
-        for (const std::vector<row_id>& rows : rows_) {
-            if (!rows.empty()) return std::span(rows).last(std::min(rows.size(), most));
-        }
-        return {};
-    }
-
-    template <class Send, class Full>
-    void send(std::size_t limit, Send&& send, Full&& is_full) {
-        std::array<sent_row, 64> sent;
-        std::array<row_id, 8> missed;
-        std::size_t sent_count = 0;
-        std::size_t missed_count = 0;
-        for (std::uint8_t times = 0; times < most_sent && size_ > sent_count + missed_count;
-             ++times) {
-            std::vector<row_id>& rows = rows_[times];
-
-            const std::size_t missed_before = missed_count;
-            bool is_over = false;
-            while (!rows.empty()) {
-                is_over = is_full() || sent_count == sent.size() || missed_count == missed.size();
-                if (is_over) break;
-                const row_id id = rows.back();
-                rows.pop_back();
-                if (sent_[id] != times) continue;
-                sent_[id] = taken_out;
-                if (send(id)) {
-                    sent[sent_count++] = {id, times};
-                } else {
-                    missed[missed_count++] = id;
-                }
-            }
-            for (std::size_t i = missed_count; i > missed_before; --i)
-                put_back(missed[i - 1], times);
-            if (is_over) break;
-        }
-
-        for (std::size_t i = sent_count; i > 0; --i) {
-            const auto [id, times] = sent[i - 1];
-            if (times + std::size_t{1} < std::min(limit, most_sent)) {
-                put_back(id, times + std::size_t{1});
-            } else {
-                sent_[id] = not_there;
-                --size_;
-            }
-        }
-    }
-
-private:
-    static constexpr std::uint8_t not_there = 0xFF;
-    static constexpr std::uint8_t taken_out = 0xFE;
-
-    struct sent_row {
-        row_id id;
-        std::uint8_t times;
-    };
-
-    void put_back(row_id id, std::size_t times) {
-        sent_[id] = static_cast<std::uint8_t>(times);
-        rows_[times].push_back(id);
-
-        if (rows_[times].size() > 2 * size_ + 64) tidy(times);
-    }
-    void tidy(std::size_t times) {
-        std::vector<row_id>& rows = rows_[times];
-        std::vector<row_id> kept;
-        for (std::size_t i = rows.size(); i > 0; --i) {
-            const row_id id = rows[i - 1];
-            if (sent_[id] != times) continue;
-            sent_[id] = taken_out;
-            kept.push_back(id);
-        }
-        std::ranges::reverse(kept);
-        for (const row_id id : kept) sent_[id] = static_cast<std::uint8_t>(times);
-        rows = std::move(kept);
-    }
-
-    std::array<std::vector<row_id>, most_sent>
-        rows_;
-    std::vector<std::uint8_t> sent_;
-    std::size_t size_ = 0;
-};
-
-}
-
-// <coterie/membership/deadline_heap.hpp>
-namespace coterie::inline v0::membership::detail {
-
-class deadline_heap {
-public:
-    using row = std::uint32_t;
-
-    void push(steady_time due) {
-        const auto r = static_cast<row>(rows_.size());
-        rows_.push_back({due, heap_.size()});
-        heap_.push_back(r);
-        settle(r);
-    }
-
-    void set(row r, steady_time due) {
-        rows_[r].due = due;
-        settle(r);
-    }
-
-    void erase(row r) {
-        const std::size_t free = rows_[r].place;
-        const row moved = heap_.back();
-        heap_.pop_back();
-        if (moved != r) {
-            put(moved, free);
-            settle(moved);
-        }
-        const auto last = static_cast<row>(rows_.size() - 1);
-        if (r != last) {
-            rows_[r] = rows_[last];
-            heap_[rows_[r].place] = r;
-        }
-        rows_.pop_back();
-    }
-
-    [[nodiscard]] row first() const noexcept { return heap_.front(); }
-
-    [[nodiscard]] steady_time due(row r) const noexcept { return rows_[r].due; }
-
-private:
-    void put(row r, std::size_t place) {
-        heap_[place] = r;
-        rows_[r].place = place;
-    }
-
-    void settle(row r) {
-        const steady_time due = rows_[r].due;
-        std::size_t place = rows_[r].place;
-        for (; place > 0; place = (place - 1) / 2) {
-            const row above = heap_[(place - 1) / 2];
-            if (rows_[above].due <= due) break;
-            put(above, place);
-        }
-        for (std::size_t below = 2 * place + 1; below < heap_.size(); below = 2 * place + 1) {
-            if (below + 1 < heap_.size() && rows_[heap_[below + 1]].due < rows_[heap_[below]].due)
-                ++below;
-            if (rows_[heap_[below]].due >= due) break;
-            put(heap_[below], place);
-            place = below;
-        }
-        put(r, place);
-    }
-
-    struct entry {
-        steady_time due;
-        std::size_t place;
-    };
-
-    std::vector<entry> rows_;
-    std::vector<row> heap_;
-};
-
-}
-
-// <coterie/membership/swim_timing.hpp>
-namespace coterie::inline v0::membership {
-
-[[nodiscard]] constexpr std::size_t retransmit_limit(std::size_t multiplier,
-                                                     std::size_t members) noexcept {
-    std::size_t digits = 0;
-    for (; members > 0; members /= 10) ++digits;
-    return multiplier * digits;
-}
-
-[[nodiscard]] constexpr std::chrono::nanoseconds push_pull_interval(
-    std::chrono::nanoseconds interval, std::size_t members) noexcept {
-    return members <= 32 ? interval : interval * static_cast<int>(std::bit_width(members - 1) - 4);
-}
-
-[[nodiscard]] constexpr std::chrono::nanoseconds suspicion_timeout(
-    std::size_t multiplier, std::size_t members, std::chrono::nanoseconds probe_interval) noexcept {
-
-    const double exact =
-        coterie::detail::natural_log(static_cast<double>(std::max<std::size_t>(members, 10))) /
-        coterie::detail::natural_log(10);
-    const auto thousandths = static_cast<std::int64_t>((exact + 1e-12) * 1000);
-    return static_cast<std::int64_t>(multiplier) * thousandths * probe_interval / 1000;
-}
-
-[[nodiscard]] constexpr std::chrono::nanoseconds suspicion_time(std::size_t confirmed,
-                                                                std::size_t expected,
-                                                                std::chrono::nanoseconds least,
-                                                                std::chrono::nanoseconds most) {
-    COTERIE_ASSERT(least <= most);
-    if (confirmed >= expected) return least;
-    const double part = coterie::detail::natural_log(static_cast<double>(confirmed) + 1) /
-                        coterie::detail::natural_log(static_cast<double>(expected) + 1);
-    const double seconds =
-        std::chrono::duration<double>(most).count() -
-        coterie::detail::unfused(part * std::chrono::duration<double>(most - least).count());
-    const std::chrono::milliseconds whole(static_cast<std::int64_t>(seconds * 1000));
-    return std::max<std::chrono::nanoseconds>(least, whole);
-}
-
-}
-
-// <coterie/membership/suspicion_table.hpp>
-namespace coterie::inline v0::membership::detail {
-
-struct suspicion_terms {
-    std::size_t expected = 0;
-    std::chrono::nanoseconds least{};
-    std::chrono::nanoseconds most{};
-};
-
-class suspicion_table {
-public:
-    using place = deadline_heap::row;
-    static constexpr std::size_t max_expected = 7;
-
-    place begin(std::uint32_t member, std::uint32_t accuser, const suspicion_terms& terms,
-                steady_time now) {
-        suspicion s{.terms = terms, .begun = now, .member = member};
-        s.accusers[0] = accuser;
-        all_.push_back(s);
-        deadlines_.push(deadline_of(s));
-        return static_cast<place>(all_.size() - 1);
-    }
-
-    bool confirm(place at, std::uint32_t accuser, bool counts_twice = false) {
-        suspicion& s = all_[at];
-        const auto end = s.accusers.begin() + s.count;
-        const bool is_known = std::find(s.accusers.begin(), end, accuser) != end && !counts_twice;
-        if (s.count > s.terms.expected || is_known) return false;
-        s.accusers[s.count++] = accuser;
-        deadlines_.set(at, deadline_of(s));
-        return true;
-    }
-
-    [[nodiscard]] std::uint32_t last_accuser(place at) const {
-        return all_[at].accusers[all_[at].count - std::size_t{1}];
-    }
-
-    std::optional<std::uint32_t> end(place at) {
-        deadlines_.erase(at);
-        all_[at] = all_.back();
-        all_.pop_back();
-        if (at == all_.size()) return std::nullopt;
-        return all_[at].member;
-    }
-
-    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
-        if (all_.empty()) return std::nullopt;
-        return deadlines_.due(deadlines_.first());
-    }
-
-    [[nodiscard]] std::uint32_t first() const noexcept { return all_[deadlines_.first()].member; }
-
-private:
-    struct suspicion {
-        suspicion_terms terms;
-
-        steady_time begun{};
-        std::uint32_t member = 0;
-        std::array<std::uint32_t, max_expected + 1> accusers{};
-        std::uint8_t count = 1;
-    };
-
-    [[nodiscard]] static steady_time deadline_of(const suspicion& s) {
-        return saturating_add(s.begun, suspicion_time(s.count - std::size_t{1}, s.terms.expected,
-                                                      s.terms.least, s.terms.most));
-    }
-
-    std::vector<suspicion> all_;
-    deadline_heap deadlines_;
-};
-
-}
-
 // <coterie/membership/swim_event.hpp>
 namespace coterie::inline v0::membership {
 
@@ -44800,33 +44931,16 @@ struct swim_status {
 // <coterie/membership/swim_mistake.hpp>
 namespace coterie::inline v0::membership {
 
-enum class swim_mistake : std::uint8_t {
-    equal_incarnation_revives,
-    suspicion_not_refuted,
-    refuted_with_equal,
-    others_refute,
-    restart_not_raised,
-    leaver_refutes,
-    forgotten_too_soon,
-    nack_is_ack,
-    any_answer_counts,
-    dead_at_once,
-    suspicion_begins_anew,
-    one_accuser_confirms,
-    own_pause_ignored,
-    dead_not_told,
-    newcomer_not_probed,
-    states_not_exchanged,
-    told_once,
-    two_budgets,
-    broadcast_repeated,
-    broadcasts_starve,
-    old_profile_wins,
-    stranger_helped,
+enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") swim_mistake : std::uint8_t {
+    equal_incarnation_revives, suspicion_not_refuted, refuted_with_equal, others_refute,
+    restart_not_raised, leaver_refutes, forgotten_too_soon, nack_is_ack, any_answer_counts,
+    dead_at_once, suspicion_begins_anew, one_accuser_confirms, own_pause_ignored, dead_not_told,
+    newcomer_not_probed, states_not_exchanged, told_once, two_budgets, broadcast_repeated,
+    broadcasts_starve, old_profile_wins, stranger_helped
 };
 
 struct no_mistakes {
-    [[nodiscard]] static constexpr bool has(swim_mistake  ) noexcept { return false; }
+    [[nodiscard]] static constexpr bool has(auto  ) noexcept { return false; }
 };
 
 }
@@ -46282,7 +46396,218 @@ private:
 
 }
 
-// <coterie/membership/swim_details.hpp>
+// <coterie/membership/impl/announcements.hpp>
+namespace coterie::inline v0::membership {
+
+template <class M>
+std::vector<std::byte> basic_swim<M>::encode_own_profile() const {
+    std::vector<std::byte> links;
+    writer lw(links);
+    const std::size_t own = identity_.address.size() + identity_.metadata.size();
+    for (const doubt& d : doubts_) {
+        if (!d.report.has_value()) continue;
+        const std::string_view name = rows_[d.target].name();
+        if (!can_send(own + links.size() + name.size() + 2)) break;
+        lw.fixed(static_cast<std::uint8_t>(*d.report));
+        lw.string(name);
+    }
+    std::vector<std::byte> profile;
+    writer w(profile);
+    member_profile{.process = process_,
+                   .rival = rival_,
+                   .address = identity_.address,
+                   .metadata = identity_.metadata,
+                   .unreachable = links}
+        .encode(w);
+    return profile;
+}
+
+template <class M>
+void basic_swim<M>::store_own_profile() {
+    const std::vector<std::byte> profile = encode_own_profile();
+    rows_.announce(self, {.name = identity_.name,
+                          .profile_incarnation = rows_[self].incarnation,
+                          .profile = profile});
+}
+
+template <class M>
+void basic_swim<M>::announce(steady_time t) {
+    if (rows_[self].incarnation < max_incarnation) ++rows_[self].incarnation;
+    store_own_profile();
+    note_reporter(self);
+    announced_ = next_sequence();
+    spread(self, t);
+}
+
+template <class M>
+void basic_swim<M>::spread(row_id id, steady_time t) {
+    wake_gossip(t);
+    rumors_.put(id);
+}
+
+template <class M>
+void basic_swim<M>::spread_broadcast(detail::queued_broadcast b, steady_time t) {
+    wake_gossip(t);
+    broadcasts_.add(std::move(b));
+}
+
+template <class M>
+void basic_swim<M>::wake_gossip(steady_time t) {
+    if (rumors_.is_empty() && broadcasts_.is_empty() && gossip_at_ < t) pass_gossip_times(t);
+}
+
+template <class M>
+void basic_swim<M>::pass_gossip_times(steady_time t) {
+    if (gossip_at_ > t) return;
+    const auto passed = (t - gossip_at_) / options_.gossip_interval + 1;
+    gossip_at_ = saturating_add(gossip_at_, passed * options_.gossip_interval);
+}
+
+}
+
+// <coterie/membership/impl/gossip.hpp>
+namespace coterie::inline v0::membership {
+
+template <class M>
+void basic_swim<M>::encode_belief(writer& w, row_id id, bool with_profile) const {
+    const detail::member_row& row = rows_[id];
+    if (row.state == member_state::alive && row.profile_incarnation == row.incarnation)
+        return w.raw(row.news());
+    swim_news n{.state = row.state, .name = row.name(), .incarnation = row.incarnation};
+    if (row.state == member_state::suspect) n.accuser = suspicions_.last_accuser(row.suspicion);
+    if (row.state == member_state::alive || (with_profile && is_up(row.state))) {
+        n.is = swim_news::kind::profile;
+        n.profile = row.profile();
+        n.profile_incarnation = row.profile_incarnation;
+    }
+    n.encode(w);
+}
+
+template <class M>
+void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequence, output& out,
+                         row_id asked_for) {
+    news_.clear();
+    writer w(news_);
+    if (asked_for != nobody)
+        swim_news{.is = swim_news::kind::target,
+                  .name = rows_[asked_for].name(),
+                  .origin = process_of(rows_[asked_for].profile())}
+            .encode(w);
+    const std::size_t most = options_.max_packet - head_size;
+    if (std::exchange(must_object_, false)) encode_belief(w, self, false);
+    const row_id receiver = is_everybody_alive() ? nobody : rows_.id_of(to).value_or(nobody);
+    const member_state believed = receiver == nobody ? member_state::alive : rows_[receiver].state;
+    if (options_.tells_suspects && believed != member_state::alive) {
+        const std::size_t before = news_.size();
+        encode_belief(w, receiver, false);
+        if (news_.size() > most) news_.resize(before);
+    }
+
+    const bool has_broadcasts = !broadcasts_.is_empty() && is_up(believed);
+
+    const std::size_t room = is_doubted(to) ? news_.size() : most;
+    const std::size_t limit = retransmit_limit(options_.retransmit_multiplier, rows_.count_up());
+    const auto fits = [&](std::size_t before, std::size_t within) {
+        if (news_.size() <= within) return true;
+        news_.resize(before);
+        return false;
+    };
+    std::size_t reserved = 0;
+    if (!std::exchange(gives_way_, false) && has_broadcasts)
+        reserved = std::min(room - news_.size(), broadcasts_.front().size());
+    if (!rumors_.is_empty()) {
+        const std::size_t within = room - reserved;
+        rows_.prefetch(rumors_.upcoming(96));
+        rows_.prefetch_news(rumors_.upcoming(40));
+        rumors_.send(
+            limit,
+            [&](row_id id) {
+                const std::size_t before = news_.size();
+                encode_belief(w, id, false);
+
+                gives_way_ = gives_way_ || news_.size() - before + reserved > most;
+                return fits(before, within);
+            },
+            [&] { return news_.size() + shortest_news > within; });
+    }
+    if (has_broadcasts) {
+        broadcasts_.send(limit, [&](const detail::queued_broadcast& b) {
+            const std::size_t before = news_.size();
+            swim_news{.is = swim_news::kind::broadcast,
+                      .name = b.member,
+                      .origin = b.origin,
+                      .number = b.number,
+                      .payload = b.payload}
+                .encode(w);
+            return fits(before, room);
+        });
+    }
+    out.messages.push_back(
+        {.to = std::string(to), .message = message(kind, process_, sequence, news_)});
+}
+
+template <class M>
+void basic_swim<M>::send_state(std::string_view to, swim_kind kind, output& out,
+                               std::uint32_t sequence) {
+    if (sequence == 0) sequence = next_sequence();
+    std::vector<std::byte> part;
+    writer w(part);
+    const auto send_part = [&](std::size_t size, bool is_last) {
+        out.messages.push_back(
+            {.to = std::string(to),
+             .message = message(kind, process_, sequence, std::span(part).first(size), is_last),
+             .via = channel::stream});
+        part.erase(part.begin(), part.begin() + static_cast<std::ptrdiff_t>(size));
+    };
+    for (row_id id = 0; id < rows_.bound(); ++id) {
+        if (rows_[id].announcement == nullptr) continue;
+        const std::size_t before = part.size();
+        encode_belief(w, id, true);
+        if (before > 0 && part.size() > options_.max_state_part) send_part(before, false);
+    }
+    send_part(part.size(), true);
+}
+
+template <class M>
+void basic_swim<M>::gossip(steady_time t, output& out) {
+    pass_gossip_times(t);
+    if (rumors_.is_empty() && broadcasts_.is_empty()) return;
+    if (rows_.up().empty()) {
+
+        rumors_.clear();
+        broadcasts_.clear();
+        return;
+    }
+    const std::size_t fanout =
+        std::max<std::size_t>(options_.gossip_fanout, rows_[self].state == member_state::left);
+    const auto to =
+        choose(fanout, [&](row_id id) { return doubts_.empty() || !is_doubted(rows_[id].name()); });
+    for (const row_id id : to) {
+        if (rumors_.is_empty() && broadcasts_.is_empty()) return;
+        send(rows_[id].name(), swim_kind::gossip, 0, out);
+    }
+}
+
+template <class M>
+void basic_swim<M>::exchange_state(steady_time t, output& out) {
+    push_pull_at_ =
+        saturating_add(t, push_pull_interval(options_.push_pull_interval, rows_.count_up()));
+    const bool is_needless = std::exchange(has_just_joined_, false) && rows_.count_up() > 32;
+    if (is_needless || rows_[self].state == member_state::left) return;
+    for (const row_id id : choose(1, [](row_id) { return true; }))
+        send_state(rows_[id].name(), swim_kind::state_request, out);
+
+    if (options_.contacts.empty()) return;
+    next_contact_ = (next_contact_ + 1) % options_.contacts.size();
+    const std::string& contact = options_.contacts[next_contact_];
+    const auto known = rows_.id_of(contact);
+    if (!known.has_value() || !is_up(rows_[*known].state))
+        send_state(contact, swim_kind::state_request, out);
+}
+
+}
+
+// <coterie/membership/impl/lifecycle.hpp>
 namespace coterie::inline v0::membership {
 
 template <class M>
@@ -46465,7 +46790,7 @@ swim_status basic_swim<M>::status() const noexcept {
 template <class M>
 steady_time basic_swim<M>::notice_pause(steady_time now) {
     const nanoseconds late = awake(now) - next_due();
-    if (late > options_.probe_timeout / 2 && !M::has(swim_mistake::own_pause_ignored)) {
+    if (late > options_.probe_timeout / 2) {
         ++counts_.pauses;
         stood_still_ += late;
         const steady_time t = awake(now);
@@ -46514,560 +46839,9 @@ void basic_swim<M>::tick(steady_time now, output& out) {
     if (options_.push_pull_interval.count() > 0 && t >= push_pull_at_) exchange_state(t, out);
 }
 
-template <class M>
-std::vector<std::byte> basic_swim<M>::encode_own_profile() const {
-    std::vector<std::byte> links;
-    writer lw(links);
-    const std::size_t own = identity_.address.size() + identity_.metadata.size();
-    for (const doubt& d : doubts_) {
-        if (!d.report.has_value()) continue;
-        const std::string_view name = rows_[d.target].name();
-        if (!can_send(own + links.size() + name.size() + 2)) break;
-        lw.fixed(static_cast<std::uint8_t>(*d.report));
-        lw.string(name);
-    }
-    std::vector<std::byte> profile;
-    writer w(profile);
-    member_profile{.process = process_,
-                   .rival = rival_,
-                   .address = identity_.address,
-                   .metadata = identity_.metadata,
-                   .unreachable = links}
-        .encode(w);
-    return profile;
 }
 
-template <class M>
-void basic_swim<M>::store_own_profile() {
-    const std::vector<std::byte> profile = encode_own_profile();
-    rows_.announce(self, {.name = identity_.name,
-                          .profile_incarnation = rows_[self].incarnation,
-                          .profile = profile});
-}
-
-template <class M>
-void basic_swim<M>::announce(steady_time t) {
-    if (rows_[self].incarnation < max_incarnation) ++rows_[self].incarnation;
-    store_own_profile();
-    note_reporter(self);
-    announced_ = next_sequence();
-    spread(self, t);
-}
-
-template <class M>
-void basic_swim<M>::spread(row_id id, steady_time t) {
-    wake_gossip(t);
-    rumors_.put(id);
-}
-
-template <class M>
-void basic_swim<M>::spread_broadcast(detail::queued_broadcast b, steady_time t) {
-    wake_gossip(t);
-    broadcasts_.add(std::move(b));
-}
-
-template <class M>
-void basic_swim<M>::wake_gossip(steady_time t) {
-    if (rumors_.is_empty() && broadcasts_.is_empty() && gossip_at_ < t) pass_gossip_times(t);
-}
-
-template <class M>
-void basic_swim<M>::pass_gossip_times(steady_time t) {
-    if (gossip_at_ > t) return;
-    const auto passed = (t - gossip_at_) / options_.gossip_interval + 1;
-    gossip_at_ = saturating_add(gossip_at_, passed * options_.gossip_interval);
-}
-
-template <class M>
-std::expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, const message& m,
-                                                      steady_time now, output& out) {
-    const steady_time t = notice_pause(now);
-
-    const bool is_calm = is_everybody_alive() && doubts_.empty();
-    const bool is_anonymous =
-        is_calm && (m.kind() == swim_kind::ping || m.kind() == swim_kind::gossip);
-    const std::optional<row_id> sender = is_anonymous ? std::nullopt : rows_.id_of(from);
-    const bool is_member = sender.has_value() && is_up(rows_[*sender].state);
-    const bool was_dead = sender.has_value() && rows_[*sender].state == member_state::dead;
-    swim_news asked;
-    if (m.kind() == swim_kind::ping_request) {
-        reader r(m.news());
-        if (r.remaining() > 0) asked = swim_news::decode_trusted(r);
-        std::optional<row_id> target;
-        if (asked.is == swim_news::kind::target) target = rows_.id_of(asked.name);
-        const bool is_known = target.has_value() && *target != self;
-        if (!is_known || (!is_member && !M::has(swim_mistake::stranger_helped))) {
-            ++counts_.refused_unknown_member;
-            return std::unexpected(swim_errc::unknown_member);
-        }
-        if (requests_.size() >= most_requests) {
-            ++counts_.refused_busy;
-            return std::unexpected(swim_errc::busy);
-        }
-    }
-    const bool is_state =
-        m.kind() == swim_kind::state_request || m.kind() == swim_kind::state_answer;
-    if (is_state) {
-        m.for_each([&](const swim_news& n, std::span<const std::byte>) { learn(n, m, t, out); });
-    } else {
-        learn_news(m, t, out);
-    }
-
-    if (sender.has_value() && !is_state) {
-        for (doubt& d : doubts_) d.was_heard = d.was_heard || d.target == *sender;
-
-        if (was_dead && options_.push_pull_interval.count() > 0) greet(from, t, out);
-    }
-    switch (m.kind()) {
-        case swim_kind::ping:
-            if (!is_replaced_) send(from, swim_kind::ack, m.sequence(), out);
-            break;
-        case swim_kind::ack:
-        case swim_kind::indirect_ack:
-        case swim_kind::nack: take_answer(m, sender, t, out); break;
-        case swim_kind::ping_request:
-
-            if (const auto target = rows_.id_of(asked.name))
-                answer_for(from, m, *target, asked.origin, t, out);
-            break;
-        case swim_kind::state_request:
-            if (m.is_last()) send_state(from, swim_kind::state_answer, out, m.sequence());
-            break;
-        case swim_kind::gossip:
-
-            if (must_object_) send(from, swim_kind::gossip, 1, out);
-            break;
-        case swim_kind::state_answer: break;
-    }
-    return {};
-}
-
-template <class M>
-void basic_swim<M>::learn_news(const message& m, steady_time t, output& out) {
-    struct piece {
-        std::uint64_t hash;
-        std::size_t begin;
-    };
-    std::array<piece, 64> pieces;
-    const std::span<const std::byte> news = m.news();
-    std::size_t begin = 0;
-    while (begin < news.size()) {
-        std::size_t count = 0;
-        while (begin < news.size() && count < pieces.size()) {
-            const std::size_t size = swim_news::size_of(news.subspan(begin));
-            const std::uint64_t hash = old_news_.hash(news.subspan(begin, size));
-            old_news_.prefetch(hash);
-            pieces[count++] = {hash, begin};
-            begin += size;
-        }
-        for (const auto& [hash, at] : std::span(pieces).first(count)) {
-            if (old_news_.has(hash)) continue;
-            reader r(news.subspan(at));
-            if (learn(swim_news::decode_trusted(r), m, t, out)) old_news_.add(hash);
-        }
-    }
-}
-
-template <class M>
-bool basic_swim<M>::learn(const swim_news& n, const message& in, steady_time t, output& out) {
-    if (n.is == swim_news::kind::target) return false;
-    if (n.is == swim_news::kind::broadcast) {
-        learn_broadcast(n, t, out);
-        return !M::has(swim_mistake::broadcast_repeated);
-    }
-    const std::optional<row_id> known = rows_.id_of(n.name);
-    if (!known.has_value()) return learn_of_stranger(n, t, out);
-    if (*known == self) {
-        learn_of_self(n, in, t, out);
-        return false;
-    }
-    const row_id id = *known;
-    const detail::member_row& row = rows_[id];
-    if (n.is == swim_news::kind::profile && n.profile_incarnation == row.profile_incarnation &&
-        process_of(n.profile) != process_of(row.profile())) {
-
-        spread(id, t);
-        return true;
-    }
-    std::optional<swim_event_kind> changed;
-    if (n.is == swim_news::kind::profile) changed = take_profile(id, n, out);
-    if (n.is == swim_news::kind::profile && row.profile_incarnation < n.profile_incarnation)
-        return false;
-    member_state state = n.state;
-
-    const bool is_state =
-        in.kind() == swim_kind::state_request || in.kind() == swim_kind::state_answer;
-    if (is_state && state == member_state::dead && is_up(row.state)) state = member_state::suspect;
-    if (M::has(swim_mistake::others_refute) && n.state == member_state::suspect &&
-        n.incarnation >= row.incarnation && row.round_trip != 0) {
-        believe(id, member_state::alive, n.incarnation + 1, process_, t, out);
-        return false;
-    }
-    const bool was_up = is_up(row.state);
-    const bool is_newer =
-        n.incarnation > row.incarnation || (n.incarnation == row.incarnation && state > row.state);
-    const bool is_revived = M::has(swim_mistake::equal_incarnation_revives) &&
-                            n.incarnation == row.incarnation && state == member_state::alive &&
-                            row.state == member_state::suspect;
-    if (is_newer || is_revived) {
-        believe(id, state, n.incarnation, n.accuser, t, out);
-    } else if (state == member_state::suspect && row.state == state &&
-               n.incarnation == row.incarnation) {
-        accuse(id, n.accuser, t, out);
-    }
-    if (changed.has_value() && was_up && is_up(row.state)) tell(*changed, id, out);
-    return !M::has(swim_mistake::one_accuser_confirms) && !M::has(swim_mistake::old_profile_wins);
-}
-
-template <class M>
-bool basic_swim<M>::learn_of_stranger(const swim_news& n, steady_time t, output& out) {
-    if (!is_up(n.state) || n.is != swim_news::kind::profile) return false;
-    if (rows_.size() > options_.max_members && !forget_somebody()) {
-        ++counts_.refused_members;
-        return false;
-    }
-
-    if (rows_.up().empty()) {
-        push_pull_at_ = std::min(push_pull_at_, saturating_add(t, 2 * options_.probe_interval));
-        has_just_joined_ = true;
-    }
-    const row_id id = rows_.add(n, t);
-    rumors_.reserve(rows_.bound());
-    detail::member_row& row = rows_[id];
-    row.incarnation = n.incarnation;
-    note_reporter(id);
-    reader r(n.profile);
-    out.addresses.push_back({std::string(n.name), std::string(member_profile::decode(r).address)});
-    tell(swim_event_kind::joined, id, out);
-    if (n.state == member_state::suspect) {
-        believe(id, n.state, n.incarnation, n.accuser, t, out);
-    } else {
-        old_news_.add(old_news_.hash(row.news()));
-        spread(id, t);
-    }
-    return true;
-}
-
-template <class M>
-void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_time t,
-                                  output& out) {
-    const detail::member_row& me = rows_[self];
-    std::uint32_t other = 0;
-    if (n.is == swim_news::kind::profile) {
-        reader r(n.profile);
-        const member_profile p = member_profile::decode(r);
-        if (p.process != process_) other = p.process;
-
-        const bool is_told = in.kind() == swim_kind::state_answer &&
-                             in.sequence() - announced_ - 1 < sequence_ - announced_;
-        const bool is_there = p.rival == process_ || (is_told && n.incarnation < me.incarnation);
-        if (other != 0 && is_there && std::exchange(reported_conflict_, other) != other)
-            out.events.push_back({{.what = swim_event_kind::name_conflict,
-                                   .member = identity_.name,
-                                   .payload = std::string(p.address)}});
-    }
-    const bool is_wrong = n.incarnation == me.incarnation && (n.state != me.state || other != 0);
-    const bool is_newer = n.incarnation > me.incarnation;
-    if (!is_newer && !is_wrong) {
-
-        must_object_ = (in.kind() == swim_kind::ping ||
-                        (in.kind() == swim_kind::gossip && in.sequence() == 0)) &&
-                       n.incarnation < me.incarnation && n.state != member_state::alive;
-        return;
-    }
-    if (me.state == member_state::left) {
-        if (M::has(swim_mistake::leaver_refutes)) rows_.set_state(self, member_state::alive, t);
-
-        if (other != 0 && is_newer) {
-            is_replaced_ = true;
-            return rumors_.take(self);
-        }
-        if (is_newer) rows_[self].incarnation = n.incarnation;
-        if (is_newer || n.state < me.state) spread(self, t);
-        return;
-    }
-    if (M::has(swim_mistake::suspicion_not_refuted) && n.state == member_state::suspect) return;
-    if (M::has(swim_mistake::restart_not_raised) && other != 0) return;
-    if (other != 0) {
-
-        if (reported_conflict_ == other && t < refute_at_) return;
-        refute_at_ = saturating_add(t, options_.probe_interval);
-        rival_ = other;
-    }
-    if (n.state == member_state::suspect) health_.add(1);
-    ++counts_.refuted;
-    rows_[self].incarnation = std::max(me.incarnation, n.incarnation);
-    if (M::has(swim_mistake::refuted_with_equal)) --rows_[self].incarnation;
-    announce(t);
-}
-
-template <class M>
-void basic_swim<M>::learn_broadcast(const swim_news& n, steady_time t, output& out) {
-    if (!broadcasts_.is_news(n.origin, n.number, t)) {
-        if (!M::has(swim_mistake::broadcast_repeated)) return;
-    } else {
-        spread_broadcast({.member = std::string(n.name),
-                          .origin = n.origin,
-                          .number = n.number,
-                          .payload = std::string(n.payload)},
-                         t);
-    }
-    out.events.push_back({{.what = swim_event_kind::broadcast,
-                           .member = std::string(n.name),
-                           .payload = std::string(n.payload)}});
-}
-
-template <class M>
-std::optional<swim_event_kind> basic_swim<M>::take_profile(row_id id, const swim_news& n,
-                                                           output& out) {
-    detail::member_row& row = rows_[id];
-    const bool is_newer =
-        n.profile_incarnation > row.profile_incarnation || M::has(swim_mistake::old_profile_wins);
-    if (!is_newer) return std::nullopt;
-    reader before_reader(row.profile());
-    reader now_reader(n.profile);
-    const member_profile before = member_profile::decode(before_reader);
-    const member_profile p = member_profile::decode(now_reader);
-    const bool has_moved = before.address != p.address;
-    if (has_moved && before.process != p.process && is_up(row.state) &&
-        options_.moves == address_change::after_death) {
-        row.is_contested = true;
-        return std::nullopt;
-    }
-    row.is_contested = false;
-    std::optional<swim_event_kind> change;
-    if (has_moved || before.metadata != p.metadata ||
-        !std::ranges::equal(before.unreachable, p.unreachable))
-        change = swim_event_kind::changed;
-    if (before.process != p.process) change = swim_event_kind::restarted;
-    if (has_moved) out.addresses.push_back({std::string(n.name), std::string(p.address)});
-    rows_.announce(id, n);
-    note_reporter(id);
-    return change;
-}
-
-template <class M>
-void basic_swim<M>::believe(row_id id, member_state state, std::uint64_t incarnation,
-                            std::uint32_t accuser, steady_time t, output& out) {
-    detail::member_row& row = rows_[id];
-    const member_state before = row.state;
-    if (before == member_state::suspect) end_suspicion(id);
-    row.incarnation = incarnation;
-    rows_.set_state(id, state, t);
-    if (state == member_state::suspect) row.suspicion = suspicions_.begin(id, accuser, terms(), t);
-    spread(id, t);
-    if (!is_up(before) && is_up(state)) tell(swim_event_kind::joined, id, out);
-    if (before == state) return;
-    switch (state) {
-        case member_state::alive:
-            if (before == member_state::suspect) tell(swim_event_kind::trusted, id, out);
-            break;
-        case member_state::suspect: tell(swim_event_kind::suspected, id, out); break;
-        case member_state::dead: tell(swim_event_kind::failed, id, out); break;
-        case member_state::left: tell(swim_event_kind::left, id, out); break;
-    }
-}
-
-template <class M>
-void basic_swim<M>::accuse(row_id id, std::uint32_t accuser, steady_time t, output& out) {
-    const detail::member_row& row = rows_[id];
-    if (row.state == member_state::alive) {
-        const member_state state =
-            M::has(swim_mistake::dead_at_once) ? member_state::dead : member_state::suspect;
-        believe(id, state, row.incarnation, accuser, t, out);
-    } else if (row.state == member_state::suspect) {
-        if (M::has(swim_mistake::suspicion_begins_anew)) {
-            end_suspicion(id);
-            rows_[id].suspicion = suspicions_.begin(id, accuser, terms(), t);
-        } else if (suspicions_.confirm(row.suspicion, accuser,
-                                       M::has(swim_mistake::one_accuser_confirms))) {
-
-            if (std::max(suspicions_.next_deadline().value_or(t), judge_from_) < t)
-                judge_from_ = saturating_add(t, options_.probe_interval);
-            spread(id, t);
-        }
-    }
-}
-
-template <class M>
-void basic_swim<M>::end_suspicion(row_id id) {
-    const std::uint32_t place = rows_[id].suspicion;
-    if (const auto moved = suspicions_.end(place)) rows_[*moved].suspicion = place;
-}
-
-template <class M>
-detail::suspicion_terms basic_swim<M>::terms() const {
-    const std::size_t members = rows_.count_up();
-    const nanoseconds least =
-        suspicion_timeout(options_.suspicion_multiplier, members, options_.probe_interval);
-
-    const std::size_t expected = members < options_.confirmations + 2 ? 0 : options_.confirmations;
-    return {.expected = expected,
-            .least = least,
-            .most = least * static_cast<std::int64_t>(options_.suspicion_max_multiplier)};
-}
-
-template <class M>
-void basic_swim<M>::judge_suspects(steady_time t, output& out) {
-    if (t < judge_from_) return;
-    while (suspicions_.next_deadline().value_or(steady_time::max()) <= t) {
-        const row_id late = suspicions_.first();
-        believe(late, member_state::dead, rows_[late].incarnation, process_, t, out);
-    }
-}
-
-}
-
-// <coterie/membership/swim_gossip.hpp>
-namespace coterie::inline v0::membership {
-
-template <class M>
-void basic_swim<M>::encode_belief(writer& w, row_id id, bool with_profile) const {
-    const detail::member_row& row = rows_[id];
-    if (row.state == member_state::alive && row.profile_incarnation == row.incarnation)
-        return w.raw(row.news());
-    swim_news n{.state = row.state, .name = row.name(), .incarnation = row.incarnation};
-    if (row.state == member_state::suspect) n.accuser = suspicions_.last_accuser(row.suspicion);
-    if (row.state == member_state::alive || (with_profile && is_up(row.state))) {
-        n.is = swim_news::kind::profile;
-        n.profile = row.profile();
-        n.profile_incarnation = row.profile_incarnation;
-    }
-    n.encode(w);
-}
-
-template <class M>
-void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequence, output& out,
-                         row_id asked_for) {
-    news_.clear();
-    writer w(news_);
-    if (asked_for != nobody)
-        swim_news{.is = swim_news::kind::target,
-                  .name = rows_[asked_for].name(),
-                  .origin = process_of(rows_[asked_for].profile())}
-            .encode(w);
-    const std::size_t most = options_.max_packet - head_size;
-    if (std::exchange(must_object_, false)) encode_belief(w, self, false);
-    const row_id receiver = is_everybody_alive() ? nobody : rows_.id_of(to).value_or(nobody);
-    const member_state believed = receiver == nobody ? member_state::alive : rows_[receiver].state;
-    if (options_.tells_suspects && believed != member_state::alive) {
-        const std::size_t before = news_.size();
-        encode_belief(w, receiver, false);
-        if (news_.size() > most) news_.resize(before);
-    }
-
-    const bool has_broadcasts = !broadcasts_.is_empty() && is_up(believed);
-
-    const std::size_t room = is_doubted(to) ? news_.size() : most;
-    const std::size_t limit =
-        M::has(swim_mistake::told_once)
-            ? 1
-            : retransmit_limit(options_.retransmit_multiplier, rows_.count_up());
-    const auto fits = [&](std::size_t before, std::size_t within) {
-        if (news_.size() <= within) return true;
-        news_.resize(before);
-        return false;
-    };
-    std::size_t reserved = 0;
-    if (!std::exchange(gives_way_, false) && has_broadcasts &&
-        !M::has(swim_mistake::broadcasts_starve))
-        reserved = std::min(room - news_.size(), broadcasts_.front().size());
-    if (!rumors_.is_empty()) {
-        const std::size_t within = room - reserved;
-        rows_.prefetch(rumors_.upcoming(96));
-        rows_.prefetch_news(rumors_.upcoming(40));
-        rumors_.send(
-            limit,
-            [&](row_id id) {
-                const std::size_t before = news_.size();
-                encode_belief(w, id, false);
-
-                gives_way_ = gives_way_ || news_.size() - before + reserved > most;
-                return fits(before, within);
-            },
-            [&] { return news_.size() + shortest_news > within; });
-    }
-    if (has_broadcasts) {
-        const std::size_t within = M::has(swim_mistake::two_budgets) ? news_.size() + room : room;
-        broadcasts_.send(limit, [&](const detail::queued_broadcast& b) {
-            const std::size_t before = news_.size();
-            swim_news{.is = swim_news::kind::broadcast,
-                      .name = b.member,
-                      .origin = b.origin,
-                      .number = b.number,
-                      .payload = b.payload}
-                .encode(w);
-            return fits(before, within);
-        });
-    }
-    out.messages.push_back(
-        {.to = std::string(to), .message = message(kind, process_, sequence, news_)});
-}
-
-template <class M>
-void basic_swim<M>::send_state(std::string_view to, swim_kind kind, output& out,
-                               std::uint32_t sequence) {
-    if (sequence == 0) sequence = next_sequence();
-    std::vector<std::byte> part;
-    writer w(part);
-    const auto send_part = [&](std::size_t size, bool is_last) {
-        out.messages.push_back(
-            {.to = std::string(to),
-             .message = message(kind, process_, sequence, std::span(part).first(size), is_last),
-             .via = channel::stream});
-        part.erase(part.begin(), part.begin() + static_cast<std::ptrdiff_t>(size));
-    };
-    for (row_id id = 0; id < rows_.bound(); ++id) {
-        if (rows_[id].announcement == nullptr) continue;
-        const std::size_t before = part.size();
-        encode_belief(w, id, true);
-        if (before > 0 && part.size() > options_.max_state_part) send_part(before, false);
-    }
-    send_part(part.size(), true);
-}
-
-template <class M>
-void basic_swim<M>::gossip(steady_time t, output& out) {
-    pass_gossip_times(t);
-    if (rumors_.is_empty() && broadcasts_.is_empty()) return;
-    if (rows_.up().empty()) {
-
-        rumors_.clear();
-        broadcasts_.clear();
-        return;
-    }
-    const std::size_t fanout =
-        std::max<std::size_t>(options_.gossip_fanout, rows_[self].state == member_state::left);
-    const auto to =
-        choose(fanout, [&](row_id id) { return doubts_.empty() || !is_doubted(rows_[id].name()); });
-    for (const row_id id : to) {
-        if (rumors_.is_empty() && broadcasts_.is_empty()) return;
-        send(rows_[id].name(), swim_kind::gossip, 0, out);
-    }
-}
-
-template <class M>
-void basic_swim<M>::exchange_state(steady_time t, output& out) {
-    push_pull_at_ =
-        saturating_add(t, push_pull_interval(options_.push_pull_interval, rows_.count_up()));
-    const bool is_needless = std::exchange(has_just_joined_, false) && rows_.count_up() > 32;
-    if (is_needless || rows_[self].state == member_state::left ||
-        M::has(swim_mistake::states_not_exchanged))
-        return;
-    for (const row_id id : choose(1, [](row_id) { return true; }))
-        send_state(rows_[id].name(), swim_kind::state_request, out);
-
-    if (options_.contacts.empty()) return;
-    next_contact_ = (next_contact_ + 1) % options_.contacts.size();
-    const std::string& contact = options_.contacts[next_contact_];
-    const auto known = rows_.id_of(contact);
-    if (!known.has_value() || !is_up(rows_[*known].state))
-        send_state(contact, swim_kind::state_request, out);
-}
-
-}
-
-// <coterie/membership/swim_probes.hpp>
+// <coterie/membership/impl/probes.hpp>
 namespace coterie::inline v0::membership {
 
 template <class M>
@@ -47094,9 +46868,6 @@ void basic_swim<M>::begin_probe(steady_time t, output& out) {
         options_.order == probe_order::round_robin
             ? rows_.next_in_round(random_)
             : rows_.up()[coterie::detail::index_below(random_, rows_.up().size())];
-    if (M::has(swim_mistake::newcomer_not_probed) && counts_.probes > 8 &&
-        rows_[target].round_trip == 0)
-        return;
     probe_ = {.target = target,
               .sequence = next_sequence(),
               .sent = t,
@@ -47138,23 +46909,20 @@ void basic_swim<M>::take_answer(const message& m, std::optional<row_id> sender, 
     const bool is_ours = probe_.target != nobody && probe_.sequence == m.sequence();
     const auto helpers = std::span(probe_.helpers).first(probe_.asked);
     const bool is_helper = is_ours && std::ranges::find(helpers, by) != helpers.end();
-    const bool is_any = M::has(swim_mistake::any_answer_counts) && probe_.target != nobody;
     const auto succeed = [&] {
         probe_.target = nobody;
         health_.add(-1);
     };
     if (m.kind() == swim_kind::nack) {
-        if (is_helper && M::has(swim_mistake::nack_is_ack)) return succeed();
         if (is_helper && probe_.nacked < probe_.asked) return void(++probe_.nacked);
     } else if (m.kind() == swim_kind::indirect_ack) {
 
-        if ((is_helper && !rows_[probe_.target].is_contested) || is_any) {
+        if (is_helper && !rows_[probe_.target].is_contested) {
             begin_doubt(probe_.target);
             return succeed();
         }
-    } else if ((is_ours && by == probe_.target &&
-                is_accepted(m.process(), process_of(rows_[by].profile()))) ||
-               is_any) {
+    } else if (is_ours && by == probe_.target &&
+               is_accepted(m.process(), process_of(rows_[by].profile()))) {
         const auto time = std::chrono::duration_cast<std::chrono::microseconds>(t - probe_.sent);
         rows_[probe_.target].is_contested = false;
         rows_[probe_.target].round_trip = static_cast<std::uint32_t>(
@@ -47309,8 +47077,7 @@ void basic_swim<M>::note_reporter(row_id id) {
 
 template <class M>
 void basic_swim<M>::care_for_the_dead(steady_time t, output& out) {
-    const nanoseconds age =
-        options_.forget_after / (M::has(swim_mistake::forgotten_too_soon) ? 100 : 1);
+    const nanoseconds age = options_.forget_after;
     ++next_old_;
     for (int i = 0; i < 4; ++i) {
         const auto down = i % 2 == 0 ? rows_.dead() : rows_.left();
@@ -47319,8 +47086,7 @@ void basic_swim<M>::care_for_the_dead(steady_time t, output& out) {
         if (age.count() > 0 && t - rows_[id].since >= age) forget(id);
     }
     const std::uint64_t dead = rows_.dead().size();
-    if (dead == 0 || rows_[self].state == member_state::left ||
-        M::has(swim_mistake::dead_not_told)) {
+    if (dead == 0 || rows_[self].state == member_state::left) {
         announcing_ = 0;
         return;
     }
@@ -47352,6 +47118,332 @@ bool basic_swim<M>::forget_somebody() {
     down = down.first(std::min<std::size_t>(16, down.size()));
     forget(*std::ranges::min_element(down, {}, [&](row_id id) { return rows_[id].since; }));
     return true;
+}
+
+}
+
+// <coterie/membership/impl/suspicion.hpp>
+namespace coterie::inline v0::membership {
+
+template <class M>
+void basic_swim<M>::accuse(row_id id, std::uint32_t accuser, steady_time t, output& out) {
+    const detail::member_row& row = rows_[id];
+    if (row.state == member_state::alive) {
+        believe(id, member_state::suspect, row.incarnation, accuser, t, out);
+    } else if (row.state == member_state::suspect) {
+        if (suspicions_.confirm(row.suspicion, accuser)) {
+
+            if (std::max(suspicions_.next_deadline().value_or(t), judge_from_) < t)
+                judge_from_ = saturating_add(t, options_.probe_interval);
+            spread(id, t);
+        }
+    }
+}
+
+template <class M>
+void basic_swim<M>::end_suspicion(row_id id) {
+    const std::uint32_t place = rows_[id].suspicion;
+    if (const auto moved = suspicions_.end(place)) rows_[*moved].suspicion = place;
+}
+
+template <class M>
+detail::suspicion_terms basic_swim<M>::terms() const {
+    const std::size_t members = rows_.count_up();
+    const nanoseconds least =
+        suspicion_timeout(options_.suspicion_multiplier, members, options_.probe_interval);
+
+    const std::size_t expected = members < options_.confirmations + 2 ? 0 : options_.confirmations;
+    return {.expected = expected,
+            .least = least,
+            .most = least * static_cast<std::int64_t>(options_.suspicion_max_multiplier)};
+}
+
+template <class M>
+void basic_swim<M>::judge_suspects(steady_time t, output& out) {
+    if (t < judge_from_) return;
+    while (suspicions_.next_deadline().value_or(steady_time::max()) <= t) {
+        const row_id late = suspicions_.first();
+        believe(late, member_state::dead, rows_[late].incarnation, process_, t, out);
+    }
+}
+
+}
+
+// <coterie/membership/impl/updates.hpp>
+namespace coterie::inline v0::membership {
+
+template <class M>
+std::expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, const message& m,
+                                                      steady_time now, output& out) {
+    const steady_time t = notice_pause(now);
+
+    const bool is_calm = is_everybody_alive() && doubts_.empty();
+    const bool is_anonymous =
+        is_calm && (m.kind() == swim_kind::ping || m.kind() == swim_kind::gossip);
+    const std::optional<row_id> sender = is_anonymous ? std::nullopt : rows_.id_of(from);
+    const bool is_member = sender.has_value() && is_up(rows_[*sender].state);
+    const bool was_dead = sender.has_value() && rows_[*sender].state == member_state::dead;
+    swim_news asked;
+    if (m.kind() == swim_kind::ping_request) {
+        reader r(m.news());
+        if (r.remaining() > 0) asked = swim_news::decode_trusted(r);
+        std::optional<row_id> target;
+        if (asked.is == swim_news::kind::target) target = rows_.id_of(asked.name);
+        const bool is_known = target.has_value() && *target != self;
+        if (!is_known || !is_member) {
+            ++counts_.refused_unknown_member;
+            return std::unexpected(swim_errc::unknown_member);
+        }
+        if (requests_.size() >= most_requests) {
+            ++counts_.refused_busy;
+            return std::unexpected(swim_errc::busy);
+        }
+    }
+    const bool is_state =
+        m.kind() == swim_kind::state_request || m.kind() == swim_kind::state_answer;
+    if (is_state) {
+        m.for_each([&](const swim_news& n, std::span<const std::byte>) { learn(n, m, t, out); });
+    } else {
+        learn_news(m, t, out);
+    }
+
+    if (sender.has_value() && !is_state) {
+        for (doubt& d : doubts_) d.was_heard = d.was_heard || d.target == *sender;
+
+        if (was_dead && options_.push_pull_interval.count() > 0) greet(from, t, out);
+    }
+    switch (m.kind()) {
+        case swim_kind::ping:
+            if (!is_replaced_) send(from, swim_kind::ack, m.sequence(), out);
+            break;
+        case swim_kind::ack:
+        case swim_kind::indirect_ack:
+        case swim_kind::nack: take_answer(m, sender, t, out); break;
+        case swim_kind::ping_request:
+
+            if (const auto target = rows_.id_of(asked.name))
+                answer_for(from, m, *target, asked.origin, t, out);
+            break;
+        case swim_kind::state_request:
+            if (m.is_last()) send_state(from, swim_kind::state_answer, out, m.sequence());
+            break;
+        case swim_kind::gossip:
+
+            if (must_object_) send(from, swim_kind::gossip, 1, out);
+            break;
+        case swim_kind::state_answer: break;
+    }
+    return {};
+}
+
+template <class M>
+void basic_swim<M>::learn_news(const message& m, steady_time t, output& out) {
+    struct piece {
+        std::uint64_t hash;
+        std::size_t begin;
+    };
+    std::array<piece, 64> pieces;
+    const std::span<const std::byte> news = m.news();
+    std::size_t begin = 0;
+    while (begin < news.size()) {
+        std::size_t count = 0;
+        while (begin < news.size() && count < pieces.size()) {
+            const std::size_t size = swim_news::size_of(news.subspan(begin));
+            const std::uint64_t hash = old_news_.hash(news.subspan(begin, size));
+            old_news_.prefetch(hash);
+            pieces[count++] = {hash, begin};
+            begin += size;
+        }
+        for (const auto& [hash, at] : std::span(pieces).first(count)) {
+            if (old_news_.has(hash)) continue;
+            reader r(news.subspan(at));
+            if (learn(swim_news::decode_trusted(r), m, t, out)) old_news_.add(hash);
+        }
+    }
+}
+
+template <class M>
+bool basic_swim<M>::learn(const swim_news& n, const message& in, steady_time t, output& out) {
+    if (n.is == swim_news::kind::target) return false;
+    if (n.is == swim_news::kind::broadcast) {
+        learn_broadcast(n, t, out);
+        return true;
+    }
+    const std::optional<row_id> known = rows_.id_of(n.name);
+    if (!known.has_value()) return learn_of_stranger(n, t, out);
+    if (*known == self) {
+        learn_of_self(n, in, t, out);
+        return false;
+    }
+    const row_id id = *known;
+    const detail::member_row& row = rows_[id];
+    if (n.is == swim_news::kind::profile && n.profile_incarnation == row.profile_incarnation &&
+        process_of(n.profile) != process_of(row.profile())) {
+
+        spread(id, t);
+        return true;
+    }
+    std::optional<swim_event_kind> changed;
+    if (n.is == swim_news::kind::profile) changed = take_profile(id, n, out);
+    if (n.is == swim_news::kind::profile && row.profile_incarnation < n.profile_incarnation)
+        return false;
+    member_state state = n.state;
+
+    const bool is_state =
+        in.kind() == swim_kind::state_request || in.kind() == swim_kind::state_answer;
+    if (is_state && state == member_state::dead && is_up(row.state)) state = member_state::suspect;
+    const bool was_up = is_up(row.state);
+    const bool is_newer =
+        n.incarnation > row.incarnation || (n.incarnation == row.incarnation && state > row.state);
+    if (is_newer) {
+        believe(id, state, n.incarnation, n.accuser, t, out);
+    } else if (state == member_state::suspect && row.state == state &&
+               n.incarnation == row.incarnation) {
+        accuse(id, n.accuser, t, out);
+    }
+    if (changed.has_value() && was_up && is_up(row.state)) tell(*changed, id, out);
+    return true;
+}
+
+template <class M>
+bool basic_swim<M>::learn_of_stranger(const swim_news& n, steady_time t, output& out) {
+    if (!is_up(n.state) || n.is != swim_news::kind::profile) return false;
+    if (rows_.size() > options_.max_members && !forget_somebody()) {
+        ++counts_.refused_members;
+        return false;
+    }
+
+    if (rows_.up().empty()) {
+        push_pull_at_ = std::min(push_pull_at_, saturating_add(t, 2 * options_.probe_interval));
+        has_just_joined_ = true;
+    }
+    const row_id id = rows_.add(n, t);
+    rumors_.reserve(rows_.bound());
+    detail::member_row& row = rows_[id];
+    row.incarnation = n.incarnation;
+    note_reporter(id);
+    reader r(n.profile);
+    out.addresses.push_back({std::string(n.name), std::string(member_profile::decode(r).address)});
+    tell(swim_event_kind::joined, id, out);
+    if (n.state == member_state::suspect) {
+        believe(id, n.state, n.incarnation, n.accuser, t, out);
+    } else {
+        old_news_.add(old_news_.hash(row.news()));
+        spread(id, t);
+    }
+    return true;
+}
+
+template <class M>
+void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_time t,
+                                  output& out) {
+    const detail::member_row& me = rows_[self];
+    std::uint32_t other = 0;
+    if (n.is == swim_news::kind::profile) {
+        reader r(n.profile);
+        const member_profile p = member_profile::decode(r);
+        if (p.process != process_) other = p.process;
+
+        const bool is_told = in.kind() == swim_kind::state_answer &&
+                             in.sequence() - announced_ - 1 < sequence_ - announced_;
+        const bool is_there = p.rival == process_ || (is_told && n.incarnation < me.incarnation);
+        if (other != 0 && is_there && std::exchange(reported_conflict_, other) != other)
+            out.events.push_back({{.what = swim_event_kind::name_conflict,
+                                   .member = identity_.name,
+                                   .payload = std::string(p.address)}});
+    }
+    const bool is_wrong = n.incarnation == me.incarnation && (n.state != me.state || other != 0);
+    const bool is_newer = n.incarnation > me.incarnation;
+    if (!is_newer && !is_wrong) {
+
+        must_object_ = (in.kind() == swim_kind::ping ||
+                        (in.kind() == swim_kind::gossip && in.sequence() == 0)) &&
+                       n.incarnation < me.incarnation && n.state != member_state::alive;
+        return;
+    }
+    if (me.state == member_state::left) {
+
+        if (other != 0 && is_newer) {
+            is_replaced_ = true;
+            return rumors_.take(self);
+        }
+        if (is_newer) rows_[self].incarnation = n.incarnation;
+        if (is_newer || n.state < me.state) spread(self, t);
+        return;
+    }
+    if (other != 0) {
+
+        if (reported_conflict_ == other && t < refute_at_) return;
+        refute_at_ = saturating_add(t, options_.probe_interval);
+        rival_ = other;
+    }
+    if (n.state == member_state::suspect) health_.add(1);
+    ++counts_.refuted;
+    rows_[self].incarnation = std::max(me.incarnation, n.incarnation);
+    announce(t);
+}
+
+template <class M>
+void basic_swim<M>::learn_broadcast(const swim_news& n, steady_time t, output& out) {
+    if (!broadcasts_.is_news(n.origin, n.number, t)) return;
+    spread_broadcast({.member = std::string(n.name),
+                      .origin = n.origin,
+                      .number = n.number,
+                      .payload = std::string(n.payload)},
+                     t);
+    out.events.push_back({{.what = swim_event_kind::broadcast,
+                           .member = std::string(n.name),
+                           .payload = std::string(n.payload)}});
+}
+
+template <class M>
+std::optional<swim_event_kind> basic_swim<M>::take_profile(row_id id, const swim_news& n,
+                                                           output& out) {
+    detail::member_row& row = rows_[id];
+    const bool is_newer = n.profile_incarnation > row.profile_incarnation;
+    if (!is_newer) return std::nullopt;
+    reader before_reader(row.profile());
+    reader now_reader(n.profile);
+    const member_profile before = member_profile::decode(before_reader);
+    const member_profile p = member_profile::decode(now_reader);
+    const bool has_moved = before.address != p.address;
+    if (has_moved && before.process != p.process && is_up(row.state) &&
+        options_.moves == address_change::after_death) {
+        row.is_contested = true;
+        return std::nullopt;
+    }
+    row.is_contested = false;
+    std::optional<swim_event_kind> change;
+    if (has_moved || before.metadata != p.metadata ||
+        !std::ranges::equal(before.unreachable, p.unreachable))
+        change = swim_event_kind::changed;
+    if (before.process != p.process) change = swim_event_kind::restarted;
+    if (has_moved) out.addresses.push_back({std::string(n.name), std::string(p.address)});
+    rows_.announce(id, n);
+    note_reporter(id);
+    return change;
+}
+
+template <class M>
+void basic_swim<M>::believe(row_id id, member_state state, std::uint64_t incarnation,
+                            std::uint32_t accuser, steady_time t, output& out) {
+    detail::member_row& row = rows_[id];
+    const member_state before = row.state;
+    if (before == member_state::suspect) end_suspicion(id);
+    row.incarnation = incarnation;
+    rows_.set_state(id, state, t);
+    if (state == member_state::suspect) row.suspicion = suspicions_.begin(id, accuser, terms(), t);
+    spread(id, t);
+    if (!is_up(before) && is_up(state)) tell(swim_event_kind::joined, id, out);
+    if (before == state) return;
+    switch (state) {
+        case member_state::alive:
+            if (before == member_state::suspect) tell(swim_event_kind::trusted, id, out);
+            break;
+        case member_state::suspect: tell(swim_event_kind::suspected, id, out); break;
+        case member_state::dead: tell(swim_event_kind::failed, id, out); break;
+        case member_state::left: tell(swim_event_kind::left, id, out); break;
+    }
 }
 
 }
@@ -47535,7 +47627,7 @@ inline std::expected<std::vector<node>, placement_errc> sorted(std::vector<node>
 
 }
 
-// <coterie/placement/spread.hpp>
+// <coterie/placement/detail/spread.hpp>
 namespace coterie::inline v0::placement::detail {
 
 struct topology {
@@ -47637,7 +47729,7 @@ private:
 
 }
 
-// <coterie/placement/next_nodes.hpp>
+// <coterie/placement/detail/next_nodes.hpp>
 namespace coterie::inline v0::placement::detail {
 
 class latest {
@@ -47984,45 +48076,6 @@ template <placement_key Key>
                                                        std::uint32_t buckets) noexcept {
     return jump_hash(key_token(key), buckets);
 }
-
-}
-
-// <coterie/core/detail/block_hash.hpp>
-namespace coterie::inline v0::detail {
-
-template <class Algorithm>
-class block_hash {
-public:
-
-    template <class Bytes>
-    constexpr void append(const Bytes& bytes) noexcept {
-        for (const auto byte : bytes) push(static_cast<std::byte>(byte));
-    }
-
-    [[nodiscard]] constexpr auto finish() noexcept {
-        std::array<std::byte, 8> bit_count{};
-        store<Algorithm::order>(size_ * 8, bit_count.data());
-        push(std::byte{0x80});
-        while (size_ % 64 != 56) push(std::byte{0});
-        append(bit_count);
-        return state_;
-    }
-
-private:
-    constexpr void push(std::byte byte) noexcept {
-        block_[static_cast<std::size_t>(size_ % 64)] = byte;
-        if (++size_ % 64 != 0) return;
-        std::array<std::uint32_t, 16> words{};
-        for (std::size_t i = 0; i < words.size(); ++i)
-            words[i] = load<std::uint32_t, Algorithm::order>(block_.data() + 4 * i);
-        const auto compressed = Algorithm::compress(state_, words);
-        for (std::size_t i = 0; i < state_.size(); ++i) state_[i] += compressed[i];
-    }
-
-    std::array<std::uint32_t, Algorithm::initial.size()> state_ = Algorithm::initial;
-    std::array<std::byte, 64> block_{};
-    std::uint64_t size_ = 0;
-};
 
 }
 
@@ -48483,7 +48536,7 @@ using hybrid_clock = causality::hybrid_logical_clock<any_wall_clock>;
 #include <variant>
 #include <initializer_list>
 
-// <coterie/replication/detail/payload.hpp>
+// <coterie/replication/detail/leaderless/payload.hpp>
 namespace coterie::inline v0::replication::detail {
 
 inline constexpr decode_limits any_payload{.max_bytes = ~std::size_t{0},
@@ -49108,7 +49161,7 @@ struct coterie::versioned_codec<coterie::replication::store_message<Key, Value>>
     }
 };
 
-// <coterie/replication/detail/message_parts.hpp>
+// <coterie/replication/detail/leaderless/message_parts.hpp>
 namespace coterie::inline v0::replication::detail {
 
 class part_transfers {
@@ -49252,45 +49305,17 @@ private:
 // <coterie/replication/replication_mistake.hpp>
 namespace coterie::inline v0::replication {
 
-enum class replication_mistake : std::uint8_t {
-
-    answer_counts_twice,
-    fallback_is_primary,
-    strict_counts_fallbacks,
-    primaries_ignored,
-    durable_ignored,
-    level_ignores_zones,
-    refusal_counts,
-    late_answer_counts,
-    timeout_is_failure,
-
-    first_answer_wins,
-    no_write_back,
-    fingerprint_ignored,
-    session_ignored,
-    repair_overwrites,
-
-    durable_too_early,
-    update_not_durable,
-    lives_reused,
-
-    hint_dropped_unanswered,
-    hint_never_expires,
-
-    deletion_forgotten_early,
-    deletion_learnt_again,
-
-    pending_not_written,
-    old_quorum_alone,
-    new_quorum_alone,
-    old_ring_accepted,
-    range_from_one,
-
-    erased_item_kept,
+enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") replication_mistake : std::uint8_t {
+    answer_counts_twice, fallback_is_primary, strict_counts_fallbacks, primaries_ignored,
+    durable_ignored, level_ignores_zones, refusal_counts, late_answer_counts, timeout_is_failure,
+    first_answer_wins, no_write_back, fingerprint_ignored, session_ignored, repair_overwrites,
+    durable_too_early, update_not_durable, lives_reused, hint_dropped_unanswered,
+    hint_never_expires, deletion_forgotten_early, deletion_learnt_again, pending_not_written,
+    old_quorum_alone, new_quorum_alone, old_ring_accepted, range_from_one, erased_item_kept
 };
 
 struct no_mistakes {
-    [[nodiscard]] static constexpr bool has(replication_mistake  ) noexcept { return false; }
+    [[nodiscard]] static constexpr bool has(auto  ) noexcept { return false; }
 };
 
 }
@@ -49419,7 +49444,7 @@ private:
 
 }
 
-// <coterie/replication/detail/key_hash.hpp>
+// <coterie/replication/detail/leaderless/key_hash.hpp>
 namespace coterie::inline v0::replication::detail {
 
 #if defined(__GLIBCXX__) && defined(__x86_64__) && defined(__LP64__)
@@ -50214,8 +50239,6 @@ namespace coterie::inline v0::replication {
 namespace detail {
 
 using crdt::detail::count_leading;
-using quorum::detail::larger;
-using quorum::detail::smaller;
 
 }
 
@@ -50278,7 +50301,7 @@ public:
     [[nodiscard]] std::uint64_t last_within(std::uint64_t index,
                                             std::uint64_t epoch) const noexcept {
         const std::size_t later = epochs_until(epoch);
-        return later == starts_.size() ? index : detail::smaller(index, starts_[later].index - 1);
+        return later == starts_.size() ? index : std::min(index, starts_[later].index - 1);
     }
 
     [[nodiscard]] std::uint64_t common_with(const epoch_log& other) const noexcept;
@@ -50350,7 +50373,7 @@ private:
 };
 
 inline std::uint64_t epoch_log::common_with(const epoch_log& other) const noexcept {
-    std::uint64_t index = detail::smaller(last(), other.last());
+    std::uint64_t index = std::min(last(), other.last());
     for (;;) {
         const std::size_t here = starts_until(index);
         const std::size_t there = other.starts_until(index);
@@ -50859,26 +50882,15 @@ struct coterie::versioned_codec<coterie::replication::shipping_snapshot>
 // <coterie/replication/leader_follower_mistake.hpp>
 namespace coterie::inline v0::replication {
 
-enum class leader_follower_mistake : std::uint8_t {
-    epoch_not_durable,
-    old_epoch_accepted,
-    unknown_not_told,
-    own_append_not_durable,
-    append_not_durable,
-    follower_counted_twice,
-    leader_counts_as_follower,
-    acknowledges_old_epoch,
-    diverged_log_kept,
-    previous_not_checked,
-    discarded_stays_applied,
-    snapshot_covers_too_much,
-    parts_mixed,
+enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") leader_follower_mistake : std::uint8_t {
+    epoch_not_durable, old_epoch_accepted, unknown_not_told, own_append_not_durable,
+    append_not_durable, follower_counted_twice, leader_counts_as_follower, acknowledges_old_epoch,
+    diverged_log_kept, previous_not_checked, discarded_stays_applied, snapshot_covers_too_much,
+    parts_mixed
 };
 
 struct no_leader_follower_mistakes {
-    [[nodiscard]] static constexpr bool has(leader_follower_mistake  ) noexcept {
-        return false;
-    }
+    [[nodiscard]] static constexpr bool has(auto  ) noexcept { return false; }
 };
 
 }
@@ -51035,7 +51047,6 @@ public:
 
 private:
     using kind = leader_follower_event::kind;
-    using mistake = leader_follower_mistake;
 
     static constexpr std::size_t most_writes = 1'024;
 
@@ -51193,7 +51204,7 @@ private:
 }
 #include <set>
 
-// <coterie/replication/detail/blocked_tokens.hpp>
+// <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 namespace coterie::inline v0::replication::detail {
 
 [[nodiscard]] constexpr std::chrono::nanoseconds doubled(std::chrono::nanoseconds pause,
@@ -51293,7 +51304,7 @@ private:
 
 }
 
-// <coterie/replication/fifo.hpp>
+// <coterie/replication/detail/leaderless/fifo.hpp>
 namespace coterie::inline v0::replication::detail {
 
 template <class T>
@@ -51317,6 +51328,32 @@ public:
 private:
     std::vector<T> all_;
     std::size_t first_ = 0;
+};
+
+}
+
+// <coterie/replication/detail/leaderless/token_filter.hpp>
+namespace coterie::inline v0::replication::detail {
+
+class token_filter {
+public:
+    constexpr void insert(std::uint64_t token) noexcept {
+        const std::uint64_t at = coterie::detail::mix64(token);
+        words_[at % size] |= std::uint64_t{1} << (at >> 58);
+    }
+    [[nodiscard]] constexpr bool contains(std::uint64_t token) const noexcept {
+        const std::uint64_t at = coterie::detail::mix64(token);
+        return (words_[at % size] >> (at >> 58) & 1) != 0;
+    }
+    constexpr void insert(const token_filter& other) noexcept {
+        for (std::size_t i = 0; i < size; ++i) words_[i] |= other.words_[i];
+    }
+    constexpr void clear() noexcept { words_.fill(0); }
+
+private:
+    static constexpr std::size_t size = 64;
+
+    std::array<std::uint64_t, size> words_{};
 };
 
 }
@@ -51850,7 +51887,7 @@ struct fingerprint {
 
 }
 
-// <coterie/replication/tree_nodes.hpp>
+// <coterie/replication/detail/reconciliation/tree_nodes.hpp>
 namespace coterie::inline v0::replication::detail {
 
 template <class Node>
@@ -52344,7 +52381,7 @@ void fingerprint_tree<IdSize>::mend(detail::node_pool<Node>& pool, branch& paren
 
 }
 
-// <coterie/replication/range_view.hpp>
+// <coterie/replication/detail/reconciliation/range_view.hpp>
 namespace coterie::inline v0::replication::detail {
 
 inline constexpr std::uint64_t max_listed = 128;
@@ -52513,7 +52550,7 @@ void range_view<IdSize>::answer(writer& w, const reconcile_record& asked,
 
 }
 
-// <coterie/replication/difference_search.hpp>
+// <coterie/replication/detail/reconciliation/difference_search.hpp>
 namespace coterie::inline v0::replication::detail {
 
 template <std::size_t IdSize>
@@ -53153,32 +53190,6 @@ std::optional<steady_time> range_reconciler<IdSize, Address>::next_deadline() co
 
 }
 
-// <coterie/replication/token_filter.hpp>
-namespace coterie::inline v0::replication::detail {
-
-class token_filter {
-public:
-    constexpr void insert(std::uint64_t token) noexcept {
-        const std::uint64_t at = coterie::detail::mix64(token);
-        words_[at % size] |= std::uint64_t{1} << (at >> 58);
-    }
-    [[nodiscard]] constexpr bool contains(std::uint64_t token) const noexcept {
-        const std::uint64_t at = coterie::detail::mix64(token);
-        return (words_[at % size] >> (at >> 58) & 1) != 0;
-    }
-    constexpr void insert(const token_filter& other) noexcept {
-        for (std::size_t i = 0; i < size; ++i) words_[i] |= other.words_[i];
-    }
-    constexpr void clear() noexcept { words_.fill(0); }
-
-private:
-    static constexpr std::size_t size = 64;
-
-    std::array<std::uint64_t, size> words_{};
-};
-
-}
-
 // <coterie/replication/basic_replica.hpp>
 namespace coterie::inline v0::replication {
 
@@ -53512,9 +53523,8 @@ private:
     std::uint64_t life_ = 0;
     std::uint64_t lives_ = 0;
 
-    static constexpr std::size_t most_updates = 4096;
-    std::set<std::uint64_t> updates_;
-    std::deque<std::uint64_t> latest_updates_;
+    retry::dedup_window<std::uint64_t> updates_{
+        {.remember_for = std::chrono::nanoseconds::max(), .capacity = 4096}, identity_.secret};
 
     hint_queue<Key> hints_;
     std::vector<handover> handovers_;
@@ -53558,19 +53568,146 @@ private:
 
 }
 
-// <coterie/replication/detail/life_number.hpp>
-namespace coterie::inline v0::replication::detail {
+// <coterie/replication/impl/leaderless/coordinator_completion.hpp>
+namespace coterie::inline v0::replication {
 
-template <class Key>
-[[nodiscard]] std::uint64_t life_number(const store_identity<Key>& node, wall_time wall,
-                                        steady_time now) noexcept {
-    return coterie::detail::start_number(node.name, node.boot, now) ^
-           coterie::detail::mix64(static_cast<std::uint64_t>(wall.time_since_epoch().count()));
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::advance(request& q, output& out) {
+    using quorum::verdict;
+    switch (q.at) {
+        case phase::reading: advance_read(q, out); break;
+        case phase::updating: break;
+        case phase::timing:
+            if (q.votes->state() == verdict::impossible) {
+                finish(q, outcome::refused, out);
+            } else if (q.votes->state() == verdict::reached) {
+                q.needs = q.to_hold;
+                q.asked = {};
+                (void)begin_votes(q, q.votes, q.needs);
+                if (!make_write(q, *std::exchange(q.update, std::nullopt), out))
+                    finish(q, outcome::refused, out);
+            }
+            break;
+        case phase::writing:
+        case phase::writing_back: {
+            const verdict applied = q.votes->state();
+            const verdict durable = q.disks.has_value() ? q.disks->state() : verdict::reached;
+            if (applied == verdict::impossible || durable == verdict::impossible)
+                finish(q, outcome::partial, out);
+            else if (applied == verdict::reached && durable == verdict::reached)
+                finish(q, outcome::ok, out);
+            break;
+        }
+        case phase::settled: break;
+    }
+
+    if (q.at == phase::settled && q.id != 0) settle(q, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::advance_read(request& q, output& out) {
+    const quorum::verdict v = q.votes->state();
+    if (v == quorum::verdict::impossible) return finish(q, outcome::partial, out);
+    if (v != quorum::verdict::reached) return;
+
+    const bool is_forgotten = q.seen.is_deleted() && q.value == Value();
+    if (q.has_seen && !(q.seen <= q.value) && !is_forgotten) {
+
+        if (q.asked.empty() && !ask_one_more(q, out)) finish(q, outcome::partial, out);
+        return;
+    }
+    if (q.to_hold.is_quorum(q.holders)) return finish(q, outcome::ok, out);
+    write_back(q, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::write_back(request& q, output& out) {
+    q.at = phase::writing_back;
+    q.needs = q.to_hold;
+    q.reserved = {};
+    (void)begin_votes(q, q.votes, q.needs);
+    for (const unsigned slot : q.holders) q.votes->answered(slot);
+    q.asked = q.behind = {};
+    for (const unsigned slot : (q.now | q.next) - q.holders) {
+        if (!is_reachable(q, slot)) continue;
+        ++counts_.repairs;
+        send_value(q, slot, {.applied = !q.is_atomic, .durable = q.is_atomic}, {}, out);
+    }
+    advance(q, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::finish(request& q, outcome result, output& out) {
+    const requirement& lacking =
+        q.disks.has_value() && q.votes->state() == quorum::verdict::reached ? q.on_disk : q.needs;
+    const auto [needed, got] =
+        lacking.missing(&lacking == &q.on_disk ? q.disks->answers() : q.votes->answers());
+    counts_.timeouts += result == outcome::timeout ? 1 : 0;
+    counts_.partial += result == outcome::partial ? 1 : 0;
+    out.events.push_back(
+        {.event = answered<Value>{
+             .request = q.id, .result = result, .needed = needed, .got = got, .value = q.value}});
+    q.at = phase::settled;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::settle(request& q, output& out) {
+    if (q.is_read && q.repair != read_repair::none) {
+        for (const unsigned slot : q.behind) {
+            ++counts_.repairs;
+            send_value(q, slot, {}, {}, out);
+        }
+        q.holders = q.holders | q.behind;
+        q.behind = {};
+    }
+    const bool has_more_to_do =
+        q.is_read ? q.repair != read_repair::none : options_.hint_after.count() > 0;
+    if (q.asked.empty() || !has_more_to_do) close(q);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::on_due(request& q, steady_time now, output& out) {
+    const bool is_late = now >= q.deadline;
+    const bool is_slow = now >= saturating_add(q.began, options_.hint_after);
+    q.due = q.deadline;
+    if (!q.is_read && q.at != phase::updating && q.at != phase::timing &&
+        options_.hint_after.count() > 0) {
+        hint_missing(q, !is_slow && !is_late, out);
+        if (!is_slow) q.due = std::min(q.deadline, saturating_add(q.began, options_.hint_after));
+    }
+    if (q.at == phase::settled) {
+        if (is_late || (!q.is_read && is_slow)) close(q);
+        return;
+    }
+    if (is_late) {
+        finish(q, outcome::timeout, out);
+        return close(q);
+    }
+    if ((q.at == phase::reading || q.at == phase::timing) && ask_one_more(q, out)) {
+        ++counts_.speculative;
+
+        if (options_.speculate_at != 0)
+            q.due = std::min(q.deadline, saturating_add(now, slow_.estimate()));
+    }
+    if (q.at == phase::updating && detail::is_repeatable<Value>(*q.update) &&
+        ask_for_update(q, out) && options_.hint_after.count() > 0)
+        q.due = std::min(q.deadline, saturating_add(now, options_.hint_after));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::tick(steady_time now, output& out) {
+    if (!due_.has_value() || now < *due_) return;
+    parts_.tick(now);
+    due_ = parts_.next_deadline();
+    for (request& q : requests_) {
+        if (q.id != 0 && q.due <= now) on_due(q, now, out);
+        if (q.id != 0) wake(q.due);
+    }
 }
 
 }
 
-// <coterie/replication/coordinator_details.hpp>
+// <coterie/replication/impl/leaderless/coordinator_placement.hpp>
 namespace coterie::inline v0::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -53696,6 +53833,11 @@ std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::take_stand_in(r
     return add_node(q, node);
 }
 
+}
+
+// <coterie/replication/impl/leaderless/coordinator_quorums.hpp>
+namespace coterie::inline v0::replication {
+
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_coordinator<Key, Value, Mistakes>::demand(const request& q, requirement& needs,
                                                      unsigned count, unsigned primaries,
@@ -53704,18 +53846,13 @@ bool basic_coordinator<Key, Value, Mistakes>::demand(const request& q, requireme
     needs.clear();
     for (const slot_set ring : {q.now, q.next}) {
         if (ring.empty()) continue;
-        if (!q.next.empty()) {
-            if (Mistakes::has(replication_mistake::old_quorum_alone) && ring != q.now) continue;
-            if (Mistakes::has(replication_mistake::new_quorum_alone) && ring != q.next) continue;
-        }
         if (count > ring.size() || primaries > ring.size()) return false;
         const slot_set all = ring | q.reserved;
         if (count > 0)
             needs.add(all, count);
         else if (!demand_by_level(q, needs, ring, level, is_write))
             return false;
-        if (Mistakes::has(replication_mistake::primaries_ignored)) continue;
-        needs.add(Mistakes::has(replication_mistake::fallback_is_primary) ? all : ring, primaries);
+        needs.add(ring, primaries);
     }
     return true;
 }
@@ -53733,9 +53870,6 @@ bool basic_coordinator<Key, Value, Mistakes>::demand_by_level(const request& q, 
         needs.add(ring | q.reserved, 1);
         return is_write;
     }
-    if (Mistakes::has(replication_mistake::level_ignores_zones) &&
-        level == consistency_level::each_quorum)
-        level = consistency_level::quorum;
     const bool is_local =
         level == consistency_level::local_one || level == consistency_level::local_quorum;
 
@@ -53774,6 +53908,23 @@ bool basic_coordinator<Key, Value, Mistakes>::begin_votes(request& q, std::optio
         if (!is_reachable(q, slot)) votes->failed(slot);
     return votes->state() != quorum::verdict::impossible;
 }
+
+}
+
+// <coterie/replication/detail/leaderless/life_number.hpp>
+namespace coterie::inline v0::replication::detail {
+
+template <class Key>
+[[nodiscard]] std::uint64_t life_number(const store_identity<Key>& node, wall_time wall,
+                                        steady_time now) noexcept {
+    return coterie::detail::start_number(node.name, node.boot, now) ^
+           coterie::detail::mix64(static_cast<std::uint64_t>(wall.time_since_epoch().count()));
+}
+
+}
+
+// <coterie/replication/impl/leaderless/coordinator_requests.hpp>
+namespace coterie::inline v0::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 template <class T>
@@ -53851,7 +54002,7 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     q.by_fingerprint = options.by_fingerprint;
     q.repair = options.repair;
     q.is_atomic = options.is_atomic;
-    q.has_seen = seen != nullptr && !Mistakes::has(replication_mistake::session_ignored);
+    q.has_seen = seen != nullptr;
     if (q.has_seen) q.seen = *seen;
     if (options.is_own && !keep_own(q)) return refuse(q, not_sent::unavailable);
     if (q.is_sloppy) q.reserved = slot_set::all(2 * q.size) - slot_set::all(q.size);
@@ -53860,7 +54011,7 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
         (options.max_age.count() > 0 && q.size > 1 && q.needs.missing({}).first == 1))
         return refuse(q, not_sent::invalid_option);
 
-    if (options.is_atomic && !Mistakes::has(replication_mistake::no_write_back))
+    if (options.is_atomic)
         q.to_hold = q.needs.meeting_all().with_majorities();
     else if (options.repair == read_repair::blocking && !options.is_sloppy)
         q.to_hold = q.needs;
@@ -53902,17 +54053,14 @@ template <class Key, replicated_value Value, class Mistakes>
 std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_write(
     request& q, const typename Value::update& update, const write_options& options, output& out) {
     q.is_read = false;
-    q.is_sloppy = options.is_sloppy || options.level == quorum::consistency_level::any ||
-                  Mistakes::has(replication_mistake::strict_counts_fallbacks);
+    q.is_sloppy = options.is_sloppy || options.level == quorum::consistency_level::any;
     q.is_atomic = false;
     q.repair = read_repair::none;
-    if (options.find_bad() != nullptr ||
-        (options.is_atomic && Mistakes::has(replication_mistake::strict_counts_fallbacks)))
-        return std::unexpected(not_sent::invalid_option);
+    if (options.find_bad() != nullptr) return std::unexpected(not_sent::invalid_option);
     if (q.is_sloppy) q.reserved = slot_set::all(2 * q.size) - slot_set::all(q.size);
     if (!demand(q, q.needs, options.w, options.pw, options.level, true))
         return std::unexpected(not_sent::invalid_option);
-    const unsigned dw = Mistakes::has(replication_mistake::durable_ignored) ? 0 : options.dw;
+    const unsigned dw = options.dw;
     if (dw > 0 && !demand(q, q.on_disk, dw, 0, options.level, true))
         return std::unexpected(not_sent::invalid_option);
     q.answers = {.applied = options.w == 0 || dw < options.w, .durable = dw > 0};
@@ -54025,8 +54173,7 @@ void basic_coordinator<Key, Value, Mistakes>::send_value(request& q, unsigned sl
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::send_to_all(request& q, output& out) {
     q.at = phase::writing;
-    const slot_set all =
-        Mistakes::has(replication_mistake::pending_not_written) ? q.now : q.now | q.next;
+    const slot_set all = q.now | q.next;
     for (const unsigned slot : all - q.holders) {
         if (is_reachable(q, slot))
             send_value(q, slot, q.answers, {}, out);
@@ -54065,12 +54212,17 @@ void basic_coordinator<Key, Value, Mistakes>::hint_missing(request& q, bool only
         if (!only_unreachable || !is_reachable(q, slot)) hint(q, slot, out);
 }
 
+}
+
+// <coterie/replication/impl/leaderless/coordinator_responses.hpp>
+namespace coterie::inline v0::replication {
+
 template <class Key, replicated_value Value, class Mistakes>
 auto basic_coordinator<Key, Value, Mistakes>::find(std::uint64_t id) -> request* {
     const std::size_t place = id & 0xFFFF;
     if (place >= requests_.size() || requests_[place].id == 0) return nullptr;
     request& q = requests_[place];
-    return q.id == id || Mistakes::has(replication_mistake::late_answer_counts) ? &q : nullptr;
+    return q.id == id ? &q : nullptr;
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -54093,11 +54245,6 @@ std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>:
     if (!slot.has_value()) return std::unexpected(error::not_asked);
     if (!q->asked.contains(*slot)) {
         ++counts_.late;
-        if (Mistakes::has(replication_mistake::answer_counts_twice) &&
-            !q->votes->pending().empty() && q->at != phase::settled) {
-            q->votes->answered(*q->votes->pending().begin());
-            advance(*q, out);
-        }
         return {};
     }
     if (std::holds_alternative<message_part>(m.what)) {
@@ -54130,13 +54277,11 @@ std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>:
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::absorb(request& q, unsigned slot, const Value& value,
                                                      bool is_durable) {
-    if (Mistakes::has(replication_mistake::first_answer_wins) && q.has_state) return;
     q.has_state = true;
     const bool lacks_some = !(q.value <= value);
     if (!(value <= q.value)) {
         q.behind = q.behind | q.holders;
         q.holders = {};
-        if (Mistakes::has(replication_mistake::repair_overwrites)) q.value = Value();
         q.value.merge(value);
     }
     if (lacks_some)
@@ -54185,8 +54330,7 @@ void basic_coordinator<Key, Value, Mistakes>::match_fingerprints(request& q, out
     if (!q.has_state || q.fingerprints.empty()) return;
     const std::uint64_t print = q.value.fingerprint(identity_.secret);
     for (const auto& [slot, theirs] : q.fingerprints) {
-        if (theirs.fingerprint == print ||
-            Mistakes::has(replication_mistake::fingerprint_ignored)) {
+        if (theirs.fingerprint == print) {
             q.asked.erase(slot);
             if (theirs.is_durable || !q.is_atomic) q.holders.insert(slot);
             q.votes->answered(slot);
@@ -54211,11 +54355,6 @@ void basic_coordinator<Key, Value, Mistakes>::on_written(request& q, unsigned sl
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::on_refusal(request& q, unsigned slot, refusal why,
                                                          output& out) {
-    if (Mistakes::has(replication_mistake::refusal_counts) && q.at != phase::settled) {
-        q.asked.erase(slot);
-        q.votes->answered(slot);
-        return;
-    }
     q.asked.erase(slot);
     const bool is_replica = slot < (q.now | q.next).size();
     if (q.at == phase::settled) {
@@ -54239,143 +54378,6 @@ void basic_coordinator<Key, Value, Mistakes>::on_refusal(request& q, unsigned sl
         ask_enough(q, out);
     } else if (q.at == phase::writing && is_replica) {
         hint(q, slot, out);
-    }
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::advance(request& q, output& out) {
-    using quorum::verdict;
-    switch (q.at) {
-        case phase::reading: advance_read(q, out); break;
-        case phase::updating: break;
-        case phase::timing:
-            if (q.votes->state() == verdict::impossible) {
-                finish(q, outcome::refused, out);
-            } else if (q.votes->state() == verdict::reached) {
-                q.needs = q.to_hold;
-                q.asked = {};
-                (void)begin_votes(q, q.votes, q.needs);
-                if (!make_write(q, *std::exchange(q.update, std::nullopt), out))
-                    finish(q, outcome::refused, out);
-            }
-            break;
-        case phase::writing:
-        case phase::writing_back: {
-            const verdict applied = q.votes->state();
-            const verdict durable = q.disks.has_value() ? q.disks->state() : verdict::reached;
-            if (applied == verdict::impossible || durable == verdict::impossible)
-                finish(q, outcome::partial, out);
-            else if (applied == verdict::reached && durable == verdict::reached)
-                finish(q, outcome::ok, out);
-            break;
-        }
-        case phase::settled: break;
-    }
-
-    if (q.at == phase::settled && q.id != 0) settle(q, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::advance_read(request& q, output& out) {
-    const quorum::verdict v = q.votes->state();
-    if (v == quorum::verdict::impossible) return finish(q, outcome::partial, out);
-    if (v != quorum::verdict::reached) return;
-
-    const bool is_forgotten = q.seen.is_deleted() && q.value == Value();
-    if (q.has_seen && !(q.seen <= q.value) && !is_forgotten) {
-
-        if (q.asked.empty() && !ask_one_more(q, out)) finish(q, outcome::partial, out);
-        return;
-    }
-    if (q.to_hold.is_quorum(q.holders)) return finish(q, outcome::ok, out);
-    write_back(q, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::write_back(request& q, output& out) {
-    q.at = phase::writing_back;
-    q.needs = q.to_hold;
-    q.reserved = {};
-    (void)begin_votes(q, q.votes, q.needs);
-    for (const unsigned slot : q.holders) q.votes->answered(slot);
-    q.asked = q.behind = {};
-    for (const unsigned slot : (q.now | q.next) - q.holders) {
-        if (!is_reachable(q, slot)) continue;
-        ++counts_.repairs;
-        send_value(q, slot, {.applied = !q.is_atomic, .durable = q.is_atomic}, {}, out);
-    }
-    advance(q, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::finish(request& q, outcome result, output& out) {
-    const requirement& lacking =
-        q.disks.has_value() && q.votes->state() == quorum::verdict::reached ? q.on_disk : q.needs;
-    const auto [needed, got] =
-        lacking.missing(&lacking == &q.on_disk ? q.disks->answers() : q.votes->answers());
-    counts_.timeouts += result == outcome::timeout ? 1 : 0;
-    counts_.partial += result == outcome::partial ? 1 : 0;
-    out.events.push_back(
-        {.event = answered<Value>{
-             .request = q.id, .result = result, .needed = needed, .got = got, .value = q.value}});
-    q.at = phase::settled;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::settle(request& q, output& out) {
-    if (q.is_read && q.repair != read_repair::none) {
-        for (const unsigned slot : q.behind) {
-            ++counts_.repairs;
-            send_value(q, slot, {}, {}, out);
-        }
-        q.holders = q.holders | q.behind;
-        q.behind = {};
-    }
-    const bool has_more_to_do =
-        q.is_read ? q.repair != read_repair::none : options_.hint_after.count() > 0;
-    if (q.asked.empty() || !has_more_to_do) close(q);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::on_due(request& q, steady_time now, output& out) {
-    const bool is_late = now >= q.deadline;
-    const bool is_slow = now >= saturating_add(q.began, options_.hint_after);
-    q.due = q.deadline;
-    if (!q.is_read && q.at != phase::updating && q.at != phase::timing &&
-        options_.hint_after.count() > 0) {
-        hint_missing(q, !is_slow && !is_late, out);
-        if (!is_slow) q.due = std::min(q.deadline, saturating_add(q.began, options_.hint_after));
-    }
-    if (q.at == phase::settled) {
-        if (is_late || (!q.is_read && is_slow)) close(q);
-        return;
-    }
-    if (is_late) {
-        finish(q,
-               Mistakes::has(replication_mistake::timeout_is_failure) ? outcome::refused
-                                                                      : outcome::timeout,
-               out);
-        return close(q);
-    }
-    if ((q.at == phase::reading || q.at == phase::timing) && ask_one_more(q, out)) {
-        ++counts_.speculative;
-
-        if (options_.speculate_at != 0)
-            q.due = std::min(q.deadline, saturating_add(now, slow_.estimate()));
-    }
-    if (q.at == phase::updating && detail::is_repeatable<Value>(*q.update) &&
-        ask_for_update(q, out) && options_.hint_after.count() > 0)
-        q.due = std::min(q.deadline, saturating_add(now, options_.hint_after));
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::tick(steady_time now, output& out) {
-    if (!due_.has_value() || now < *due_) return;
-    parts_.tick(now);
-    due_ = parts_.next_deadline();
-    for (request& q : requests_) {
-        if (q.id != 0 && q.due <= now) on_due(q, now, out);
-        if (q.id != 0) wake(q.due);
     }
 }
 
@@ -54517,7 +54519,322 @@ struct coterie::codec<coterie::replication::lattice_value<State, Update>> {
     }
 };
 
-// <coterie/replication/detail/leader_follower_peers.hpp>
+// <coterie/replication/impl/leader_follower/epochs.hpp>
+namespace coterie::inline v0::replication {
+
+template <class M>
+auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output& out)
+    -> result<void> {
+    if (epoch < epoch_ || epoch == 0) return no(error::outdated);
+    if (epoch > max_log_number) return no(error::contradiction);
+
+    if (epoch == epoch_ && (!leader_.empty() || position().epoch == epoch)) return no(error::taken);
+
+    if (is_state_lost_ && !is_unreadable_) return no(error::no_state);
+    if (is_leader_) step_down(epoch, out);
+    if (!arriving_.is_own) arriving_ = {};
+    epoch_ = epoch;
+    leader_ = identity_.name;
+    is_leader_ = true;
+    state_asked_at_.reset();
+    tag_ = coterie::detail::start_number(identity_.name, host_.has_value() ? host_->boot : 0, now);
+    sequence_ = doubted_at_ = 0;
+
+    last_state_ = tag_ >> 32;
+    log_.begin_epoch(epoch);
+    log_.set_tag(epoch, tag_);
+    begin_ = log_.last();
+    durable_ = 0;
+    write_entries(begin_ - 1, out);
+    epoch_token_ = last_token_;
+    heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
+    for (const std::string& member : identity_.members)
+        if (member != identity_.name && find(member) == nullptr)
+            followers_.push_back(
+                {.name = member, .next = begin_, .progress_at = now, .heard_at = now});
+    for (follower& f : followers_) send_entries(f, now, out);
+    return {};
+}
+
+template <class M>
+auto basic_leader_follower<M>::follow(std::uint64_t epoch, const std::string& leader,
+                                      steady_time  , output& out) -> result<void> {
+    if (epoch < epoch_ || epoch == 0) return no(error::outdated);
+    if (epoch > max_log_number || leader == identity_.name) return no(error::contradiction);
+    if (epoch > epoch_) {
+        join(epoch, leader, out);
+        return {};
+    }
+    if (is_leader_ || (!leader_.empty() && !leader.empty() && leader_ != leader))
+        return no(error::taken);
+    if (!leader.empty()) leader_ = leader;
+    tell_joined(out);
+    return {};
+}
+
+template <class M>
+void basic_leader_follower<M>::join(std::uint64_t epoch, const std::string& leader, output& out) {
+    if (is_leader_) step_down(epoch, out);
+
+    if (!arriving_.is_own) arriving_ = {};
+    epoch_ = epoch;
+    leader_ = leader;
+    tag_ = 0;
+    write_entries(log_.last(), out);
+    epoch_token_ = last_token_;
+    tell_joined(out);
+}
+
+template <class M>
+void basic_leader_follower<M>::tell_joined(output& out) const {
+    tell({.what = kind::joined, .index = epoch_}, out, last_token_);
+}
+
+template <class M>
+void basic_leader_follower<M>::step_down(std::uint64_t epoch, output& out) {
+    is_leader_ = false;
+    followers_.clear();
+    writes_.clear();
+    leaving_ = {};
+    tell({.what = kind::fenced, .index = epoch}, out);
+    const std::uint64_t first = std::max(commit_, begin_) + 1;
+    if (first <= log_.last())
+        tell({.what = kind::unknown, .first = first, .index = log_.last()}, out);
+}
+
+template <class M>
+auto basic_leader_follower<M>::drop(std::string_view node, steady_time  , output& out)
+    -> result<void> {
+    if (!is_leader_) return no(error::not_leader);
+    if (options_.mode != shipping_mode::synchronous) return no(error::other_mode);
+    follower* const f = find(node);
+    if (f == nullptr) return no(error::unknown_node);
+    f->counts = f->is_admitted = false;
+    advance(out);
+    return {};
+}
+
+template <class M>
+auto basic_leader_follower<M>::admit(const std::string& node, steady_time now, output& out)
+    -> result<void> {
+    if (!is_leader_) return no(error::not_leader);
+    if (node == identity_.name) return no(error::unknown_node);
+    follower* f = find(node);
+    if (f == nullptr) {
+        followers_.push_back({.name = node,
+                              .next = log_.last() + 1,
+                              .counts = false,
+                              .progress_at = now,
+                              .heard_at = now});
+        f = &followers_.back();
+    }
+    f->is_admitted = true;
+    f->is_doubted = false;
+
+    f->ignored_until = sequence_;
+    send_heartbeat(*f, out);
+    return {};
+}
+
+template <class M>
+void basic_leader_follower<M>::stream_changed(const std::string& peer, stream_state state,
+                                              steady_time now, output& out) {
+    follower* const f = find(peer);
+    if (f == nullptr) return;
+    if (state == stream_state::too_large) warn(kind::undeliverable, peer, now, out);
+    f->is_full = state == stream_state::full;
+
+    if (!f->is_probed) f->next = f->matched + 1;
+    f->is_probed = true;
+    f->is_asked = false;
+    f->part_of = 0;
+    if (state != stream_state::ready) return;
+    send_entries(*f, now, out);
+    serve_states(now, out);
+}
+
+}
+
+// <coterie/replication/impl/leader_follower/lifecycle.hpp>
+namespace coterie::inline v0::replication {
+
+template <class M>
+basic_leader_follower<M>::basic_leader_follower(leader_follower_identity identity,
+                                                leader_follower_options options)
+    : identity_(std::move(identity)), options_(options) {
+    COTERIE_ASSERT(!identity_.name.empty());
+    COTERIE_DETAIL_REQUIRE_VALID(options_);
+
+    options_.answer_timeout = std::min(options_.answer_timeout, options_.answer_timeout.max() / 4);
+}
+
+template <class M>
+void basic_leader_follower<M>::run_on(const host_traits& host) {
+    host_ = host;
+    const auto room = [](std::size_t limit) { return limit - std::min(limit, header_bytes); };
+    message_room_ =
+        room(std::min(std::min(host.max_message, host.limits.max_bytes), host.limits.max_memory));
+    const std::size_t most = std::min(message_room_, room(host.max_record));
+    options_.max_command_bytes = std::min(options_.max_command_bytes, most);
+
+    options_.max_message_bytes =
+        std::min(std::min(options_.max_message_bytes, most / 2), host.limits.max_elements);
+    options_.snapshot_part_bytes = std::min(options_.snapshot_part_bytes, host.limits.max_elements);
+}
+
+template <class M>
+void basic_leader_follower<M>::start(steady_time  , output& out) {
+    if (arriving_.is_own) tell({.what = kind::snapshot_ready, .index = saved_}, out);
+}
+
+template <class M>
+auto basic_leader_follower<M>::find(std::string_view name) noexcept -> follower* {
+    for (follower& f : followers_)
+        if (f.name == name) return &f;
+    return nullptr;
+}
+
+template <class M>
+void basic_leader_follower<M>::warn(kind what, const std::string& node, steady_time now,
+                                    output& out) {
+    if (warned_at_.has_value() && now < saturating_add(*warned_at_, options_.answer_timeout))
+        return;
+    warned_at_ = now;
+    tell({.what = what, .node = node}, out);
+}
+
+template <class M>
+auto basic_leader_follower<M>::send(const std::string& to, shipping_kind what, output& out,
+                                    persist_token after) -> message& {
+
+    after = std::max(after, epoch_token_);
+    if (after <= durable_token_) after = 0;
+    out.messages.push_back({.to = to, .message = {.kind = what}, .after = after});
+    message& m = out.messages.back().message;
+    m.cluster = identity_.cluster;
+    m.epoch = epoch_;
+    m.tag = tag_;
+    if (what == shipping_kind::append || what == shipping_kind::state) {
+        ++sequence_;
+        m.origin = log_.origin();
+    }
+    if (tag_ != 0) m.sequence = sequence_;
+    return m;
+}
+
+template <class M>
+auto basic_leader_follower<M>::check_message(const std::string& from, const message& m) const
+    -> result<void> {
+    if (is_foreign(m)) return no(error::other_cluster);
+    if (m.epoch == 0 || m.epoch > max_log_number || from == identity_.name)
+        return no(error::contradiction);
+    const bool is_from_leader = m.kind == shipping_kind::append || m.kind == shipping_kind::state;
+    if (!is_from_leader) return {};
+    const bool has_later = !m.entries.starts().empty() && m.entries.starts().back().epoch > m.epoch;
+
+    const bool is_second =
+        m.epoch == epoch_ && (is_leader_ || (!leader_.empty() && leader_ != from));
+    if (has_later || is_second) return no(error::contradiction);
+    if (m.kind == shipping_kind::append) return {};
+    if (m.size > options_.max_snapshot_bytes) return no(error::too_large);
+    if (m.offset > m.size || m.part.size() > m.size - m.offset || !m.entries.empty())
+        return no(error::contradiction);
+
+    if (m.entries.base() > max_log_number / 2) return no(error::contradiction);
+    return {};
+}
+
+template <class M>
+auto basic_leader_follower<M>::receive(const std::string& from, const message& m, steady_time now,
+                                       output& out) -> result<void> {
+    if (const auto good = check_message(from, m); !good.has_value()) {
+        if (good.error() == error::other_cluster) turn_away(from, m, now, out);
+        if (good.error() == error::too_large) warn(kind::undeliverable, from, now, out);
+        return refuse(good.error());
+    }
+    const bool is_from_leader = m.kind == shipping_kind::append || m.kind == shipping_kind::state;
+    if (is_from_leader && asks_for_tag(from, m, now, out)) return {};
+    if (m.epoch < epoch_) {
+
+        if (is_from_leader) send(from, shipping_kind::refused, out);
+        return refuse(error::outdated);
+    }
+    if (m.epoch > epoch_) join(m.epoch, is_from_leader ? from : std::string(), out);
+    if (is_from_leader) {
+        leader_ = from;
+        tag_ = m.tag;
+        sequence_ = m.sequence;
+        return m.kind == shipping_kind::append ? take_append(from, m, out)
+                                               : take_state(from, m, out);
+    }
+    if (!is_leader_) return {};
+    follower* const f = find(from);
+    if (f == nullptr) return refuse(error::unknown_node);
+
+    if (m.tag != 0 && (m.tag != tag_ || m.sequence <= f->ignored_until)) return {};
+    f->heard_at = now;
+    if (m.kind != shipping_kind::state_answer) f->is_foreign = false;
+    f->answered = m.tag != 0 ? std::max(f->answered, m.sequence) : sequence_;
+    resolve_doubts();
+    if (m.kind == shipping_kind::taken) return take_taken(*f, m, now, out);
+    if (m.kind == shipping_kind::refused) return take_refused(*f, m, now, out);
+    take_state_answer(*f, m, now, out);
+    return {};
+}
+
+template <class M>
+void basic_leader_follower<M>::tick(steady_time now, output& out) {
+    if (!is_leader_ || now < heartbeat_at_) return;
+    heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
+    for (follower& f : followers_) {
+        const bool is_late = now >= saturating_add(f.progress_at, options_.answer_timeout);
+        if (is_late && !f.is_probed && f.next > f.matched + 1) {
+            f.is_probed = true;
+            f.next = f.matched + 1;
+        }
+        if (is_late) f.part_of = 0;
+
+        if (now >= saturating_add(f.heard_at, 4 * options_.answer_timeout)) f.wants_state = false;
+        send_heartbeat(f, out);
+    }
+    serve_states(now, out);
+}
+
+template <class M>
+std::optional<steady_time> basic_leader_follower<M>::next_deadline() const noexcept {
+    return is_leader_ ? std::optional(heartbeat_at_) : std::nullopt;
+}
+
+template <class M>
+leader_follower_status basic_leader_follower<M>::status() const {
+    leader_follower_status s{.is_leader = is_leader_,
+                             .epoch = epoch_,
+                             .leader = leader_,
+                             .committed = commit_,
+                             .applied = applied_,
+                             .first = log_.base() + 1,
+                             .last = position(),
+                             .log_bytes = log_.memory(log_.base(), log_.last()),
+                             .followers = {},
+                             .refused_messages = refused_messages_,
+                             .refused_appends = refused_appends_,
+                             .discarded = discarded_,
+                             .snapshots_installed = snapshots_installed_,
+                             .unreadable_snapshots = unreadable_snapshots_,
+                             .needs_state = is_state_lost_ || arriving_.is_own};
+    for (const follower& f : followers_)
+        s.followers.push_back({.node = f.name,
+                               .counts = f.counts,
+                               .matched = f.matched,
+                               .lag = log_.last() - f.matched,
+                               .needs_state = f.wants_state,
+                               .is_other_cluster = f.is_foreign});
+    return s;
+}
+
+}
+
+// <coterie/replication/impl/leader_follower/peers.hpp>
 namespace coterie::inline v0::replication {
 
 template <class M>
@@ -54592,7 +54909,7 @@ void basic_leader_follower<M>::resolve_doubts() {
         if (f.counts) ++counting;
         if (f.counts && f.answered > doubted_at_) ++confirming;
     }
-    if (confirming < detail::smaller(counting, options_.acknowledging_followers)) return;
+    if (confirming < std::min(counting, options_.acknowledging_followers)) return;
     doubted_at_ = 0;
     for (follower& f : followers_)
         if (std::exchange(f.is_doubted, false)) f.is_admitted = true;
@@ -54600,318 +54917,8 @@ void basic_leader_follower<M>::resolve_doubts() {
 
 }
 
-// <coterie/replication/leader_follower_details.hpp>
+// <coterie/replication/impl/leader_follower/persistence.hpp>
 namespace coterie::inline v0::replication {
-
-template <class M>
-basic_leader_follower<M>::basic_leader_follower(leader_follower_identity identity,
-                                                leader_follower_options options)
-    : identity_(std::move(identity)), options_(options) {
-    COTERIE_ASSERT(!identity_.name.empty());
-    COTERIE_DETAIL_REQUIRE_VALID(options_);
-
-    options_.answer_timeout =
-        detail::smaller(options_.answer_timeout, options_.answer_timeout.max() / 4);
-}
-
-template <class M>
-void basic_leader_follower<M>::run_on(const host_traits& host) {
-    host_ = host;
-    const auto room = [](std::size_t limit) {
-        return limit - detail::smaller(limit, header_bytes);
-    };
-    message_room_ = room(detail::smaller(detail::smaller(host.max_message, host.limits.max_bytes),
-                                         host.limits.max_memory));
-    const std::size_t most = detail::smaller(message_room_, room(host.max_record));
-    options_.max_command_bytes = detail::smaller(options_.max_command_bytes, most);
-
-    options_.max_message_bytes = detail::smaller(
-        detail::smaller(options_.max_message_bytes, most / 2), host.limits.max_elements);
-    options_.snapshot_part_bytes =
-        detail::smaller(options_.snapshot_part_bytes, host.limits.max_elements);
-}
-
-template <class M>
-void basic_leader_follower<M>::start(steady_time  , output& out) {
-    if (arriving_.is_own) tell({.what = kind::snapshot_ready, .index = saved_}, out);
-}
-
-template <class M>
-auto basic_leader_follower<M>::find(std::string_view name) noexcept -> follower* {
-    for (follower& f : followers_)
-        if (f.name == name) return &f;
-    return nullptr;
-}
-
-template <class M>
-void basic_leader_follower<M>::warn(kind what, const std::string& node, steady_time now,
-                                    output& out) {
-    if (warned_at_.has_value() && now < saturating_add(*warned_at_, options_.answer_timeout))
-        return;
-    warned_at_ = now;
-    tell({.what = what, .node = node}, out);
-}
-
-template <class M>
-auto basic_leader_follower<M>::send(const std::string& to, shipping_kind what, output& out,
-                                    persist_token after) -> message& {
-
-    if (!M::has(mistake::epoch_not_durable)) after = detail::larger(after, epoch_token_);
-    if (after <= durable_token_) after = 0;
-    out.messages.push_back({.to = to, .message = {.kind = what}, .after = after});
-    message& m = out.messages.back().message;
-    m.cluster = identity_.cluster;
-    m.epoch = epoch_;
-    m.tag = tag_;
-    if (what == shipping_kind::append || what == shipping_kind::state) {
-        ++sequence_;
-        m.origin = log_.origin();
-    }
-    if (tag_ != 0) m.sequence = sequence_;
-    return m;
-}
-
-template <class M>
-auto basic_leader_follower<M>::check_message(const std::string& from, const message& m) const
-    -> result<void> {
-    if (is_foreign(m)) return no(error::other_cluster);
-    if (m.epoch == 0 || m.epoch > max_log_number || from == identity_.name)
-        return no(error::contradiction);
-    const bool is_from_leader = m.kind == shipping_kind::append || m.kind == shipping_kind::state;
-    if (!is_from_leader) return {};
-    const bool has_later = !m.entries.starts().empty() && m.entries.starts().back().epoch > m.epoch;
-
-    const bool is_second =
-        m.epoch == epoch_ && (is_leader_ || (!leader_.empty() && leader_ != from));
-    if (has_later || is_second) return no(error::contradiction);
-    if (m.kind == shipping_kind::append) return {};
-    if (m.size > options_.max_snapshot_bytes) return no(error::too_large);
-    if (m.offset > m.size || m.part.size() > m.size - m.offset || !m.entries.empty())
-        return no(error::contradiction);
-
-    if (m.entries.base() > max_log_number / 2) return no(error::contradiction);
-    return {};
-}
-
-template <class M>
-auto basic_leader_follower<M>::receive(const std::string& from, const message& m, steady_time now,
-                                       output& out) -> result<void> {
-    if (const auto good = check_message(from, m); !good.has_value()) {
-        if (good.error() == error::other_cluster) turn_away(from, m, now, out);
-        if (good.error() == error::too_large) warn(kind::undeliverable, from, now, out);
-        return refuse(good.error());
-    }
-    const bool is_from_leader = m.kind == shipping_kind::append || m.kind == shipping_kind::state;
-    if (is_from_leader && asks_for_tag(from, m, now, out)) return {};
-    if (m.epoch < epoch_ && !M::has(mistake::old_epoch_accepted)) {
-
-        if (is_from_leader) send(from, shipping_kind::refused, out);
-        return refuse(error::outdated);
-    }
-    if (m.epoch > epoch_) join(m.epoch, is_from_leader ? from : std::string(), out);
-    if (is_from_leader) {
-        leader_ = from;
-        tag_ = m.tag;
-        sequence_ = m.sequence;
-        return m.kind == shipping_kind::append ? take_append(from, m, out)
-                                               : take_state(from, m, out);
-    }
-    if (!is_leader_) return {};
-    follower* const f = find(from);
-    if (f == nullptr) return refuse(error::unknown_node);
-
-    if (m.tag != 0 && (m.tag != tag_ || m.sequence <= f->ignored_until)) return {};
-    f->heard_at = now;
-    if (m.kind != shipping_kind::state_answer) f->is_foreign = false;
-    f->answered = m.tag != 0 ? detail::larger(f->answered, m.sequence) : sequence_;
-    resolve_doubts();
-    if (m.kind == shipping_kind::taken) return take_taken(*f, m, now, out);
-    if (m.kind == shipping_kind::refused) return take_refused(*f, m, now, out);
-    take_state_answer(*f, m, now, out);
-    return {};
-}
-
-template <class M>
-void basic_leader_follower<M>::tick(steady_time now, output& out) {
-    if (!is_leader_ || now < heartbeat_at_) return;
-    heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
-    for (follower& f : followers_) {
-        const bool is_late = now >= saturating_add(f.progress_at, options_.answer_timeout);
-        if (is_late && !f.is_probed && f.next > f.matched + 1) {
-            f.is_probed = true;
-            f.next = f.matched + 1;
-        }
-        if (is_late) f.part_of = 0;
-
-        if (now >= saturating_add(f.heard_at, 4 * options_.answer_timeout)) f.wants_state = false;
-        send_heartbeat(f, out);
-    }
-    serve_states(now, out);
-}
-
-template <class M>
-std::optional<steady_time> basic_leader_follower<M>::next_deadline() const noexcept {
-    return is_leader_ ? std::optional(heartbeat_at_) : std::nullopt;
-}
-
-template <class M>
-leader_follower_status basic_leader_follower<M>::status() const {
-    leader_follower_status s{.is_leader = is_leader_,
-                             .epoch = epoch_,
-                             .leader = leader_,
-                             .committed = commit_,
-                             .applied = applied_,
-                             .first = log_.base() + 1,
-                             .last = position(),
-                             .log_bytes = log_.memory(log_.base(), log_.last()),
-                             .followers = {},
-                             .refused_messages = refused_messages_,
-                             .refused_appends = refused_appends_,
-                             .discarded = discarded_,
-                             .snapshots_installed = snapshots_installed_,
-                             .unreadable_snapshots = unreadable_snapshots_,
-                             .needs_state = is_state_lost_ || arriving_.is_own};
-    for (const follower& f : followers_)
-        s.followers.push_back({.node = f.name,
-                               .counts = f.counts,
-                               .matched = f.matched,
-                               .lag = log_.last() - f.matched,
-                               .needs_state = f.wants_state,
-                               .is_other_cluster = f.is_foreign});
-    return s;
-}
-
-template <class M>
-auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output& out)
-    -> result<void> {
-    if (epoch < epoch_ || epoch == 0) return no(error::outdated);
-    if (epoch > max_log_number) return no(error::contradiction);
-
-    if (epoch == epoch_ && (!leader_.empty() || position().epoch == epoch)) return no(error::taken);
-
-    if (is_state_lost_ && !is_unreadable_) return no(error::no_state);
-    if (is_leader_) step_down(epoch, out);
-    if (!arriving_.is_own) arriving_ = {};
-    epoch_ = epoch;
-    leader_ = identity_.name;
-    is_leader_ = true;
-    state_asked_at_.reset();
-    tag_ = coterie::detail::start_number(identity_.name, host_.has_value() ? host_->boot : 0, now);
-    sequence_ = doubted_at_ = 0;
-
-    last_state_ = tag_ >> 32;
-    log_.begin_epoch(epoch);
-    log_.set_tag(epoch, tag_);
-    begin_ = log_.last();
-    durable_ = 0;
-    write_entries(begin_ - 1, out);
-    epoch_token_ = last_token_;
-    heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
-    for (const std::string& member : identity_.members)
-        if (member != identity_.name && find(member) == nullptr)
-            followers_.push_back(
-                {.name = member, .next = begin_, .progress_at = now, .heard_at = now});
-    for (follower& f : followers_) send_entries(f, now, out);
-    return {};
-}
-
-template <class M>
-auto basic_leader_follower<M>::follow(std::uint64_t epoch, const std::string& leader,
-                                      steady_time  , output& out) -> result<void> {
-    if (epoch < epoch_ || epoch == 0) return no(error::outdated);
-    if (epoch > max_log_number || leader == identity_.name) return no(error::contradiction);
-    if (epoch > epoch_) {
-        join(epoch, leader, out);
-        return {};
-    }
-    if (is_leader_ || (!leader_.empty() && !leader.empty() && leader_ != leader))
-        return no(error::taken);
-    if (!leader.empty()) leader_ = leader;
-    tell_joined(out);
-    return {};
-}
-
-template <class M>
-void basic_leader_follower<M>::join(std::uint64_t epoch, const std::string& leader, output& out) {
-    if (is_leader_) step_down(epoch, out);
-
-    if (!arriving_.is_own && !M::has(mistake::parts_mixed)) arriving_ = {};
-    epoch_ = epoch;
-    leader_ = leader;
-    tag_ = 0;
-    write_entries(log_.last(), out);
-    epoch_token_ = last_token_;
-    tell_joined(out);
-}
-
-template <class M>
-void basic_leader_follower<M>::tell_joined(output& out) const {
-    const persist_token written = M::has(mistake::epoch_not_durable) ? 0 : last_token_;
-    tell({.what = kind::joined, .index = epoch_}, out, written);
-}
-
-template <class M>
-void basic_leader_follower<M>::step_down(std::uint64_t epoch, output& out) {
-    is_leader_ = false;
-    followers_.clear();
-    writes_.clear();
-    leaving_ = {};
-    tell({.what = kind::fenced, .index = epoch}, out);
-    const std::uint64_t first = detail::larger(commit_, begin_) + 1;
-    if (first <= log_.last() && !M::has(mistake::unknown_not_told))
-        tell({.what = kind::unknown, .first = first, .index = log_.last()}, out);
-}
-
-template <class M>
-auto basic_leader_follower<M>::drop(std::string_view node, steady_time  , output& out)
-    -> result<void> {
-    if (!is_leader_) return no(error::not_leader);
-    if (options_.mode != shipping_mode::synchronous) return no(error::other_mode);
-    follower* const f = find(node);
-    if (f == nullptr) return no(error::unknown_node);
-    f->counts = f->is_admitted = false;
-    advance(out);
-    return {};
-}
-
-template <class M>
-auto basic_leader_follower<M>::admit(const std::string& node, steady_time now, output& out)
-    -> result<void> {
-    if (!is_leader_) return no(error::not_leader);
-    if (node == identity_.name) return no(error::unknown_node);
-    follower* f = find(node);
-    if (f == nullptr) {
-        followers_.push_back({.name = node,
-                              .next = log_.last() + 1,
-                              .counts = false,
-                              .progress_at = now,
-                              .heard_at = now});
-        f = &followers_.back();
-    }
-    f->is_admitted = true;
-    f->is_doubted = false;
-
-    f->ignored_until = sequence_;
-    send_heartbeat(*f, out);
-    return {};
-}
-
-template <class M>
-void basic_leader_follower<M>::stream_changed(const std::string& peer, stream_state state,
-                                              steady_time now, output& out) {
-    follower* const f = find(peer);
-    if (f == nullptr) return;
-    if (state == stream_state::too_large) warn(kind::undeliverable, peer, now, out);
-    f->is_full = state == stream_state::full;
-
-    if (!f->is_probed) f->next = f->matched + 1;
-    f->is_probed = true;
-    f->is_asked = false;
-    f->part_of = 0;
-    if (state != stream_state::ready) return;
-    send_entries(*f, now, out);
-    serve_states(now, out);
-}
 
 template <class M>
 void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
@@ -54969,7 +54976,7 @@ void basic_leader_follower<M>::replay(persist_token token, const record& r) {
 
 template <class M>
 void basic_leader_follower<M>::persisted(persist_token token, steady_time  , output& out) {
-    durable_token_ = detail::larger(durable_token_, token);
+    durable_token_ = std::max(durable_token_, token);
     std::size_t done = 0;
     while (done < writes_.size() && writes_[done].token <= token) durable_ = writes_[done++].last;
     writes_.erase(writes_.begin(), writes_.begin() + static_cast<std::ptrdiff_t>(done));
@@ -54978,7 +54985,7 @@ void basic_leader_follower<M>::persisted(persist_token token, steady_time  , out
 
 }
 
-// <coterie/replication/leader_follower_shipping.hpp>
+// <coterie/replication/impl/leader_follower/shipping.hpp>
 namespace coterie::inline v0::replication {
 
 template <class M>
@@ -54998,7 +55005,7 @@ auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady
     log_.add(command);
     write_entries(before, out);
     for (follower& f : followers_) send_entries(f, now, out);
-    if (options_.acknowledges_at_once || M::has(mistake::own_append_not_durable)) advance(out);
+    if (options_.acknowledges_at_once) advance(out);
     note_length(out);
     return before + 1;
 }
@@ -55030,8 +55037,8 @@ void basic_leader_follower<M>::send_entries(follower& f, steady_time now, output
     while (f.next <= log_.last() && !f.is_full && !(f.is_probed && f.is_asked)) {
         const std::uint64_t before = f.next - 1;
         if (before < log_.base()) return want_state(f, log_.base(), now, out);
-        if (!f.is_probed && log_.memory(detail::larger(f.matched, log_.base()), before) >=
-                                options_.max_in_flight_bytes)
+        if (!f.is_probed &&
+            log_.memory(std::max(f.matched, log_.base()), before) >= options_.max_in_flight_bytes)
             return;
         std::uint64_t until = f.next;
         while (until < log_.last() && log_.memory(before, until + 1) <= options_.max_message_bytes)
@@ -55072,11 +55079,11 @@ auto basic_leader_follower<M>::take_taken(follower& f, const message& m, steady_
         f.progress_at = now;
     }
     if (f.is_probed) f.next = f.matched + 1;
-    f.next = detail::larger(f.next, f.matched + 1);
+    f.next = std::max(f.next, f.matched + 1);
     f.is_probed = f.is_asked = false;
 
     if (m.wants_state)
-        want_state(f, f.wants_state ? begin_ : detail::larger(begin_, commit_), now, out);
+        want_state(f, f.wants_state ? begin_ : std::max(begin_, commit_), now, out);
     else
         f.wants_state = false;
     if (m.index == f.matched) count_in(f, out);
@@ -55090,8 +55097,7 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
                                             output& out) -> result<void> {
 
     if (f.is_probed ? m.asked + 1 != f.next : m.asked < f.matched) return {};
-    const std::uint64_t equal =
-        log_.last_within(detail::smaller(m.index, log_.last()), m.log_epoch);
+    const std::uint64_t equal = log_.last_within(std::min(m.index, log_.last()), m.log_epoch);
     if (equal < f.matched) {
 
         if (m.tag != 0 && m.sequence <= f.matched_at) return {};
@@ -55099,7 +55105,7 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
     }
     const bool was_asked = f.is_probed && f.next == equal + 1;
     f.is_probed = true;
-    f.next = detail::larger(equal, log_.base()) + 1;
+    f.next = std::max(equal, log_.base()) + 1;
     if (equal < m.least) {
 
         want_state(f, begin_, now, out);
@@ -55117,7 +55123,7 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
 
 template <class M>
 void basic_leader_follower<M>::count_in(follower& f, output& out) {
-    if (!f.is_admitted || f.matched < detail::larger(commit_, begin_)) return;
+    if (!f.is_admitted || f.matched < std::max(commit_, begin_)) return;
     f.is_admitted = false;
     f.counts = true;
     tell({.what = kind::in_sync, .node = f.name}, out);
@@ -55125,9 +55131,7 @@ void basic_leader_follower<M>::count_in(follower& f, output& out) {
 
 template <class M>
 std::uint64_t basic_leader_follower<M>::safe_until() {
-    const bool counts_unwritten =
-        options_.acknowledges_at_once || M::has(mistake::own_append_not_durable);
-    const std::uint64_t own = counts_unwritten ? log_.last() : durable_;
+    const std::uint64_t own = options_.acknowledges_at_once ? log_.last() : durable_;
     if (options_.mode == shipping_mode::asynchronous) return own;
     reached_.clear();
     for (const follower& f : followers_) {
@@ -55136,13 +55140,10 @@ std::uint64_t basic_leader_follower<M>::safe_until() {
             detail::count_leading(reached_, [&f](std::uint64_t x) { return x >= f.matched; });
         reached_.insert(reached_.begin() + static_cast<std::ptrdiff_t>(ahead), f.matched);
     }
-    if (M::has(mistake::follower_counted_twice) && !reached_.empty())
-        reached_.insert(reached_.begin(), reached_[0]);
-    if (M::has(mistake::leader_counts_as_follower)) reached_.insert(reached_.begin(), own);
     const bool is_synchronous = options_.mode == shipping_mode::synchronous;
     const std::size_t needed = is_synchronous ? reached_.size() : options_.acknowledging_followers;
     if (needed > reached_.size()) return 0;
-    return needed == 0 ? own : detail::smaller(own, reached_[needed - 1]);
+    return needed == 0 ? own : std::min(own, reached_[needed - 1]);
 }
 
 template <class M>
@@ -55151,8 +55152,8 @@ void basic_leader_follower<M>::advance(output& out) {
     const std::uint64_t safe = safe_until();
     if (safe <= commit_) return;
 
-    if (safe < begin_ && !M::has(mistake::acknowledges_old_epoch)) return;
-    const std::uint64_t first = detail::larger(commit_, begin_) + 1;
+    if (safe < begin_) return;
+    const std::uint64_t first = std::max(commit_, begin_) + 1;
     commit(safe, out);
     if (first <= safe) tell({.what = kind::acknowledged, .first = first, .index = safe}, out);
 }
@@ -55162,8 +55163,6 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
     -> result<void> {
     const epoch_log& sent = m.entries;
     std::uint64_t equal = log_.common_with(sent);
-    if (M::has(mistake::previous_not_checked) && sent.base() <= log_.last())
-        equal = detail::larger(equal, sent.base());
     if (equal < sent.base()) {
         refuse_entries(from, m, out);
         return {};
@@ -55174,12 +55173,7 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
             refuse_entries(from, m, out);
             return {};
         }
-        if (equal < log_.last()) {
-            if (M::has(mistake::diverged_log_kept))
-                equal = detail::smaller(log_.last(), sent.last());
-            else
-                discard_after(equal, out);
-        }
+        if (equal < log_.last()) discard_after(equal, out);
         if (equal < sent.last()) {
             log_.add(sent, equal, sent.last());
             write_entries(equal, out);
@@ -55190,10 +55184,9 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
     if (log_.set_tag(m.epoch, m.tag)) write_entries(log_.last(), out);
 
     if (position().epoch == m.epoch) equal = log_.last();
-    commit(detail::smaller(m.index, equal), out);
+    commit(std::min(m.index, equal), out);
     if (!sent.empty()) note_length(out);
     answer(from, equal, out);
-    if (M::has(mistake::old_epoch_accepted)) out.messages.back().message.epoch = m.epoch;
     return {};
 }
 
@@ -55201,14 +55194,12 @@ template <class M>
 bool basic_leader_follower<M>::has_room() const noexcept {
     const std::size_t memory = log_.memory(log_.base(), log_.last());
     if (commit_ > saved_) return memory < options_.max_log_bytes;
-    return memory / 2 <
-           detail::larger(options_.max_log_bytes, leader_follower_options().max_log_bytes);
+    return memory / 2 < std::max(options_.max_log_bytes, leader_follower_options().max_log_bytes);
 }
 
 template <class M>
 void basic_leader_follower<M>::answer(const std::string& to, std::uint64_t index, output& out) {
-    const persist_token written = M::has(mistake::append_not_durable) ? 0 : last_token_;
-    message& m = send(to, shipping_kind::taken, out, written);
+    message& m = send(to, shipping_kind::taken, out, last_token_);
     m.index = index;
     m.wants_state = is_state_lost_ && (!arriving_.is_ready || arriving_.is_own);
 }
@@ -55221,7 +55212,7 @@ void basic_leader_follower<M>::refuse_entries(const std::string& from, const mes
     message& answer = send(from, shipping_kind::refused, out, last_token_);
     answer.asked = before;
     answer.index = equal >= before ? equal
-                                   : log_.last_within(detail::smaller(before, log_.last()),
+                                   : log_.last_within(std::min(before, log_.last()),
                                                       m.entries.epoch_at(before));
     answer.log_epoch = log_.epoch_at(answer.index);
     answer.least = saved_;
@@ -55232,10 +55223,9 @@ void basic_leader_follower<M>::discard_after(std::uint64_t index, output& out) {
     discarded_ += log_.last() - index;
     tell({.what = kind::discarded, .first = index + 1, .index = log_.last()}, out);
     log_.truncate(index);
-    commit_ = detail::smaller(commit_, index);
+    commit_ = std::min(commit_, index);
     if (applied_ <= index) return;
     applied_ = index;
-    if (M::has(mistake::discarded_stays_applied)) return;
     is_state_lost_ = true;
     tell({.what = kind::state_lost, .index = index}, out);
 }
@@ -55259,7 +55249,7 @@ void basic_leader_follower<M>::apply(F&& f) {
 
 }
 
-// <coterie/replication/leader_follower_states.hpp>
+// <coterie/replication/impl/leader_follower/snapshots.hpp>
 namespace coterie::inline v0::replication {
 
 template <class M>
@@ -55276,7 +55266,7 @@ void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, outpu
     }
     log_.drop_until(base);
     saved_ = applied_;
-    const std::uint64_t index = M::has(mistake::snapshot_covers_too_much) ? commit_ : applied_;
+    const std::uint64_t index = applied_;
     out.snapshot = {.covers = last_token_,
                     .snapshot = {.epoch = epoch_, .index = index, .log = log_, .state = {}}};
     out.snapshot->snapshot.state = std::move(state);
@@ -55294,7 +55284,7 @@ bool basic_leader_follower<M>::rewound(std::uint64_t index) noexcept {
 template <class M>
 void basic_leader_follower<M>::want_state(follower& f, std::uint64_t from, steady_time now,
                                           output& out) {
-    f.state_from = f.wants_state ? detail::larger(f.state_from, from) : from;
+    f.state_from = f.wants_state ? std::max(f.state_from, from) : from;
     if (std::exchange(f.wants_state, true)) return;
     f.part_of = 0;
     serve_states(now, out);
@@ -55307,7 +55297,7 @@ void basic_leader_follower<M>::serve_states(steady_time now, output& out) {
         if (!f.wants_state) continue;
         is_wanted = true;
 
-        const std::uint64_t least = detail::larger(f.state_from, log_.base());
+        const std::uint64_t least = std::max(f.state_from, log_.base());
         if (leaving_.number != 0 && leaving_.starts.base() >= least) {
             if (f.part_of != leaving_.number) send_part(f, 0, now, out);
         } else if (applied_ >= least && !arriving_.is_own && !is_state_lost_ &&
@@ -55327,7 +55317,7 @@ auto basic_leader_follower<M>::send_snapshot(std::vector<std::byte> state, stead
     if (arriving_.is_own || is_state_lost_) return no(error::no_state);
     if (state.size() > options_.max_snapshot_bytes) return no(error::too_large);
     state_asked_at_.reset();
-    const std::uint64_t index = M::has(mistake::snapshot_covers_too_much) ? commit_ : applied_;
+    const std::uint64_t index = applied_;
     leaving_ = {.number = ++last_state_, .starts = log_.part(index, index, true), .bytes = {}};
     leaving_.bytes = std::move(state);
     serve_states(now, out);
@@ -55351,9 +55341,7 @@ void basic_leader_follower<M>::send_part(follower& f, std::uint64_t at, steady_t
     const std::size_t starts = m.entries.starts().size() * start_bytes;
     const std::size_t room = message_room_ > starts ? message_room_ - starts : 1;
     const auto part = rest.first(
-        is_first
-            ? 0
-            : detail::smaller(detail::smaller(rest.size(), options_.snapshot_part_bytes), room));
+        is_first ? 0 : std::min(std::min(rest.size(), options_.snapshot_part_bytes), room));
     m.part.assign(part.begin(), part.end());
 }
 
@@ -55386,7 +55374,7 @@ auto basic_leader_follower<M>::take_state(const std::string& from, const message
     }
     arriving_state& a = arriving_;
     const bool is_same = !a.is_own && a.number == m.number && a.size == m.size;
-    if (!is_same && !(M::has(mistake::parts_mixed) && a.number != 0)) a = {};
+    if (!is_same) a = {};
     if (!a.is_ready) {
         a.number = m.number;
         a.starts = m.entries;
@@ -55421,7 +55409,7 @@ bool basic_leader_follower<M>::install_snapshot(output& out, F&& load) {
 
     } else if (is_known) {
         applied_ = a.starts.base();
-        commit_ = detail::larger(commit_, applied_);
+        commit_ = std::max(commit_, applied_);
         ++snapshots_installed_;
     } else {
         replace_log(std::move(a), out);
@@ -55703,6 +55691,90 @@ private:
 
 }
 
+// <coterie/replication/map_requests.hpp>
+namespace coterie::inline v0::replication {
+
+struct request_error {
+    explicit request_error(not_sent why) noexcept : refusal(why) {}
+    request_error(outcome how, unsigned responses_needed, unsigned responses) noexcept
+        : result(how), needed(responses_needed), got(responses) {}
+
+    [[nodiscard]] bool is_indeterminate() const noexcept { return result != outcome::refused; }
+
+    void append_to(std::string& text) const {
+        if (refusal.has_value()) return void(text += describe(*refusal));
+        text.append(describe(result)).append(" (").append(std::to_string(got));
+        text.append(" of ").append(std::to_string(needed)).append(" responses)");
+    }
+
+    std::optional<not_sent> refusal;
+    outcome result = outcome::refused;
+    unsigned needed = 0;
+    unsigned got = 0;
+};
+
+[[nodiscard]] constexpr const char* describe(const request_error& e) noexcept {
+    return e.refusal.has_value() ? describe(*e.refusal) : describe(e.result);
+}
+
+template <class Hosted, class Key, class Value>
+class map_requests : public coterie::detail::request_callbacks<Hosted, store_event<Key, Value>> {
+public:
+
+    using request_result = std::expected<Value, request_error>;
+
+    void read(const Key& key, callback<void(request_result)> done) {
+        read(key, {}, std::move(done));
+    }
+
+    void read(const Key& key, const read_options& options, callback<void(request_result)> done) {
+        send(std::move(done), [&](auto& map, steady_time now, auto& out) {
+            return map.read(key, options, now, out);
+        });
+    }
+
+    void read_since(const Key& key, const Value& seen, const read_options& options,
+                    callback<void(request_result)> done) {
+        send(std::move(done), [&](auto& map, steady_time now, auto& out) {
+            return map.read_since(key, seen, options, now, out);
+        });
+    }
+
+    void write(const Key& key, const typename Value::update& update,
+               callback<void(request_result)> done) {
+        write(key, update, {}, std::move(done));
+    }
+
+    void write(const Key& key, const typename Value::update& update, const write_options& options,
+               callback<void(request_result)> done) {
+        send(std::move(done), [&](auto& map, steady_time now, auto& out) {
+            return map.write(key, update, options, now, out);
+        });
+    }
+
+protected:
+    bool take_response(const store_event<Key, Value>& e) {
+        const auto* const a = std::get_if<answered<Value>>(&e);
+        return a != nullptr && this->complete({a->request}, e);
+    }
+
+private:
+    friend Hosted;
+    map_requests() = default;
+
+    template <class Begin>
+    void send(callback<void(request_result)> done, Begin begin) {
+        this->request(false, std::move(done), begin,
+                      [](const store_event<Key, Value>& e) -> request_result {
+                          const auto& a = *std::get_if<answered<Value>>(&e);
+                          if (a.result == outcome::ok) return a.value;
+                          return request_result(std::unexpect, a.result, a.needed, a.got);
+                      });
+    }
+};
+
+}
+
 // <coterie/replication/merkle_tree.hpp>
 namespace coterie::inline v0::replication {
 
@@ -55771,176 +55843,7 @@ private:
 
 }
 
-// <coterie/replication/detail/replica_scanning.hpp>
-namespace coterie::inline v0::replication {
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::verify_now(steady_time now) noexcept {
-
-    (compares() && !is_indexed_ ? is_verifying_ : is_verify_wanted_) = true;
-    if (!is_page_asked_) next_page_ = now;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::ask_for_page(output& out) {
-    next_page_.reset();
-    is_page_asked_ = true;
-    if (std::exchange(is_verify_wanted_, false)) {
-        is_verifying_ = true;
-        page_end_.reset();
-    }
-    operation o{.action = store_action::scan,
-                .last = last_token,
-                .limit = options_.page,
-                .max_bytes = options_.page_bytes};
-    if (page_end_.has_value()) {
-        std::tie(o.token, o.key) = *page_end_;
-        o.is_after_key = true;
-    }
-    ask(std::move(o), {.what = purpose::page}, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page, steady_time now,
-                                                  output& out) {
-    page_failures_ = 0;
-    is_page_asked_ = false;
-    auto& entries = page.entries;
-    const bool is_last = entries.size() < options_.page && page.bytes < options_.page_bytes;
-    if (is_indexed_) find_vanished(entries, is_last, now, out);
-    const causality::hybrid_timestamp limit = surely_forgotten_before(now);
-    for (const stored_entry<Key, Value>& e : entries) {
-        if (!is_indexed_) note_change(e.token, 0, fingerprint_of(identity_.secret, e.key, e.value));
-        if (detail::is_deleted_before(e.value, limit)) {
-            ++counts_.forgotten;
-            forget(e.token, e.key, e.value, out);
-        } else if (!is_ours(e.token)) {
-            hand_over(e, now);
-        }
-    }
-    counts_.passes += is_last ? 1 : 0;
-    page_end_.reset();
-    if (!is_last) page_end_.emplace(entries.back().token, std::move(entries.back().key));
-    is_verifying_ = is_verifying_ && !is_last;
-    if (is_verify_wanted_ || is_verifying_ || (!is_indexed_ && !is_last)) return ask_for_page(out);
-    if (!std::exchange(is_indexed_, true) && compares())
-        ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
-    if (options_.page_interval.count() > 0)
-        next_page_ = saturating_add(
-            now, std::max(options_.page_interval, time_for(page.bytes, options_.scan_rate)));
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_page_failed(const store_result<Key, Value>& page,
-                                                         steady_time now) {
-    is_page_asked_ = false;
-    const auto pause = std::max(options_.page_interval, options_.compare_retry);
-    next_page_ = saturating_add(
-        now, page.damaged.empty() ? detail::doubled(pause, page_failures_++, 6) : pause / 16);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::find_vanished(
-    const std::vector<stored_entry<Key, Value>>& page, bool is_last, steady_time now, output& out) {
-    std::vector<std::uint64_t> vanished;
-    auto entry = page.begin();
-    items_.items().for_each({.token = page_end_.has_value() ? page_end_->first : 0, .hash = 0},
-                            {.token = is_last ? last_token : page.back().token, .hash = last_token},
-                            [&](const item_position& at, const auto&  ) {
-                                while (entry != page.end() && entry->token < at.token) ++entry;
-                                const bool is_there =
-                                    (entry != page.end() && entry->token == at.token) ||
-                                    (page_end_.has_value() && page_end_->first == at.token);
-                                if (!is_there && (vanished.empty() || vanished.back() != at.token))
-                                    vanished.push_back(at.token);
-                                return true;
-                            });
-    for (const std::uint64_t token : vanished) on_damaged(token, now, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_damaged(std::uint64_t token, steady_time now,
-                                                     output& out) {
-    ++counts_.damaged;
-    reindex(token, {});
-
-    ask({.action = store_action::scan,
-         .token = token,
-         .last = token,
-         .limit = std::numeric_limits<std::size_t>::max()},
-        {.what = purpose::reindex, .key = {token, Key()}}, out);
-    if (!ranges_.has_peers(token)) return;
-    if (!blocked_.block(token, true, options_.compare_retry, now)) {
-        ranges_.distrust(token);
-        if (is_indexed_) next_comparison_ = now;
-    }
-
-    if (marked_ != hashed_mark) write_mark(hashed_mark, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::reindex(
-    std::uint64_t token, const std::vector<stored_entry<Key, Value>>& entries) {
-    std::vector<item_set::item> old;
-    items_.items().for_each({.token = token, .hash = 0}, {.token = token, .hash = last_token},
-                            [&](const item_position&  , const item_set::item& x) {
-                                old.push_back(x);
-                                return true;
-                            });
-    for (const item_set::item& x : old) (void)items_.erase(x);
-    for (const auto& e : entries)
-        note_change(token, 0, fingerprint_of(identity_.secret, e.key, e.value));
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::scan(std::uint64_t first,
-                                                                       std::size_t max_keys,
-                                                                       output& out) {
-    if (scans_.size() >= most_scans || waiting_.size() >= options_.max_waiting) return std::nullopt;
-    const std::uint64_t request = message::replica_request | ++last_request_;
-    scans_.push_back({request, {}});
-    ask({.action = store_action::scan,
-         .token = first,
-         .last = last_token,
-         .limit = max_keys,
-         .max_bytes = options_.page_bytes,
-         .keeps_tokens_whole = true},
-        {.what = purpose::scan, .request = request, .key = {first, Key()}}, out);
-    return request;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result<Key, Value>& page,
-                                                     output& out) {
-    const auto at = std::ranges::find(scans_, t.request, &scan_slot::first);
-    if (at == scans_.end()) return;
-    const std::uint64_t last = page.has_more ? page.entries.back().token : last_token;
-    const bool is_whole = page.outcome.has_value() && ranges_.complete() == ranges_.size() &&
-                          !blocked_.is_missing(t.key.first, last);
-    if (is_whole) {
-        std::erase_if(page.entries,
-                      [this](const auto& e) { return !is_replica(identity_.name, e.token); });
-        at->second = {.entries = std::move(page.entries), .last = last, .bytes = page.bytes};
-    } else {
-        scans_.erase(at);
-    }
-    out.events.push_back(
-        {.event = answered<Value>{.request = t.request,
-                                  .result = is_whole ? outcome::ok : outcome::partial}});
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-scanned_page<Key, Value> basic_replica<Key, Value, Mistakes>::take_page(std::uint64_t request) {
-    const auto at = std::ranges::find(scans_, request, &scan_slot::first);
-    if (at == scans_.end()) return {};
-    scanned_page<Key, Value> page = std::move(at->second);
-    scans_.erase(at);
-    return page;
-}
-
-}
-
-// <coterie/replication/replica_copying.hpp>
+// <coterie/replication/impl/leaderless/replica_anti_entropy.hpp>
 namespace coterie::inline v0::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -56025,8 +55928,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::note_change(std::uint64_t token, std::uint64_t before,
                                                       std::uint64_t after) {
     if (before == after || !compares()) return;
-    if (before != 0 && !Mistakes::has(replication_mistake::erased_item_kept))
-        (void)items_.erase(item_of(token, before));
+    if (before != 0) (void)items_.erase(item_of(token, before));
     if (after != 0) (void)items_.insert(item_of(token, after));
 }
 
@@ -56147,9 +56049,7 @@ void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const 
 
             if (c.is_complete && own.what.is_urgent && own.began < rejoin_at_) own.is_void = true;
 
-            if (m.ring > view_.number() ||
-                (m.ring < view_.number() && !Mistakes::has(replication_mistake::old_ring_accepted)))
-                own.is_void = true;
+            if (m.ring != view_.number()) own.is_void = true;
         }
     [[maybe_unused]] const auto taken = items_.receive(from, c.part, now, found_);
     pass_on(now, out);
@@ -56340,7 +56240,126 @@ void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
 
 }
 
-// <coterie/replication/replica_details.hpp>
+// <coterie/replication/impl/leaderless/replica_handoff.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_replica<Key, Value, Mistakes>::is_ours(std::uint64_t token) const {
+
+    return newest_ring_ > view_.number() || is_replica(identity_.name, token);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_replica<Key, Value, Mistakes>::is_replica(const std::string& node,
+                                                     std::uint64_t token) const {
+    const auto has = [&](const placement::hash_ring& ring) {
+        return std::ranges::any_of(ring.replicas(token), [&](placement::node_index n) {
+            return ring.nodes()[n].name == node;
+        });
+    };
+    return has(view_.now()) || (view_.next() != nullptr && has(*view_.next()));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::forget(std::uint64_t token, const Key& key,
+                                                 const Value& value, output& out) {
+    ask({.action = store_action::forget, .token = token, .key = key, .value = value},
+        {.what = purpose::forget, .key = {token, key}}, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Value& value,
+                                                        bool is_held, steady_time now,
+                                                        output& out) {
+
+    const bool is_too_old = value.changed() < forgotten_before(now) && is_held;
+    if (is_too_old || value == Value()) {
+        ++counts_.expired;
+        hints_.call_again(t.from, now);
+        if (hints_.remove(t.from, t.key) && !is_ours(t.key.first))
+            forget(t.key.first, t.key.second, value, out);
+        return;
+    }
+    unsigned failures = 0;
+    if (const auto last = std::ranges::find(handovers_, t.from, &handover::to);
+        last != handovers_.end()) {
+        failures = last->failures + 1;
+        handovers_.erase(last);
+    }
+
+    const auto pause =
+        detail::doubled(time_for(encode(value).size(), options_.hint_rate), failures, 8);
+    hints_.call_again(t.from, saturating_add(now, std::max(options_.hint_retry, pause)));
+    handovers_.push_back({.request = message::replica_request | ++last_request_,
+                          .to = t.from,
+                          .key = t.key,
+                          .value = value,
+                          .failures = failures});
+    send_or_compare(handovers_.back(), t.is_likely_there, now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::send_or_compare(const handover& h, bool is_likely_there,
+                                                          steady_time now, output& out) {
+    if (is_likely_there)
+        return answer(h.to, h.request,
+                      read_request<Key>{.key = h.key.second, .only_fingerprint = true}, out);
+    answer(h.to, h.request, write_request<Key, Value>{h.key.second, h.value, {.durable = true}, {}},
+           out);
+    if (std::vector<std::byte> scratch; oversize_.contains(h.key.first) &&
+                                        !detail::read_back(h.key.second, h.value, limits_, scratch))
+        send_in_parts(now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_handed_over(const message& m, const address& from,
+                                                         steady_time now, output& out) {
+    const auto at = std::ranges::find(handovers_, m.request, &handover::request);
+    if (at == handovers_.end() || at->to != from) return;
+    const auto* const theirs = std::get_if<fingerprint_answer>(&m.what);
+    const bool is_there =
+        theirs != nullptr && theirs->fingerprint == at->value.fingerprint(identity_.secret);
+    if (theirs != nullptr && !is_there) {
+        at->request = message::replica_request | ++last_request_;
+        return send_or_compare(*at, false, now, out);
+    }
+    if (!is_there && !std::holds_alternative<write_answer>(m.what)) {
+
+        at->request = 0;
+        at->value = Value();
+        return;
+    }
+    const handover h = std::move(*at);
+    handovers_.erase(at);
+    ++counts_.handed_over;
+    const std::uint64_t bytes = is_there ? 0 : encode(h.value).size();
+    hints_.call_again(from, saturating_add(now, time_for(bytes, options_.hint_rate)));
+    if (hints_.remove(from, h.key) && !is_ours(h.key.first))
+        forget(h.key.first, h.key.second, h.value, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::hand_over(const stored_entry<Key, Value>& e,
+                                                    steady_time now) {
+    const std::pair key(e.token, e.key);
+    if (hints_.is_wanted(key)) return;
+    const std::size_t bytes = encode(e.key).size() + encode(e.value).size();
+
+    std::size_t nodes = view_.now().replicas(e.token).size();
+    if (view_.next() != nullptr) nodes += view_.next()->replicas(e.token).size();
+    if (hints_.bytes() + nodes * bytes > options_.max_hint_bytes) return;
+    const auto to_all = [&](const placement::hash_ring& ring) {
+        for (const placement::node_index n : ring.replicas(e.token))
+            (void)hints_.add(ring.nodes()[n].name, key, {bytes, true}, options_.max_hint_bytes,
+                             now);
+    };
+    to_all(view_.now());
+    if (view_.next() != nullptr) to_all(*view_.next());
+}
+
+}
+
+// <coterie/replication/impl/leaderless/replica_lifecycle.hpp>
 namespace coterie::inline v0::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -56352,8 +56371,7 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
       made_at_(clock.now()),
       clock_({}, std::move(clock)),
       view_(std::move(view)),
-      ranges_(identity_.name,
-              Mistakes::has(replication_mistake::range_from_one) ? 16 : options.least_w),
+      ranges_(identity_.name, options.least_w),
       items_(identity_.boot, identity_.secret, {.timeout = options.compare_retry}) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
 
@@ -56397,6 +56415,53 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
         s.to_verify = 1'000'000 - passed / (last_token / 1'000'000 + 1);
     return s;
 }
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
+    while (waiting_.size() < options_.max_waiting) {
+        const auto next = hints_.take(now, saturating_add(now, options_.hint_retry));
+        if (!next.has_value()) break;
+        ask({.action = store_action::read, .token = next->key.first, .key = next->key.second},
+            {.what = purpose::hint,
+             .from = next->node,
+             .key = next->key,
+             .is_likely_there = next->is_likely_there},
+            out);
+    }
+    sent_parts_.tick(now);
+    received_parts_.tick(now);
+    blocked_.tick(now, [&](std::uint64_t token) {
+        ranges_.request_range(token);
+        if (is_indexed_) next_comparison_ = now;
+    });
+    compare_next(now, out);
+    if (next_page_.has_value() && now >= *next_page_) ask_for_page(out);
+    if (next_sync_.has_value() && now >= *next_sync_) begin_sync(out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() const {
+    std::optional<steady_time> first;
+    if (waiting_.size() < options_.max_waiting) first = hints_.next_due();
+    const auto add = [&](const std::optional<steady_time>& t) {
+        if (t.has_value() && (!first.has_value() || *t < *first)) first = t;
+    };
+    add(next_page_);
+    add(blocked_.next_deadline());
+    add(sent_parts_.next_deadline());
+    add(received_parts_.next_deadline());
+    if (!is_syncing_) add(next_sync_);
+    if (!is_copying_paused_) add(next_comparison_);
+    add(items_.next_deadline());
+    for (const comparison& c : comparisons_)
+        if (c.request != 0) add(c.due);
+    return first;
+}
+
+}
+
+// <coterie/replication/impl/leaderless/replica_requests.hpp>
+namespace coterie::inline v0::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 template <class What>
@@ -56463,9 +56528,7 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
 
     const std::uint64_t own = view_.number();
     const bool is_read = std::holds_alternative<read_request<Key>>(m.what);
-    if ((m.ring < own && !Mistakes::has(replication_mistake::old_ring_accepted)) ||
-        m.ring > own + 1)
-        return refusal::wrong_ring;
+    if (m.ring < own || m.ring > own + 1) return refusal::wrong_ring;
     const auto* const update = std::get_if<update_request<Key, Value>>(&m.what);
     if ((!is_read && update == nullptr) || !compares()) return std::nullopt;
     const std::uint64_t token =
@@ -56561,13 +56624,7 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
             out);
     } else if (const auto* update = std::get_if<update_request<Key, Value>>(&m.what)) {
 
-        const std::uint64_t id = hash_of(identity_.secret, from, m.request);
-        if (!updates_.insert(id).second) return {};
-        latest_updates_.push_back(id);
-        if (latest_updates_.size() > most_updates) {
-            updates_.erase(latest_updates_.front());
-            latest_updates_.pop_front();
-        }
+        if (!updates_.insert(hash_of(identity_.secret, from, m.request), now)) return {};
         ++counts_.writes;
         const auto time = clock_.now();
         if (!time.has_value()) {
@@ -56576,9 +56633,7 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
         }
 
         constexpr std::uint64_t low = 0xFFFF'FFFF;
-        const std::uint64_t life = Mistakes::has(replication_mistake::lives_reused)
-                                       ? 1
-                                       : (life_ & ~low) | (++lives_ & low);
+        const std::uint64_t life = (life_ & ~low) | (++lives_ & low);
         ask({.action = store_action::update,
              .token = identity_.token_of(update->key),
              .key = update->key,
@@ -56609,15 +56664,11 @@ std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::age_of(const K
 
 template <class Key, replicated_value Value, class Mistakes>
 causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::forgotten_before(steady_time now) {
-    if (Mistakes::has(replication_mistake::deletion_learnt_again)) return {};
     const auto wall = clock_.now();
     if (!wall.has_value()) return {};
     if (!first_wall_.has_value()) first_wall_.emplace(now, wall->word() >> 16);
-    const std::chrono::nanoseconds grace =
-        Mistakes::has(replication_mistake::deletion_forgotten_early) ? options_.grace / 10
-                                                                     : options_.grace;
 
-    const auto ms = std::chrono::ceil<std::chrono::milliseconds>(grace).count();
+    const auto ms = std::chrono::ceil<std::chrono::milliseconds>(options_.grace).count();
 
     const auto passed = std::chrono::floor<std::chrono::milliseconds>(now - first_wall_->first);
 
@@ -56635,6 +56686,180 @@ causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::surely_forgotte
     const std::uint64_t limit = forgotten_before(now).word();
     return causality::hybrid_timestamp::from_word(limit - std::min(limit, tolerance << 16));
 }
+
+}
+
+// <coterie/replication/impl/leaderless/replica_scans.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::verify_now(steady_time now) noexcept {
+
+    (compares() && !is_indexed_ ? is_verifying_ : is_verify_wanted_) = true;
+    if (!is_page_asked_) next_page_ = now;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::ask_for_page(output& out) {
+    next_page_.reset();
+    is_page_asked_ = true;
+    if (std::exchange(is_verify_wanted_, false)) {
+        is_verifying_ = true;
+        page_end_.reset();
+    }
+    operation o{.action = store_action::scan,
+                .last = last_token,
+                .limit = options_.page,
+                .max_bytes = options_.page_bytes};
+    if (page_end_.has_value()) {
+        std::tie(o.token, o.key) = *page_end_;
+        o.is_after_key = true;
+    }
+    ask(std::move(o), {.what = purpose::page}, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page, steady_time now,
+                                                  output& out) {
+    page_failures_ = 0;
+    is_page_asked_ = false;
+    auto& entries = page.entries;
+    const bool is_last = entries.size() < options_.page && page.bytes < options_.page_bytes;
+    if (is_indexed_) find_vanished(entries, is_last, now, out);
+    const causality::hybrid_timestamp limit = surely_forgotten_before(now);
+    for (const stored_entry<Key, Value>& e : entries) {
+        if (!is_indexed_) note_change(e.token, 0, fingerprint_of(identity_.secret, e.key, e.value));
+        if (detail::is_deleted_before(e.value, limit)) {
+            ++counts_.forgotten;
+            forget(e.token, e.key, e.value, out);
+        } else if (!is_ours(e.token)) {
+            hand_over(e, now);
+        }
+    }
+    counts_.passes += is_last ? 1 : 0;
+    page_end_.reset();
+    if (!is_last) page_end_.emplace(entries.back().token, std::move(entries.back().key));
+    is_verifying_ = is_verifying_ && !is_last;
+    if (is_verify_wanted_ || is_verifying_ || (!is_indexed_ && !is_last)) return ask_for_page(out);
+    if (!std::exchange(is_indexed_, true) && compares())
+        ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
+    if (options_.page_interval.count() > 0)
+        next_page_ = saturating_add(
+            now, std::max(options_.page_interval, time_for(page.bytes, options_.scan_rate)));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_page_failed(const store_result<Key, Value>& page,
+                                                         steady_time now) {
+    is_page_asked_ = false;
+    const auto pause = std::max(options_.page_interval, options_.compare_retry);
+    next_page_ = saturating_add(
+        now, page.damaged.empty() ? detail::doubled(pause, page_failures_++, 6) : pause / 16);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::find_vanished(
+    const std::vector<stored_entry<Key, Value>>& page, bool is_last, steady_time now, output& out) {
+    std::vector<std::uint64_t> vanished;
+    auto entry = page.begin();
+    items_.items().for_each({.token = page_end_.has_value() ? page_end_->first : 0, .hash = 0},
+                            {.token = is_last ? last_token : page.back().token, .hash = last_token},
+                            [&](const item_position& at, const auto&  ) {
+                                while (entry != page.end() && entry->token < at.token) ++entry;
+                                const bool is_there =
+                                    (entry != page.end() && entry->token == at.token) ||
+                                    (page_end_.has_value() && page_end_->first == at.token);
+                                if (!is_there && (vanished.empty() || vanished.back() != at.token))
+                                    vanished.push_back(at.token);
+                                return true;
+                            });
+    for (const std::uint64_t token : vanished) on_damaged(token, now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_damaged(std::uint64_t token, steady_time now,
+                                                     output& out) {
+    ++counts_.damaged;
+    reindex(token, {});
+
+    ask({.action = store_action::scan,
+         .token = token,
+         .last = token,
+         .limit = std::numeric_limits<std::size_t>::max()},
+        {.what = purpose::reindex, .key = {token, Key()}}, out);
+    if (!ranges_.has_peers(token)) return;
+    if (!blocked_.block(token, true, options_.compare_retry, now)) {
+        ranges_.distrust(token);
+        if (is_indexed_) next_comparison_ = now;
+    }
+
+    if (marked_ != hashed_mark) write_mark(hashed_mark, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::reindex(
+    std::uint64_t token, const std::vector<stored_entry<Key, Value>>& entries) {
+    std::vector<item_set::item> old;
+    items_.items().for_each({.token = token, .hash = 0}, {.token = token, .hash = last_token},
+                            [&](const item_position&  , const item_set::item& x) {
+                                old.push_back(x);
+                                return true;
+                            });
+    for (const item_set::item& x : old) (void)items_.erase(x);
+    for (const auto& e : entries)
+        note_change(token, 0, fingerprint_of(identity_.secret, e.key, e.value));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::scan(std::uint64_t first,
+                                                                       std::size_t max_keys,
+                                                                       output& out) {
+    if (scans_.size() >= most_scans || waiting_.size() >= options_.max_waiting) return std::nullopt;
+    const std::uint64_t request = message::replica_request | ++last_request_;
+    scans_.push_back({request, {}});
+    ask({.action = store_action::scan,
+         .token = first,
+         .last = last_token,
+         .limit = max_keys,
+         .max_bytes = options_.page_bytes,
+         .keeps_tokens_whole = true},
+        {.what = purpose::scan, .request = request, .key = {first, Key()}}, out);
+    return request;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result<Key, Value>& page,
+                                                     output& out) {
+    const auto at = std::ranges::find(scans_, t.request, &scan_slot::first);
+    if (at == scans_.end()) return;
+    const std::uint64_t last = page.has_more ? page.entries.back().token : last_token;
+    const bool is_whole = page.outcome.has_value() && ranges_.complete() == ranges_.size() &&
+                          !blocked_.is_missing(t.key.first, last);
+    if (is_whole) {
+        std::erase_if(page.entries,
+                      [this](const auto& e) { return !is_replica(identity_.name, e.token); });
+        at->second = {.entries = std::move(page.entries), .last = last, .bytes = page.bytes};
+    } else {
+        scans_.erase(at);
+    }
+    out.events.push_back(
+        {.event = answered<Value>{.request = t.request,
+                                  .result = is_whole ? outcome::ok : outcome::partial}});
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+scanned_page<Key, Value> basic_replica<Key, Value, Mistakes>::take_page(std::uint64_t request) {
+    const auto at = std::ranges::find(scans_, request, &scan_slot::first);
+    if (at == scans_.end()) return {};
+    scanned_page<Key, Value> page = std::move(at->second);
+    scans_.erase(at);
+    return page;
+}
+
+}
+
+// <coterie/replication/impl/leaderless/replica_storage.hpp>
+namespace coterie::inline v0::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result, steady_time now,
@@ -56693,8 +56918,6 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         case purpose::update:
             if (result.is_refused)
                 refuse(t.from, t.request, refusal::not_possible, out);
-            else if (Mistakes::has(replication_mistake::update_not_durable))
-                answer(t.from, t.request, state_answer<Value>{result.value}, out);
             else
                 hold(t, {.what = state_answer<Value>{std::move(result.value)}}, out);
             break;
@@ -56731,8 +56954,6 @@ void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::hold(const task& t, message m, output& out) {
-    if (Mistakes::has(replication_mistake::durable_too_early))
-        return answer(t.from, t.request, std::move(m.what), out);
     m.request = t.request;
     unsynced_.push_back({.to = t.from, .what = std::move(m)});
     begin_sync(out);
@@ -56776,166 +56997,6 @@ void basic_replica<Key, Value, Mistakes>::synced(std::expected<void, store_errc>
         next_sync_ = saturating_add(now, options_.sync_interval);
 }
 
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_replica<Key, Value, Mistakes>::is_ours(std::uint64_t token) const {
-
-    return newest_ring_ > view_.number() || is_replica(identity_.name, token);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_replica<Key, Value, Mistakes>::is_replica(const std::string& node,
-                                                     std::uint64_t token) const {
-    const auto has = [&](const placement::hash_ring& ring) {
-        return std::ranges::any_of(ring.replicas(token), [&](placement::node_index n) {
-            return ring.nodes()[n].name == node;
-        });
-    };
-    return has(view_.now()) || (view_.next() != nullptr && has(*view_.next()));
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::forget(std::uint64_t token, const Key& key,
-                                                 const Value& value, output& out) {
-    ask({.action = store_action::forget, .token = token, .key = key, .value = value},
-        {.what = purpose::forget, .key = {token, key}}, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Value& value,
-                                                        bool is_held, steady_time now,
-                                                        output& out) {
-
-    const bool is_too_old = value.changed() < forgotten_before(now) && is_held &&
-                            !Mistakes::has(replication_mistake::hint_never_expires);
-    if (is_too_old || value == Value()) {
-        ++counts_.expired;
-        hints_.call_again(t.from, now);
-        if (hints_.remove(t.from, t.key) && !is_ours(t.key.first))
-            forget(t.key.first, t.key.second, value, out);
-        return;
-    }
-    unsigned failures = 0;
-    if (const auto last = std::ranges::find(handovers_, t.from, &handover::to);
-        last != handovers_.end()) {
-        failures = last->failures + 1;
-        handovers_.erase(last);
-    }
-
-    const auto pause =
-        detail::doubled(time_for(encode(value).size(), options_.hint_rate), failures, 8);
-    hints_.call_again(t.from, saturating_add(now, std::max(options_.hint_retry, pause)));
-    handovers_.push_back({.request = message::replica_request | ++last_request_,
-                          .to = t.from,
-                          .key = t.key,
-                          .value = value,
-                          .failures = failures});
-    send_or_compare(handovers_.back(), t.is_likely_there, now, out);
-    if (Mistakes::has(replication_mistake::hint_dropped_unanswered) &&
-        hints_.remove(t.from, t.key) && !is_ours(t.key.first))
-        forget(t.key.first, t.key.second, value, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::send_or_compare(const handover& h, bool is_likely_there,
-                                                          steady_time now, output& out) {
-    if (is_likely_there)
-        return answer(h.to, h.request,
-                      read_request<Key>{.key = h.key.second, .only_fingerprint = true}, out);
-    answer(h.to, h.request, write_request<Key, Value>{h.key.second, h.value, {.durable = true}, {}},
-           out);
-    if (std::vector<std::byte> scratch; oversize_.contains(h.key.first) &&
-                                        !detail::read_back(h.key.second, h.value, limits_, scratch))
-        send_in_parts(now, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_handed_over(const message& m, const address& from,
-                                                         steady_time now, output& out) {
-    const auto at = std::ranges::find(handovers_, m.request, &handover::request);
-    if (at == handovers_.end() || at->to != from) return;
-    const auto* const theirs = std::get_if<fingerprint_answer>(&m.what);
-    const bool is_there =
-        theirs != nullptr && theirs->fingerprint == at->value.fingerprint(identity_.secret);
-    if (theirs != nullptr && !is_there) {
-        at->request = message::replica_request | ++last_request_;
-        return send_or_compare(*at, false, now, out);
-    }
-    if (!is_there && !std::holds_alternative<write_answer>(m.what)) {
-
-        at->request = 0;
-        at->value = Value();
-        return;
-    }
-    const handover h = std::move(*at);
-    handovers_.erase(at);
-    ++counts_.handed_over;
-    const std::uint64_t bytes = is_there ? 0 : encode(h.value).size();
-    hints_.call_again(from, saturating_add(now, time_for(bytes, options_.hint_rate)));
-    if (hints_.remove(from, h.key) && !is_ours(h.key.first))
-        forget(h.key.first, h.key.second, h.value, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
-    while (waiting_.size() < options_.max_waiting) {
-        const auto next = hints_.take(now, saturating_add(now, options_.hint_retry));
-        if (!next.has_value()) break;
-        ask({.action = store_action::read, .token = next->key.first, .key = next->key.second},
-            {.what = purpose::hint,
-             .from = next->node,
-             .key = next->key,
-             .is_likely_there = next->is_likely_there},
-            out);
-    }
-    sent_parts_.tick(now);
-    received_parts_.tick(now);
-    blocked_.tick(now, [&](std::uint64_t token) {
-        ranges_.request_range(token);
-        if (is_indexed_) next_comparison_ = now;
-    });
-    compare_next(now, out);
-    if (next_page_.has_value() && now >= *next_page_) ask_for_page(out);
-    if (next_sync_.has_value() && now >= *next_sync_) begin_sync(out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::hand_over(const stored_entry<Key, Value>& e,
-                                                    steady_time now) {
-    const std::pair key(e.token, e.key);
-    if (hints_.is_wanted(key)) return;
-    const std::size_t bytes = encode(e.key).size() + encode(e.value).size();
-
-    std::size_t nodes = view_.now().replicas(e.token).size();
-    if (view_.next() != nullptr) nodes += view_.next()->replicas(e.token).size();
-    if (hints_.bytes() + nodes * bytes > options_.max_hint_bytes) return;
-    const auto to_all = [&](const placement::hash_ring& ring) {
-        for (const placement::node_index n : ring.replicas(e.token))
-            (void)hints_.add(ring.nodes()[n].name, key, {bytes, true}, options_.max_hint_bytes,
-                             now);
-    };
-    to_all(view_.now());
-    if (view_.next() != nullptr) to_all(*view_.next());
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() const {
-    std::optional<steady_time> first;
-    if (waiting_.size() < options_.max_waiting) first = hints_.next_due();
-    const auto add = [&](const std::optional<steady_time>& t) {
-        if (t.has_value() && (!first.has_value() || *t < *first)) first = t;
-    };
-    add(next_page_);
-    add(blocked_.next_deadline());
-    add(sent_parts_.next_deadline());
-    add(received_parts_.next_deadline());
-    if (!is_syncing_) add(next_sync_);
-    if (!is_copying_paused_) add(next_comparison_);
-    add(items_.next_deadline());
-    for (const comparison& c : comparisons_)
-        if (c.request != 0) add(c.due);
-    return first;
-}
-
 }
 
 // <coterie/replication/replica.hpp>
@@ -56943,90 +57004,6 @@ namespace coterie::inline v0::replication {
 
 template <class Key, replicated_value Value>
 using replica = basic_replica<Key, Value>;
-
-}
-
-// <coterie/replication/map_requests.hpp>
-namespace coterie::inline v0::replication {
-
-struct request_error {
-    explicit request_error(not_sent why) noexcept : refusal(why) {}
-    request_error(outcome how, unsigned responses_needed, unsigned responses) noexcept
-        : result(how), needed(responses_needed), got(responses) {}
-
-    [[nodiscard]] bool is_indeterminate() const noexcept { return result != outcome::refused; }
-
-    void append_to(std::string& text) const {
-        if (refusal.has_value()) return void(text += describe(*refusal));
-        text.append(describe(result)).append(" (").append(std::to_string(got));
-        text.append(" of ").append(std::to_string(needed)).append(" responses)");
-    }
-
-    std::optional<not_sent> refusal;
-    outcome result = outcome::refused;
-    unsigned needed = 0;
-    unsigned got = 0;
-};
-
-[[nodiscard]] constexpr const char* describe(const request_error& e) noexcept {
-    return e.refusal.has_value() ? describe(*e.refusal) : describe(e.result);
-}
-
-template <class Hosted, class Key, class Value>
-class map_requests : public coterie::detail::request_callbacks<Hosted, store_event<Key, Value>> {
-public:
-
-    using request_result = std::expected<Value, request_error>;
-
-    void read(const Key& key, callback<void(request_result)> done) {
-        read(key, {}, std::move(done));
-    }
-
-    void read(const Key& key, const read_options& options, callback<void(request_result)> done) {
-        send(std::move(done), [&](auto& map, steady_time now, auto& out) {
-            return map.read(key, options, now, out);
-        });
-    }
-
-    void read_since(const Key& key, const Value& seen, const read_options& options,
-                    callback<void(request_result)> done) {
-        send(std::move(done), [&](auto& map, steady_time now, auto& out) {
-            return map.read_since(key, seen, options, now, out);
-        });
-    }
-
-    void write(const Key& key, const typename Value::update& update,
-               callback<void(request_result)> done) {
-        write(key, update, {}, std::move(done));
-    }
-
-    void write(const Key& key, const typename Value::update& update, const write_options& options,
-               callback<void(request_result)> done) {
-        send(std::move(done), [&](auto& map, steady_time now, auto& out) {
-            return map.write(key, update, options, now, out);
-        });
-    }
-
-protected:
-    bool take_response(const store_event<Key, Value>& e) {
-        const auto* const a = std::get_if<answered<Value>>(&e);
-        return a != nullptr && this->complete({a->request}, e);
-    }
-
-private:
-    friend Hosted;
-    map_requests() = default;
-
-    template <class Begin>
-    void send(callback<void(request_result)> done, Begin begin) {
-        this->request(false, std::move(done), begin,
-                      [](const store_event<Key, Value>& e) -> request_result {
-                          const auto& a = *std::get_if<answered<Value>>(&e);
-                          if (a.result == outcome::ok) return a.value;
-                          return request_result(std::unexpect, a.result, a.needed, a.got);
-                      });
-    }
-};
 
 }
 
@@ -57269,6 +57246,32 @@ struct coterie::codec<coterie::replication::siblings<T>> {
     }
 };
 
+// <coterie/replication/detail/leaderless/event_dispatcher.hpp>
+namespace coterie::inline v0::replication::detail {
+
+template <class Event>
+struct event_dispatcher {
+    using answer = std::variant_alternative_t<0, Event>;
+    using operation = std::variant_alternative_t<1, Event>;
+
+    callback<void(const answer&)> on_answer;
+    callback<void(const ready_for_change&)> on_ready;
+
+    void operator()(const Event& e, auto on_operation, auto on_sync) {
+        if (const auto* a = std::get_if<answer>(&e)) {
+            if (on_answer) on_answer(*a);
+        } else if (const auto* o = std::get_if<operation>(&e)) {
+            on_operation(*o);
+        } else if (const auto* r = std::get_if<ready_for_change>(&e)) {
+            if (on_ready) on_ready(*r);
+        } else {
+            on_sync();
+        }
+    }
+};
+
+}
+
 // <coterie/replication/store_driver.hpp>
 namespace coterie::inline v0::replication {
 
@@ -57285,28 +57288,22 @@ public:
                  callback<void(const ready_for_change&)> on_ready = {})
         : map_(&map),
           store_(std::move(store)),
-          on_answer_(std::move(on_answer)),
-          wait_for_sync_(std::move(wait_for_sync)),
-          on_ready_(std::move(on_ready)) {}
+          dispatch_{std::move(on_answer), std::move(on_ready)},
+          wait_for_sync_(std::move(wait_for_sync)) {}
 
     void operator()(const event& e) {
-        if (const auto* a = std::get_if<answer>(&e)) {
-            if (on_answer_) on_answer_(*a);
-        } else if (const auto* o = std::get_if<operation>(&e)) {
-            carry_out(store_, *o, map_->protocol().secret(), result_);
-            map_->call([this](Map& m, steady_time now, auto& out) { m.done(result_, now, out); });
-        } else if (const auto* r = std::get_if<ready_for_change>(&e)) {
-            if (on_ready_) on_ready_(*r);
-        } else if (wait_for_sync_) {
-            wait_for_sync_([this] { sync(); });
-        } else {
-            sync();
-        }
+        dispatch_(
+            e, [this](const operation& o) { perform(o); },
+            [this] { wait_for_sync_ ? wait_for_sync_([this] { sync(); }) : sync(); });
     }
 
     [[nodiscard]] const Store& store() const noexcept { return store_; }
 
 private:
+    void perform(const operation& o) {
+        carry_out(store_, o, map_->protocol().secret(), result_);
+        map_->call([this](Map& m, steady_time now, auto& out) { m.done(result_, now, out); });
+    }
     void sync() {
         const auto done = store_.sync();
         map_->call([&](Map& m, steady_time now, auto& out) { m.synced(done, now, out); });
@@ -57315,9 +57312,8 @@ private:
     hosted<Map>* map_;
     Store store_;
     result result_;
-    callback<void(const answer&)> on_answer_;
+    detail::event_dispatcher<event> dispatch_;
     callback<void(callback<void()>)> wait_for_sync_;
-    callback<void(const ready_for_change&)> on_ready_;
 };
 
 }
@@ -57819,6 +57815,103 @@ inline std::vector<std::string> disk::files() const {
 
 }
 
+// <coterie/sim/event_queue.hpp>
+namespace coterie::inline v0::sim {
+
+template <class Event>
+class event_queue {
+public:
+
+    struct entry {
+        steady_time at;
+        Event what;
+    };
+
+    [[nodiscard]] bool empty() const noexcept { return heap_.empty(); }
+    [[nodiscard]] std::size_t size() const noexcept { return heap_.size(); }
+
+    [[nodiscard]] steady_time next_time() const {
+        COTERIE_ASSERT(!empty());
+        return heap_.front().at;
+    }
+
+    [[nodiscard]] const Event& next() const {
+        COTERIE_ASSERT(!empty());
+        return heap_.front().what;
+    }
+
+    void push(steady_time at, Event what) {
+        heap_.push_back({at, next_sequence_++, std::move(what)});
+        sift_up(heap_.size() - 1);
+    }
+
+    entry pop() {
+        COTERIE_ASSERT(!empty());
+        entry next{heap_.front().at, std::move(heap_.front().what)};
+        if (heap_.size() > 1) {
+            heap_.front() = std::move(heap_.back());
+            heap_.pop_back();
+            sift_down(0);
+        } else {
+            heap_.pop_back();
+        }
+        return next;
+    }
+
+    template <std::predicate<const Event&> P>
+    void erase_if(P is_unwanted) {
+        std::erase_if(heap_, [&](const item& i) { return is_unwanted(i.what); });
+        for (std::size_t i = heap_.size() / fan_out + 1; i-- > 0;)
+            if (i < heap_.size()) sift_down(i);
+    }
+
+    void clear() noexcept { heap_.clear(); }
+
+private:
+    struct item {
+        steady_time at;
+        std::uint64_t sequence;
+        Event what;
+
+        [[nodiscard]] bool before(const item& other) const noexcept {
+            return at != other.at ? at < other.at : sequence < other.sequence;
+        }
+    };
+
+    static constexpr std::size_t fan_out = 4;
+
+    void sift_up(std::size_t i) {
+        item moving = std::move(heap_[i]);
+        while (i > 0) {
+            const std::size_t parent = (i - 1) / fan_out;
+            if (!moving.before(heap_[parent])) break;
+            heap_[i] = std::move(heap_[parent]);
+            i = parent;
+        }
+        heap_[i] = std::move(moving);
+    }
+
+    void sift_down(std::size_t i) {
+        item moving = std::move(heap_[i]);
+        const std::size_t size = heap_.size();
+        for (std::size_t first = i * fan_out + 1; first < size; first = i * fan_out + 1) {
+            const std::size_t end = first + fan_out < size ? first + fan_out : size;
+            std::size_t least = first;
+            for (std::size_t child = first + 1; child < end; ++child)
+                if (heap_[child].before(heap_[least])) least = child;
+            if (!heap_[least].before(moving)) break;
+            heap_[i] = std::move(heap_[least]);
+            i = least;
+        }
+        heap_[i] = std::move(moving);
+    }
+
+    std::vector<item> heap_;
+    std::uint64_t next_sequence_ = 0;
+};
+
+}
+
 // <coterie/sim/duration_text.hpp>
 namespace coterie::inline v0::sim {
 
@@ -57929,105 +58022,7 @@ constexpr void append_duration(Out& out, std::chrono::nanoseconds d) {
 }
 
 }
-
-// <coterie/sim/event_queue.hpp>
-namespace coterie::inline v0::sim {
-
-template <class Event>
-class event_queue {
-public:
-
-    struct entry {
-        steady_time at;
-        Event what;
-    };
-
-    [[nodiscard]] bool empty() const noexcept { return heap_.empty(); }
-    [[nodiscard]] std::size_t size() const noexcept { return heap_.size(); }
-
-    [[nodiscard]] steady_time next_time() const {
-        COTERIE_ASSERT(!empty());
-        return heap_.front().at;
-    }
-
-    [[nodiscard]] const Event& next() const {
-        COTERIE_ASSERT(!empty());
-        return heap_.front().what;
-    }
-
-    void push(steady_time at, Event what) {
-        heap_.push_back({at, next_sequence_++, std::move(what)});
-        sift_up(heap_.size() - 1);
-    }
-
-    entry pop() {
-        COTERIE_ASSERT(!empty());
-        entry next{heap_.front().at, std::move(heap_.front().what)};
-        if (heap_.size() > 1) {
-            heap_.front() = std::move(heap_.back());
-            heap_.pop_back();
-            sift_down(0);
-        } else {
-            heap_.pop_back();
-        }
-        return next;
-    }
-
-    template <std::predicate<const Event&> P>
-    void erase_if(P is_unwanted) {
-        std::erase_if(heap_, [&](const item& i) { return is_unwanted(i.what); });
-        for (std::size_t i = heap_.size() / fan_out + 1; i-- > 0;)
-            if (i < heap_.size()) sift_down(i);
-    }
-
-    void clear() noexcept { heap_.clear(); }
-
-private:
-    struct item {
-        steady_time at;
-        std::uint64_t sequence;
-        Event what;
-
-        [[nodiscard]] bool before(const item& other) const noexcept {
-            return at != other.at ? at < other.at : sequence < other.sequence;
-        }
-    };
-
-    static constexpr std::size_t fan_out = 4;
-
-    void sift_up(std::size_t i) {
-        item moving = std::move(heap_[i]);
-        while (i > 0) {
-            const std::size_t parent = (i - 1) / fan_out;
-            if (!moving.before(heap_[parent])) break;
-            heap_[i] = std::move(heap_[parent]);
-            i = parent;
-        }
-        heap_[i] = std::move(moving);
-    }
-
-    void sift_down(std::size_t i) {
-        item moving = std::move(heap_[i]);
-        const std::size_t size = heap_.size();
-        for (std::size_t first = i * fan_out + 1; first < size; first = i * fan_out + 1) {
-            const std::size_t end = first + fan_out < size ? first + fan_out : size;
-            std::size_t least = first;
-            for (std::size_t child = first + 1; child < end; ++child)
-                if (heap_[child].before(heap_[least])) least = child;
-            if (!heap_[least].before(moving)) break;
-            heap_[i] = std::move(heap_[least]);
-            i = least;
-        }
-        heap_[i] = std::move(moving);
-    }
-
-    std::vector<item> heap_;
-    std::uint64_t next_sequence_ = 0;
-};
-
-}
-#include <mutex>
-#include <thread>
+#include <initializer_list>
 
 #endif
 
@@ -58041,484 +58036,10 @@ using node_id = std::uint32_t;
 inline constexpr node_id no_node = ~node_id{0};
 
 }
-#include <deque>
-#include <initializer_list>
-
-// <coterie/trace/trace_hash.hpp>
-namespace coterie::inline v0::trace {
-
-class trace_hash {
-public:
-
-    void add(std::initializer_list<std::uint64_t> numbers, std::string_view text = {}) noexcept {
-        sum_of_words record;
-        for (const std::uint64_t x : numbers) record.add(x);
-        record.add(text.size());
-        std::size_t i = 0;
-        for (; i + 8 <= text.size(); i += 8) record.add(word_at(text, i));
-        if (i < text.size()) record.add(last_word(text));
-        state_ = v0::detail::mix64(state_ ^ record.sum);
-    }
-
-    [[nodiscard]] std::uint64_t value() const noexcept { return state_; }
-
-    friend bool operator==(const trace_hash&, const trace_hash&) = default;
-
-private:
-
-    struct sum_of_words {
-        std::uint64_t sum = 0;
-        std::uint64_t place = 0;
-
-        void add(std::uint64_t x) noexcept {
-            place += 0x9E3779B97F4A7C15U;
-            sum += v0::detail::mix64(x ^ place);
-        }
-    };
-
-    static std::uint64_t word_at(std::string_view text, std::size_t i) noexcept {
-        std::array<std::byte, 8> bytes{};
-        std::memcpy(bytes.data(), text.data() + i, bytes.size());
-        return v0::detail::load<std::uint64_t, std::endian::little>(bytes.data());
-    }
-
-    static std::uint64_t last_word(std::string_view text) noexcept {
-        if (text.size() >= 8) return word_at(text, text.size() - 8);
-        std::uint64_t word = 0;
-        for (const char c : text) word = word << 8 | static_cast<unsigned char>(c);
-        return word;
-    }
-
-    std::uint64_t state_ = 0;
-};
-
-}
-
-// <coterie/trace/trace.hpp>
-namespace coterie::inline v0::trace {
-
-using message_number = std::uint64_t;
-
-enum class trace_kind : std::uint8_t {
-    start,
-    crash,
-    restart,
-    pause,
-    resume,
-    send,
-    receive,
-    lose,
-    note,
-    fault,
-};
-
-[[nodiscard]] constexpr const char* describe(trace_kind kind) noexcept {
-    switch (kind) {
-        case trace_kind::start: return "start";
-        case trace_kind::crash: return "crash";
-        case trace_kind::restart: return "restart";
-        case trace_kind::pause: return "pause";
-        case trace_kind::resume: return "resume";
-        case trace_kind::send: return "send";
-        case trace_kind::receive: return "receive";
-        case trace_kind::lose: return "lose";
-        case trace_kind::note: return "note";
-        case trace_kind::fault: return "fault";
-    }
-    return "unknown kind of event";
-}
-
-[[nodiscard]] constexpr bool is_of_message(trace_kind kind) noexcept {
-    return kind == trace_kind::send || kind == trace_kind::receive || kind == trace_kind::lose;
-}
-
-struct trace_event {
-    steady_time at;
-    trace_kind kind;
-    node_id node;
-    node_id peer;
-    message_number message;
-    std::string_view text;
-};
-
-struct blocked_link {
-    node_id from;
-    node_id to;
-
-    friend constexpr bool operator==(const blocked_link&, const blocked_link&) = default;
-};
-
-struct network_state {
-    steady_time at;
-
-    std::vector<std::uint32_t> group_of_node;
-
-    std::vector<blocked_link> blocked;
-
-    [[nodiscard]] std::uint32_t group(node_id n) const noexcept {
-        return n < group_of_node.size() ? group_of_node[n] : 0;
-    }
-
-    [[nodiscard]] bool is_whole() const noexcept {
-        return blocked.empty() && std::all_of(group_of_node.begin(), group_of_node.end(),
-                                              [this](auto g) { return g == group_of_node[0]; });
-    }
-};
-
-struct trace_options {
-
-    std::size_t keep = 10'000'000;
-
-    std::size_t max_text = 1024;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
-};
-
-class trace {
-public:
-
-    static constexpr node_id max_nodes = 1 << 16;
-
-    class const_iterator;
-    using value_type = trace_event;
-
-    trace() = default;
-    explicit trace(trace_options options) : options_(options) {}
-
-    void name_node(node_id node, std::string_view name) {
-        count_node(node);
-        if (names_.size() <= node) names_.resize(node + std::size_t{1});
-        names_[node] = cut(name);
-        hash_.add({tag_name, node}, name);
-    }
-
-    void record(steady_time at, trace_kind kind, node_id node, node_id peer, message_number message,
-                std::string_view text) {
-        if (node != no_node || kind != trace_kind::fault) count_node(node);
-        if (is_of_message(kind)) count_node(peer);
-        const auto nodes = std::uint64_t{node} << 32 | peer;
-        hash_.add({static_cast<std::uint64_t>(kind), word(at), nodes, message}, text);
-        ++recorded_;
-        if (options_.keep == 0) return;
-        if (blocks_.empty() || blocks_.back().events.size() == block_size) open_block();
-        blocks_.back().push_back(at, kind, node, peer, message, cut(text));
-        if (size_ == options_.keep)
-            drop_first();
-        else
-            ++size_;
-    }
-
-    void separate(steady_time at, std::span<const std::uint32_t> group_of_node,
-                  std::span<const blocked_link> blocked = {});
-
-    [[nodiscard]] std::size_t size() const noexcept { return size_; }
-    [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
-
-    [[nodiscard]] std::uint64_t dropped() const noexcept { return recorded_ - size_; }
-
-    [[nodiscard]] trace_event operator[](std::size_t i) const noexcept {
-        COTERIE_ASSERT(i < size_);
-        return blocks_[(first_ + i) / block_size][(first_ + i) % block_size];
-    }
-
-    [[nodiscard]] const_iterator begin() const noexcept;
-
-    [[nodiscard]] const_iterator end() const noexcept;
-
-    [[nodiscard]] node_id nodes() const noexcept { return nodes_; }
-
-    [[nodiscard]] std::string name(node_id node) const {
-        if (node < names_.size() && !names_[node].empty()) return names_[node];
-        std::string name = "n";
-        v0::detail::append_decimal(name, node);
-        return name;
-    }
-
-    [[nodiscard]] const std::deque<network_state>& network() const noexcept { return network_; }
-
-    [[nodiscard]] std::uint64_t hash() const noexcept { return hash_.value(); }
-
-    [[nodiscard]] std::size_t heap_bytes() const noexcept {
-        std::size_t bytes = spare_.heap_bytes();
-        for (const block& b : blocks_) bytes += sizeof(block) + b.heap_bytes();
-        return bytes;
-    }
-
-private:
-    static constexpr std::size_t block_size = 1024;
-
-    static constexpr std::uint64_t tag_name = 100;
-    static constexpr std::uint64_t tag_network = 101;
-
-    struct entry {
-        steady_time at;
-        message_number message;
-        node_id node;
-        node_id peer;
-        std::uint32_t text_end;
-        trace_kind kind;
-    };
-
-    struct block {
-        std::vector<entry> events;
-        std::string texts;
-
-        void push_back(steady_time at, trace_kind kind, node_id node, node_id peer,
-                       message_number message, std::string_view text) {
-            texts.append(text);
-            events.push_back(
-                {at, message, node, peer, static_cast<std::uint32_t>(texts.size()), kind});
-        }
-
-        trace_event operator[](std::size_t i) const noexcept {
-            const entry& e = events[i];
-            const std::size_t start = i == 0 ? 0 : events[i - 1].text_end;
-            return {e.at,   e.kind,    e.node,
-                    e.peer, e.message, std::string_view(texts).substr(start, e.text_end - start)};
-        }
-
-        [[nodiscard]] std::size_t heap_bytes() const noexcept {
-            return events.capacity() * sizeof(entry) + texts.capacity();
-        }
-    };
-
-    static std::uint64_t word(steady_time t) noexcept {
-        return static_cast<std::uint64_t>(t.time_since_epoch().count());
-    }
-
-    void count_node(node_id node) noexcept {
-        COTERIE_ASSERT(node < max_nodes);
-        nodes_ = std::max(nodes_, node + 1);
-    }
-
-    [[nodiscard]] std::string_view cut(std::string_view text) const noexcept {
-        const std::size_t limit = std::min<std::size_t>(options_.max_text, max_text_ever);
-        if (text.size() <= limit) return text;
-        std::size_t end = limit;
-        while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80) --end;
-        return text.substr(0, end);
-    }
-
-    void open_block() {
-        if (!blocks_.empty()) blocks_.back().texts.shrink_to_fit();
-        blocks_.push_back(std::exchange(spare_, block{}));
-        blocks_.back().events.reserve(block_size);
-    }
-
-    void drop_first() {
-        if (++first_ < block_size) return;
-        first_ = 0;
-        spare_ = std::move(blocks_.front());
-        spare_.events.clear();
-        spare_.texts.clear();
-        blocks_.pop_front();
-    }
-
-    static constexpr std::size_t max_text_ever = std::size_t{1} << 21;
-
-    trace_options options_;
-    std::deque<block> blocks_;
-    block spare_;
-    std::size_t first_ = 0;
-    std::size_t size_ = 0;
-    std::uint64_t recorded_ = 0;
-    std::vector<std::string> names_;
-    node_id nodes_ = 0;
-    std::deque<network_state> network_;
-    trace_hash hash_;
-};
-
-class trace::const_iterator {
-public:
-    using value_type = trace_event;
-    using difference_type = std::ptrdiff_t;
-    using reference = trace_event;
-    using pointer = void;
-    using iterator_category = std::input_iterator_tag;
-
-    const_iterator() = default;
-    const_iterator(const trace& of, std::size_t i) noexcept : trace_(&of), i_(i) {}
-
-    trace_event operator*() const noexcept { return (*trace_)[i_]; }
-    const_iterator& operator++() noexcept {
-        ++i_;
-        return *this;
-    }
-    const_iterator operator++(int) noexcept { return {*trace_, i_++}; }
-
-    friend bool operator==(const const_iterator&, const const_iterator&) = default;
-
-private:
-    const trace* trace_ = nullptr;
-    std::size_t i_ = 0;
-};
-
-inline trace::const_iterator trace::begin() const noexcept { return {*this, 0}; }
-inline trace::const_iterator trace::end() const noexcept { return {*this, size_}; }
-
-inline void trace::separate(steady_time at, std::span<const std::uint32_t> group_of_node,
-                            std::span<const blocked_link> blocked) {
-    hash_.add({tag_network, word(at), group_of_node.size(), blocked.size()});
-    for (const std::uint32_t group : group_of_node) hash_.add({group});
-    for (const blocked_link& l : blocked) hash_.add({l.from, l.to});
-    network_.push_back(
-        {at, {group_of_node.begin(), group_of_node.end()}, {blocked.begin(), blocked.end()}});
-    if (network_.size() > std::max<std::size_t>(options_.keep, 1)) network_.pop_front();
-}
-
-}
 
 #endif
 
 #if defined(COTERIE_WITH_SIM)
-
-// <coterie/sim/detail/moved_names.hpp>
-namespace coterie_deprecated {
-using coterie::trace::trace;
-}
-
-namespace coterie::inline v0::sim {
-
-using namespace ::coterie_deprecated;
-
-using coterie::callback;
-using trace::blocked_link;
-using trace::describe;
-using trace::is_of_message;
-using trace::message_number;
-using trace::network_state;
-using trace::no_node;
-using trace::node_id;
-using trace::trace_event;
-using trace::trace_hash;
-using trace::trace_kind;
-using trace::trace_options;
-
-}
-
-// <coterie/sim/fault_kind.hpp>
-namespace coterie::inline v0::sim {
-
-enum class fault_kind : std::uint8_t {
-    partition,
-    heal,
-    cut,
-    hold,
-    release,
-    link,
-    link_well,
-    links,
-    links_well,
-    crash,
-    restart,
-    pause,
-    suspend,
-    resume,
-    step,
-    drift,
-    freeze,
-    thaw,
-    disk_full,
-    disk_slow,
-    disk_failing,
-    disk_corrupt,
-    disk_misdirect,
-    disk_wipe,
-    disk_well,
-    calm,
-};
-
-namespace detail {
-
-enum class operand : std::uint8_t {
-    none,
-    word,
-    node,
-    peer,
-    groups,
-    lasting,
-    step,
-    drift,
-    range,
-    share,
-    file,
-    changes,
-};
-
-struct syntax_part {
-    operand what = operand::none;
-    std::string_view word;
-
-    constexpr syntax_part() = default;
-
-    constexpr syntax_part(operand o) noexcept : what(o) {}
-    constexpr syntax_part(const char* text) noexcept : what(operand::word), word(text) {}
-
-};
-
-struct fault_syntax {
-    fault_kind kind;
-    std::string_view keyword;
-    syntax_part parts[4] = {};
-
-    [[nodiscard]] constexpr std::span<const syntax_part> operands() const noexcept {
-        std::size_t n = 0;
-        while (n < std::size(parts) && parts[n].what != operand::none) ++n;
-        return {parts, n};
-    }
-};
-
-inline constexpr fault_syntax fault_table[] = {
-    {fault_kind::partition, "partition", {operand::groups}},
-    {fault_kind::heal, "heal"},
-    {fault_kind::cut, "cut", {operand::node, "->", operand::peer}},
-    {fault_kind::hold, "hold", {operand::node, "->", operand::peer}},
-    {fault_kind::release, "release", {operand::node, "->", operand::peer}},
-    {fault_kind::link, "link", {operand::node, "->", operand::peer, operand::changes}},
-    {fault_kind::link_well, "link", {operand::node, "->", operand::peer, "well"}},
-    {fault_kind::links, "links", {operand::changes}},
-    {fault_kind::links_well, "links", {"well"}},
-    {fault_kind::crash, "crash", {operand::node}},
-    {fault_kind::restart, "restart", {operand::node}},
-    {fault_kind::pause, "pause", {operand::node, operand::lasting}},
-    {fault_kind::suspend, "suspend", {operand::node, operand::lasting}},
-    {fault_kind::resume, "resume", {operand::node}},
-    {fault_kind::step, "clock", {operand::node, "step", operand::step}},
-    {fault_kind::drift, "clock", {operand::node, "drift", operand::drift}},
-    {fault_kind::freeze, "clock", {operand::node, "freeze", operand::lasting}},
-    {fault_kind::thaw, "clock", {operand::node, "thaw"}},
-    {fault_kind::disk_full, "disk", {operand::node, "full"}},
-    {fault_kind::disk_slow, "disk", {operand::node, "slow", operand::range}},
-    {fault_kind::disk_failing, "disk", {operand::node, "failing", operand::share}},
-    {fault_kind::disk_corrupt, "disk", {operand::node, "corrupt", operand::file}},
-    {fault_kind::disk_misdirect, "disk", {operand::node, "misdirect", operand::file}},
-    {fault_kind::disk_wipe, "disk", {operand::node, "wipe"}},
-    {fault_kind::disk_well, "disk", {operand::node, "well"}},
-    {fault_kind::calm, "calm"},
-};
-
-[[nodiscard]] constexpr bool is_complete(std::span<const fault_syntax> table) noexcept {
-    for (std::size_t kind = 0; kind <= static_cast<std::size_t>(fault_kind::calm); ++kind)
-        if (std::count_if(table.begin(), table.end(), [kind](const fault_syntax& row) {
-                return static_cast<std::size_t>(row.kind) == kind;
-            }) != 1)
-            return false;
-    return table.size() == static_cast<std::size_t>(fault_kind::calm) + 1;
-}
-
-static_assert(is_complete(fault_table), "each kind of fault has exactly one row");
-
-[[nodiscard]] constexpr const fault_syntax& syntax_of(fault_kind kind) noexcept {
-    const auto* const row =
-        std::find_if(std::begin(fault_table), std::end(fault_table),
-                     [kind](const fault_syntax& candidate) { return candidate.kind == kind; });
-    COTERIE_ASSERT(row != std::end(fault_table));
-    return *row;
-}
-
-}
-
-}
 
 // <coterie/sim/links.hpp>
 namespace coterie::inline v0::sim {
@@ -58809,7 +58330,7 @@ private:
 
 }
 
-// <coterie/sim/fault_operand_text.hpp>
+// <coterie/sim/detail/fault_operand_text.hpp>
 namespace coterie::inline v0::sim::detail {
 
 [[nodiscard]] constexpr bool strip_end(std::string_view& text, std::string_view end) noexcept {
@@ -58937,6 +58458,130 @@ constexpr void append_groups(Out& out, const std::vector<std::vector<std::string
             out.append(name);
         }
     }
+}
+
+}
+
+// <coterie/sim/fault_kind.hpp>
+namespace coterie::inline v0::sim {
+
+enum class fault_kind : std::uint8_t {
+    partition,
+    heal,
+    cut,
+    hold,
+    release,
+    link,
+    link_well,
+    links,
+    links_well,
+    crash,
+    restart,
+    pause,
+    suspend,
+    resume,
+    step,
+    drift,
+    freeze,
+    thaw,
+    disk_full,
+    disk_slow,
+    disk_failing,
+    disk_corrupt,
+    disk_misdirect,
+    disk_wipe,
+    disk_well,
+    calm,
+};
+
+namespace detail {
+
+enum class operand : std::uint8_t {
+    none,
+    word,
+    node,
+    peer,
+    groups,
+    lasting,
+    step,
+    drift,
+    range,
+    share,
+    file,
+    changes,
+};
+
+struct syntax_part {
+    operand what = operand::none;
+    std::string_view word;
+
+    constexpr syntax_part() = default;
+
+    constexpr syntax_part(operand o) noexcept : what(o) {}
+    constexpr syntax_part(const char* text) noexcept : what(operand::word), word(text) {}
+
+};
+
+struct fault_syntax {
+    fault_kind kind;
+    std::string_view keyword;
+    syntax_part parts[4] = {};
+
+    [[nodiscard]] constexpr std::span<const syntax_part> operands() const noexcept {
+        std::size_t n = 0;
+        while (n < std::size(parts) && parts[n].what != operand::none) ++n;
+        return {parts, n};
+    }
+};
+
+inline constexpr fault_syntax fault_table[] = {
+    {fault_kind::partition, "partition", {operand::groups}},
+    {fault_kind::heal, "heal"},
+    {fault_kind::cut, "cut", {operand::node, "->", operand::peer}},
+    {fault_kind::hold, "hold", {operand::node, "->", operand::peer}},
+    {fault_kind::release, "release", {operand::node, "->", operand::peer}},
+    {fault_kind::link, "link", {operand::node, "->", operand::peer, operand::changes}},
+    {fault_kind::link_well, "link", {operand::node, "->", operand::peer, "well"}},
+    {fault_kind::links, "links", {operand::changes}},
+    {fault_kind::links_well, "links", {"well"}},
+    {fault_kind::crash, "crash", {operand::node}},
+    {fault_kind::restart, "restart", {operand::node}},
+    {fault_kind::pause, "pause", {operand::node, operand::lasting}},
+    {fault_kind::suspend, "suspend", {operand::node, operand::lasting}},
+    {fault_kind::resume, "resume", {operand::node}},
+    {fault_kind::step, "clock", {operand::node, "step", operand::step}},
+    {fault_kind::drift, "clock", {operand::node, "drift", operand::drift}},
+    {fault_kind::freeze, "clock", {operand::node, "freeze", operand::lasting}},
+    {fault_kind::thaw, "clock", {operand::node, "thaw"}},
+    {fault_kind::disk_full, "disk", {operand::node, "full"}},
+    {fault_kind::disk_slow, "disk", {operand::node, "slow", operand::range}},
+    {fault_kind::disk_failing, "disk", {operand::node, "failing", operand::share}},
+    {fault_kind::disk_corrupt, "disk", {operand::node, "corrupt", operand::file}},
+    {fault_kind::disk_misdirect, "disk", {operand::node, "misdirect", operand::file}},
+    {fault_kind::disk_wipe, "disk", {operand::node, "wipe"}},
+    {fault_kind::disk_well, "disk", {operand::node, "well"}},
+    {fault_kind::calm, "calm"},
+};
+
+[[nodiscard]] constexpr bool is_complete(std::span<const fault_syntax> table) noexcept {
+    for (std::size_t kind = 0; kind <= static_cast<std::size_t>(fault_kind::calm); ++kind)
+        if (std::count_if(table.begin(), table.end(), [kind](const fault_syntax& row) {
+                return static_cast<std::size_t>(row.kind) == kind;
+            }) != 1)
+            return false;
+    return table.size() == static_cast<std::size_t>(fault_kind::calm) + 1;
+}
+
+static_assert(is_complete(fault_table), "each kind of fault has exactly one row");
+
+[[nodiscard]] constexpr const fault_syntax& syntax_of(fault_kind kind) noexcept {
+    const auto* const row =
+        std::find_if(std::begin(fault_table), std::end(fault_table),
+                     [kind](const fault_syntax& candidate) { return candidate.kind == kind; });
+    COTERIE_ASSERT(row != std::end(fault_table));
+    return *row;
+}
+
 }
 
 }
@@ -59421,6 +59066,680 @@ constexpr std::expected<fault_script, script_error> parse_fault_script(
 
 }
 
+// <coterie/sim/detail/sort_by_time.hpp>
+namespace coterie::inline v0::sim::detail {
+
+inline void sort_by_time(std::vector<fault>& faults) {
+    event_queue<fault> queue;
+    for (fault& f : faults) {
+        const steady_time at(f.at);
+        queue.push(at, std::move(f));
+    }
+    for (fault& f : faults) f = queue.pop().what;
+}
+
+}
+
+// <coterie/sim/draw_script.hpp>
+namespace coterie::inline v0::sim {
+
+struct fault_weights {
+    std::uint32_t partition = 4;
+    std::uint32_t cut = 2;
+    std::uint32_t hold = 1;
+    std::uint32_t bad_link = 2;
+    std::uint32_t bad_links = 2;
+
+    std::uint32_t crash = 4;
+
+    std::uint32_t pause = 2;
+
+    std::uint32_t step = 1;
+
+    std::uint32_t drift = 1;
+
+    std::uint32_t freeze = 1;
+
+    std::uint32_t disk_full = 1;
+
+    std::uint32_t disk_slow = 1;
+
+    std::uint32_t disk_failing = 1;
+};
+
+struct nemesis_profile {
+
+    std::chrono::nanoseconds duration = std::chrono::seconds(30);
+
+    std::chrono::nanoseconds calm = std::chrono::seconds(30);
+
+    std::chrono::nanoseconds between = std::chrono::seconds(1);
+
+    std::chrono::nanoseconds lasting = std::chrono::seconds(2);
+    fault_weights weights{};
+
+    probability loss = percent(30);
+    probability duplicate = percent(10);
+    probability corrupt{};
+
+    std::chrono::nanoseconds delay = std::chrono::milliseconds(500);
+
+    std::chrono::nanoseconds step = std::chrono::seconds(2);
+    sim::drift drift = ppm(500);
+
+    std::chrono::nanoseconds sync = std::chrono::seconds(1);
+    probability disk_failing = percent(50);
+
+    bool minority_down = true;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (between.count() < 0) return "between: expected 0 or more";
+        if (lasting.count() < 0) return "lasting: expected 0 or more";
+        if (weights.drift > 0 &&
+            (drift.parts_per_billion < 0 || drift.parts_per_billion >= 500'000'000))
+            return "drift: expected 0 or more, and less than 500000 ppm";
+        return nullptr;
+    }
+};
+
+template <random_bit_generator G>
+[[nodiscard]] fault_script draw_script(const nemesis_profile& profile,
+                                       std::span<const std::string> nodes, G&& random);
+
+namespace detail {
+
+template <class G>
+class script_drawer {
+    using nanoseconds = std::chrono::nanoseconds;
+
+public:
+    script_drawer(const nemesis_profile& profile, std::span<const std::string> nodes, G& random)
+        : profile_(profile),
+          nodes_(nodes),
+          random_(random),
+          busy_(nodes.size()),
+          out_(nodes.size()) {}
+
+    fault_script draw() {
+        for (nanoseconds t = pause(profile_.between); t < profile_.duration;
+             t += pause(profile_.between))
+            draw_fault(t);
+        sort_by_time(script_.faults);
+        script_.faults.push_back({.at = whole(profile_.duration), .kind = fault_kind::calm});
+        return std::move(script_);
+    }
+
+private:
+    static nanoseconds whole(nanoseconds d) {
+        return std::max(nanoseconds(std::chrono::milliseconds(1)),
+                        nanoseconds(std::chrono::duration_cast<std::chrono::milliseconds>(d)));
+    }
+    nanoseconds pause(nanoseconds mean) { return whole(draw_exponential(random_, mean)); }
+    nanoseconds up_to(nanoseconds most) {
+        return whole(nanoseconds(
+            uniform_between(random_, std::int64_t{0},
+                            static_cast<std::int64_t>(std::max(most, nanoseconds(0)).count()))));
+    }
+
+    probability up_to(probability most) {
+        const std::uint32_t steps = most.per_million / 1'000;
+        return {steps == 0 ? most.per_million
+                           : uniform_between(random_, std::uint32_t{1}, steps) * 1'000};
+    }
+    bool coin() { return uniform_below(random_, 2) == 0; }
+
+    void draw_fault(nanoseconds t) {
+        const fault_weights& w = profile_.weights;
+        const std::pair<std::uint32_t, void (script_drawer::*)(nanoseconds, nanoseconds)> kinds[] =
+            {
+                {w.partition, &script_drawer::draw_partition},
+                {w.cut, &script_drawer::draw_cut},
+                {w.hold, &script_drawer::draw_hold},
+                {w.bad_link, &script_drawer::draw_bad_link},
+                {w.bad_links, &script_drawer::draw_bad_links},
+                {w.crash, &script_drawer::draw_crash},
+                {w.pause, &script_drawer::draw_pause},
+                {w.step, &script_drawer::draw_step},
+                {w.drift, &script_drawer::draw_drift},
+                {w.freeze, &script_drawer::draw_freeze},
+                {w.disk_full, &script_drawer::draw_full},
+                {w.disk_slow, &script_drawer::draw_slow},
+                {w.disk_failing, &script_drawer::draw_failing},
+            };
+        std::uint64_t sum = 0;
+        for (const auto& kind : kinds) sum += kind.first;
+        if (sum == 0) return;
+        std::uint64_t choice = uniform_below(random_, sum);
+        const nanoseconds end = t + pause(profile_.lasting);
+        for (const auto& [weight, draw_kind] : kinds) {
+            if (choice < weight) return (this->*draw_kind)(t, end);
+            choice -= weight;
+        }
+    }
+
+    void add(fault f) { script_.faults.push_back(std::move(f)); }
+
+    void add_end(fault f) {
+        if (f.at < profile_.duration) add(std::move(f));
+    }
+
+    std::optional<std::size_t> claim(nanoseconds t, nanoseconds end) {
+        if (nodes_.empty()) return {};
+        const std::size_t node = coterie::detail::index_below(random_, nodes_.size());
+        if (busy_[node] > t) return {};
+        busy_[node] = end;
+        return node;
+    }
+
+    std::optional<std::size_t> claim_out(nanoseconds t, nanoseconds end) {
+        const auto out = static_cast<std::size_t>(
+            std::count_if(out_.begin(), out_.end(), [&](nanoseconds until) { return until > t; }));
+        if (profile_.minority_down && (out + 1) * 2 >= nodes_.size()) return {};
+        const auto node = claim(t, end);
+        if (node) out_[*node] = end;
+        return node;
+    }
+    bool claim(nanoseconds& busy, nanoseconds t, nanoseconds end) {
+        if (nodes_.size() < 2 || busy > t) return false;
+        busy = end;
+        return true;
+    }
+
+    void draw_partition(nanoseconds t, nanoseconds end) {
+        if (!claim(network_busy_, t, end)) return;
+        std::vector<std::string> order(nodes_.begin(), nodes_.end());
+        for (std::size_t i = order.size(); i > 1; --i)
+            std::swap(order[i - 1], order[coterie::detail::index_below(random_, i)]);
+        const auto middle = order.begin() + static_cast<std::ptrdiff_t>(
+                                                1 + uniform_below(random_, order.size() - 1));
+        std::sort(order.begin(), middle);
+        std::sort(middle, order.end());
+        add({.at = t,
+             .kind = fault_kind::partition,
+             .groups = {{order.begin(), middle}, {middle, order.end()}}});
+        add_end({.at = end, .kind = fault_kind::heal});
+    }
+
+    fault on_some_link(nanoseconds t, fault_kind kind) {
+        const std::size_t from = coterie::detail::index_below(random_, nodes_.size());
+        const std::size_t to =
+            (from + 1 + coterie::detail::index_below(random_, nodes_.size() - 1)) % nodes_.size();
+        return {.at = t, .kind = kind, .node = nodes_[from], .to = nodes_[to]};
+    }
+    void draw_closed_link(nanoseconds t, nanoseconds end, fault_kind kind) {
+        if (!claim(network_busy_, t, end)) return;
+        fault closed = on_some_link(t, kind);
+        add(closed);
+        closed.at = end;
+        closed.kind = fault_kind::release;
+        add_end(std::move(closed));
+    }
+    void draw_cut(nanoseconds t, nanoseconds end) { draw_closed_link(t, end, fault_kind::cut); }
+    void draw_hold(nanoseconds t, nanoseconds end) { draw_closed_link(t, end, fault_kind::hold); }
+
+    link_change draw_change() {
+        link_change c;
+        if (coin()) c.loss = up_to(profile_.loss);
+        if (coin()) c.duplicate = up_to(profile_.duplicate);
+        if (coin() && profile_.corrupt.per_million > 0) c.corrupt = up_to(profile_.corrupt);
+        if (coin() || c == link_change{}) {
+            const nanoseconds high = up_to(profile_.delay);
+            c.delay = delay_range{std::min(up_to(high), high), high};
+        }
+        return c;
+    }
+    void draw_bad_link(nanoseconds t, nanoseconds end) {
+        if (!claim(links_busy_, t, end)) return;
+        fault bad = on_some_link(t, fault_kind::link);
+        fault well = bad;
+        bad.change = draw_change();
+        add(std::move(bad));
+        well.at = end;
+        well.kind = fault_kind::link_well;
+        add_end(std::move(well));
+    }
+    void draw_bad_links(nanoseconds t, nanoseconds end) {
+        if (!claim(links_busy_, t, end)) return;
+        add({.at = t, .kind = fault_kind::links, .change = draw_change()});
+        add_end({.at = end, .kind = fault_kind::links_well});
+    }
+
+    void draw_crash(nanoseconds t, nanoseconds end) {
+        const auto node = claim_out(t, end);
+        if (!node) return;
+        add({.at = t, .kind = fault_kind::crash, .node = nodes_[*node]});
+        add_end({.at = end, .kind = fault_kind::restart, .node = nodes_[*node]});
+    }
+    void draw_pause(nanoseconds t, nanoseconds end) {
+        if (const auto node = claim_out(t, end))
+            add({.at = t, .kind = fault_kind::pause, .node = nodes_[*node], .amount = end - t});
+    }
+    void draw_step(nanoseconds t, nanoseconds  ) {
+        const auto node = claim(t, t);
+        if (!node) return;
+        const nanoseconds by = up_to(profile_.step);
+        add({.at = t,
+             .kind = fault_kind::step,
+             .node = nodes_[*node],
+             .amount = coin() ? by : -by});
+    }
+    void draw_drift(nanoseconds t, nanoseconds end) {
+        const auto node = claim(t, end);
+        if (!node) return;
+        const std::int64_t most = profile_.drift.parts_per_billion / 1'000;
+        add({.at = t,
+             .kind = fault_kind::drift,
+             .node = nodes_[*node],
+             .rate = ppm(uniform_between(random_, -most, most))});
+        add_end({.at = end, .kind = fault_kind::drift, .node = nodes_[*node]});
+    }
+    void draw_freeze(nanoseconds t, nanoseconds end) {
+        if (const auto node = claim_out(t, end))
+            add({.at = t, .kind = fault_kind::freeze, .node = nodes_[*node], .amount = end - t});
+    }
+    void draw_bad_disk(nanoseconds t, nanoseconds end, fault bad) {
+        const auto node = claim(t, end);
+        if (!node) return;
+        bad.at = t;
+        bad.node = nodes_[*node];
+        add(std::move(bad));
+        add_end({.at = end, .kind = fault_kind::disk_well, .node = nodes_[*node]});
+    }
+    void draw_full(nanoseconds t, nanoseconds end) {
+        draw_bad_disk(t, end, {.kind = fault_kind::disk_full});
+    }
+    void draw_slow(nanoseconds t, nanoseconds end) {
+        const nanoseconds high = up_to(profile_.sync);
+        draw_bad_disk(t, end, {.kind = fault_kind::disk_slow, .sync = {whole(high / 2), high}});
+    }
+    void draw_failing(nanoseconds t, nanoseconds end) {
+        draw_bad_disk(t, end,
+                      {.kind = fault_kind::disk_failing, .failing = up_to(profile_.disk_failing)});
+    }
+
+    const nemesis_profile& profile_;
+    std::span<const std::string> nodes_;
+    G& random_;
+    fault_script script_;
+
+    std::vector<nanoseconds> busy_;
+    nanoseconds network_busy_{};
+    nanoseconds links_busy_{};
+
+    std::vector<nanoseconds> out_;
+};
+
+}
+
+template <random_bit_generator G>
+fault_script draw_script(const nemesis_profile& profile, std::span<const std::string> nodes,
+                         G&& random) {
+    COTERIE_DETAIL_REQUIRE_VALID(profile);
+    return detail::script_drawer(profile, nodes, random).draw();
+}
+
+}
+#include <mutex>
+#include <thread>
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
+#include <deque>
+#include <initializer_list>
+
+// <coterie/trace/trace_hash.hpp>
+namespace coterie::inline v0::trace {
+
+class trace_hash {
+public:
+
+    void add(std::initializer_list<std::uint64_t> numbers, std::string_view text = {}) noexcept {
+        sum_of_words record;
+        for (const std::uint64_t x : numbers) record.add(x);
+        record.add(text.size());
+        std::size_t i = 0;
+        for (; i + 8 <= text.size(); i += 8) record.add(word_at(text, i));
+        if (i < text.size()) record.add(last_word(text));
+        state_ = v0::detail::mix64(state_ ^ record.sum);
+    }
+
+    [[nodiscard]] std::uint64_t value() const noexcept { return state_; }
+
+    friend bool operator==(const trace_hash&, const trace_hash&) = default;
+
+private:
+
+    struct sum_of_words {
+        std::uint64_t sum = 0;
+        std::uint64_t place = 0;
+
+        void add(std::uint64_t x) noexcept {
+            place += 0x9E3779B97F4A7C15U;
+            sum += v0::detail::mix64(x ^ place);
+        }
+    };
+
+    static std::uint64_t word_at(std::string_view text, std::size_t i) noexcept {
+        std::array<std::byte, 8> bytes{};
+        std::memcpy(bytes.data(), text.data() + i, bytes.size());
+        return v0::detail::load<std::uint64_t, std::endian::little>(bytes.data());
+    }
+
+    static std::uint64_t last_word(std::string_view text) noexcept {
+        if (text.size() >= 8) return word_at(text, text.size() - 8);
+        std::uint64_t word = 0;
+        for (const char c : text) word = word << 8 | static_cast<unsigned char>(c);
+        return word;
+    }
+
+    std::uint64_t state_ = 0;
+};
+
+}
+
+// <coterie/trace/trace.hpp>
+namespace coterie::inline v0::trace {
+
+using message_number = std::uint64_t;
+
+enum class trace_kind : std::uint8_t {
+    start,
+    crash,
+    restart,
+    pause,
+    resume,
+    send,
+    receive,
+    lose,
+    note,
+    fault,
+};
+
+[[nodiscard]] constexpr const char* describe(trace_kind kind) noexcept {
+    switch (kind) {
+        case trace_kind::start: return "start";
+        case trace_kind::crash: return "crash";
+        case trace_kind::restart: return "restart";
+        case trace_kind::pause: return "pause";
+        case trace_kind::resume: return "resume";
+        case trace_kind::send: return "send";
+        case trace_kind::receive: return "receive";
+        case trace_kind::lose: return "lose";
+        case trace_kind::note: return "note";
+        case trace_kind::fault: return "fault";
+    }
+    return "unknown kind of event";
+}
+
+[[nodiscard]] constexpr bool is_of_message(trace_kind kind) noexcept {
+    return kind == trace_kind::send || kind == trace_kind::receive || kind == trace_kind::lose;
+}
+
+struct trace_event {
+    steady_time at;
+    trace_kind kind;
+    node_id node;
+    node_id peer;
+    message_number message;
+    std::string_view text;
+};
+
+struct blocked_link {
+    node_id from;
+    node_id to;
+
+    friend constexpr bool operator==(const blocked_link&, const blocked_link&) = default;
+};
+
+struct network_state {
+    steady_time at;
+
+    std::vector<std::uint32_t> group_of_node;
+
+    std::vector<blocked_link> blocked;
+
+    [[nodiscard]] std::uint32_t group(node_id n) const noexcept {
+        return n < group_of_node.size() ? group_of_node[n] : 0;
+    }
+
+    [[nodiscard]] bool is_whole() const noexcept {
+        return blocked.empty() && std::all_of(group_of_node.begin(), group_of_node.end(),
+                                              [this](auto g) { return g == group_of_node[0]; });
+    }
+};
+
+struct trace_options {
+
+    std::size_t keep = 10'000'000;
+
+    std::size_t max_text = 1024;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+};
+
+class trace {
+public:
+
+    static constexpr node_id max_nodes = 1 << 16;
+
+    class const_iterator;
+    using value_type = trace_event;
+
+    trace() = default;
+    explicit trace(trace_options options) : options_(options) {}
+
+    void name_node(node_id node, std::string_view name) {
+        count_node(node);
+        if (names_.size() <= node) names_.resize(node + std::size_t{1});
+        names_[node] = cut(name);
+        hash_.add({tag_name, node}, name);
+    }
+
+    void record(steady_time at, trace_kind kind, node_id node, node_id peer, message_number message,
+                std::string_view text) {
+        if (node != no_node || kind != trace_kind::fault) count_node(node);
+        if (is_of_message(kind)) count_node(peer);
+        const auto nodes = std::uint64_t{node} << 32 | peer;
+        hash_.add({static_cast<std::uint64_t>(kind), word(at), nodes, message}, text);
+        ++recorded_;
+        if (options_.keep == 0) return;
+        if (blocks_.empty() || blocks_.back().events.size() == block_size) open_block();
+        blocks_.back().push_back(at, kind, node, peer, message, cut(text));
+        if (size_ == options_.keep)
+            drop_first();
+        else
+            ++size_;
+    }
+
+    void separate(steady_time at, std::span<const std::uint32_t> group_of_node,
+                  std::span<const blocked_link> blocked = {});
+
+    [[nodiscard]] std::size_t size() const noexcept { return size_; }
+    [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
+
+    [[nodiscard]] std::uint64_t dropped() const noexcept { return recorded_ - size_; }
+
+    [[nodiscard]] trace_event operator[](std::size_t i) const noexcept {
+        COTERIE_ASSERT(i < size_);
+        return blocks_[(first_ + i) / block_size][(first_ + i) % block_size];
+    }
+
+    [[nodiscard]] const_iterator begin() const noexcept;
+
+    [[nodiscard]] const_iterator end() const noexcept;
+
+    [[nodiscard]] node_id nodes() const noexcept { return nodes_; }
+
+    [[nodiscard]] std::string name(node_id node) const {
+        if (node < names_.size() && !names_[node].empty()) return names_[node];
+        std::string name = "n";
+        v0::detail::append_decimal(name, node);
+        return name;
+    }
+
+    [[nodiscard]] const std::deque<network_state>& network() const noexcept { return network_; }
+
+    [[nodiscard]] std::uint64_t hash() const noexcept { return hash_.value(); }
+
+    [[nodiscard]] std::size_t heap_bytes() const noexcept {
+        std::size_t bytes = spare_.heap_bytes();
+        for (const block& b : blocks_) bytes += sizeof(block) + b.heap_bytes();
+        return bytes;
+    }
+
+private:
+    static constexpr std::size_t block_size = 1024;
+
+    static constexpr std::uint64_t tag_name = 100;
+    static constexpr std::uint64_t tag_network = 101;
+
+    struct entry {
+        steady_time at;
+        message_number message;
+        node_id node;
+        node_id peer;
+        std::uint32_t text_end;
+        trace_kind kind;
+    };
+
+    struct block {
+        std::vector<entry> events;
+        std::string texts;
+
+        void push_back(steady_time at, trace_kind kind, node_id node, node_id peer,
+                       message_number message, std::string_view text) {
+            texts.append(text);
+            events.push_back(
+                {at, message, node, peer, static_cast<std::uint32_t>(texts.size()), kind});
+        }
+
+        trace_event operator[](std::size_t i) const noexcept {
+            const entry& e = events[i];
+            const std::size_t start = i == 0 ? 0 : events[i - 1].text_end;
+            return {e.at,   e.kind,    e.node,
+                    e.peer, e.message, std::string_view(texts).substr(start, e.text_end - start)};
+        }
+
+        [[nodiscard]] std::size_t heap_bytes() const noexcept {
+            return events.capacity() * sizeof(entry) + texts.capacity();
+        }
+    };
+
+    static std::uint64_t word(steady_time t) noexcept {
+        return static_cast<std::uint64_t>(t.time_since_epoch().count());
+    }
+
+    void count_node(node_id node) noexcept {
+        COTERIE_ASSERT(node < max_nodes);
+        nodes_ = std::max(nodes_, node + 1);
+    }
+
+    [[nodiscard]] std::string_view cut(std::string_view text) const noexcept {
+        const std::size_t limit = std::min<std::size_t>(options_.max_text, max_text_ever);
+        if (text.size() <= limit) return text;
+        std::size_t end = limit;
+        while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80) --end;
+        return text.substr(0, end);
+    }
+
+    void open_block() {
+        if (!blocks_.empty()) blocks_.back().texts.shrink_to_fit();
+        blocks_.push_back(std::exchange(spare_, block{}));
+        blocks_.back().events.reserve(block_size);
+    }
+
+    void drop_first() {
+        if (++first_ < block_size) return;
+        first_ = 0;
+        spare_ = std::move(blocks_.front());
+        spare_.events.clear();
+        spare_.texts.clear();
+        blocks_.pop_front();
+    }
+
+    static constexpr std::size_t max_text_ever = std::size_t{1} << 21;
+
+    trace_options options_;
+    std::deque<block> blocks_;
+    block spare_;
+    std::size_t first_ = 0;
+    std::size_t size_ = 0;
+    std::uint64_t recorded_ = 0;
+    std::vector<std::string> names_;
+    node_id nodes_ = 0;
+    std::deque<network_state> network_;
+    trace_hash hash_;
+};
+
+class trace::const_iterator {
+public:
+    using value_type = trace_event;
+    using difference_type = std::ptrdiff_t;
+    using reference = trace_event;
+    using pointer = void;
+    using iterator_category = std::input_iterator_tag;
+
+    const_iterator() = default;
+    const_iterator(const trace& of, std::size_t i) noexcept : trace_(&of), i_(i) {}
+
+    trace_event operator*() const noexcept { return (*trace_)[i_]; }
+    const_iterator& operator++() noexcept {
+        ++i_;
+        return *this;
+    }
+    const_iterator operator++(int) noexcept { return {*trace_, i_++}; }
+
+    friend bool operator==(const const_iterator&, const const_iterator&) = default;
+
+private:
+    const trace* trace_ = nullptr;
+    std::size_t i_ = 0;
+};
+
+inline trace::const_iterator trace::begin() const noexcept { return {*this, 0}; }
+inline trace::const_iterator trace::end() const noexcept { return {*this, size_}; }
+
+inline void trace::separate(steady_time at, std::span<const std::uint32_t> group_of_node,
+                            std::span<const blocked_link> blocked) {
+    hash_.add({tag_network, word(at), group_of_node.size(), blocked.size()});
+    for (const std::uint32_t group : group_of_node) hash_.add({group});
+    for (const blocked_link& l : blocked) hash_.add({l.from, l.to});
+    network_.push_back(
+        {at, {group_of_node.begin(), group_of_node.end()}, {blocked.begin(), blocked.end()}});
+    if (network_.size() > std::max<std::size_t>(options_.keep, 1)) network_.pop_front();
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM)
+
+// <coterie/sim/detail/moved_names.hpp>
+namespace coterie_deprecated {
+using coterie::trace::trace;
+}
+
+namespace coterie::inline v0::sim {
+
+using namespace ::coterie_deprecated;
+
+using coterie::callback;
+using trace::blocked_link;
+using trace::describe;
+using trace::is_of_message;
+using trace::message_number;
+using trace::network_state;
+using trace::no_node;
+using trace::node_id;
+using trace::trace_event;
+using trace::trace_hash;
+using trace::trace_kind;
+using trace::trace_options;
+
+}
+
 // <coterie/sim/scenario_setup.hpp>
 namespace coterie::inline v0::sim {
 
@@ -59741,7 +60060,7 @@ shrunk_failure shrink(const S& s, scenario_setup setup, scenario_result result,
 #if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
 #include <cmath>
 
-// <coterie/trace/label_space.hpp>
+// <coterie/trace/detail/label_space.hpp>
 namespace coterie::inline v0::trace::detail {
 
 struct point {
@@ -59849,7 +60168,42 @@ private:
 
 }
 
-// <coterie/trace/time_text.hpp>
+// <coterie/trace/detail/svg_writer.hpp>
+namespace coterie::inline v0::trace::detail {
+
+struct svg_text {
+    std::string_view text;
+};
+
+class svg_writer {
+public:
+    explicit svg_writer(std::string& out) noexcept : out_(out) {}
+
+    template <class... Parts>
+    void operator()(const Parts&... parts) {
+        (put(parts), ...);
+    }
+
+private:
+    void put(std::string_view markup) { out_.append(markup); }
+    void put(svg_text words) { append_xml(out_, words.text); }
+    void put(std::uint64_t number) { v0::detail::append_decimal(out_, number); }
+
+    void put(double x) {
+        const auto tenths = static_cast<std::uint64_t>(std::lround(std::abs(x) * 10));
+        if (x < 0 && tenths > 0) out_.push_back('-');
+        v0::detail::append_decimal(out_, tenths / 10);
+        if (tenths % 10 == 0) return;
+        out_.push_back('.');
+        out_.push_back(static_cast<char>('0' + tenths % 10));
+    }
+
+    std::string& out_;
+};
+
+}
+
+// <coterie/trace/detail/time_text.hpp>
 namespace coterie::inline v0::trace::detail {
 
 constexpr void append_in_units(std::string& out, std::chrono::nanoseconds t, std::uint64_t unit,
@@ -59871,7 +60225,7 @@ constexpr void append_seconds(std::string& out, std::chrono::nanoseconds t, unsi
 
 }
 
-// <coterie/trace/time_axis.hpp>
+// <coterie/trace/detail/time_axis.hpp>
 namespace coterie::inline v0::trace::detail {
 
 inline void append_time(std::string& out, std::chrono::nanoseconds t, std::chrono::nanoseconds like,
@@ -60458,41 +60812,6 @@ private:
 
 }
 
-// <coterie/trace/svg_writer.hpp>
-namespace coterie::inline v0::trace::detail {
-
-struct svg_text {
-    std::string_view text;
-};
-
-class svg_writer {
-public:
-    explicit svg_writer(std::string& out) noexcept : out_(out) {}
-
-    template <class... Parts>
-    void operator()(const Parts&... parts) {
-        (put(parts), ...);
-    }
-
-private:
-    void put(std::string_view markup) { out_.append(markup); }
-    void put(svg_text words) { append_xml(out_, words.text); }
-    void put(std::uint64_t number) { v0::detail::append_decimal(out_, number); }
-
-    void put(double x) {
-        const auto tenths = static_cast<std::uint64_t>(std::lround(std::abs(x) * 10));
-        if (x < 0 && tenths > 0) out_.push_back('-');
-        v0::detail::append_decimal(out_, tenths / 10);
-        if (tenths % 10 == 0) return;
-        out_.push_back('.');
-        out_.push_back(static_cast<char>('0' + tenths % 10));
-    }
-
-    std::string& out_;
-};
-
-}
-
 // <coterie/trace/trace_text.hpp>
 namespace coterie::inline v0::trace {
 
@@ -60586,7 +60905,7 @@ inline void append_text(std::string& out, const trace& t, const trace_window& pa
 
 }
 
-// <coterie/trace/diagram_canvas.hpp>
+// <coterie/trace/detail/diagram_canvas.hpp>
 namespace coterie::inline v0::trace::detail {
 
 [[nodiscard]] inline std::string time_text(steady_time t) {
@@ -60653,7 +60972,7 @@ struct diagram_canvas {
 
 }
 
-// <coterie/trace/diagram_arrows.hpp>
+// <coterie/trace/detail/diagram_arrows.hpp>
 namespace coterie::inline v0::trace::detail {
 
 inline void draw_head(diagram_canvas& canvas, point tip, point d) {
@@ -60769,7 +61088,7 @@ private:
 
 }
 
-// <coterie/trace/diagram_divisions.hpp>
+// <coterie/trace/detail/diagram_divisions.hpp>
 namespace coterie::inline v0::trace::detail {
 
 class diagram_divisions {
@@ -60874,7 +61193,7 @@ private:
 
 }
 
-// <coterie/trace/diagram_lanes.hpp>
+// <coterie/trace/detail/diagram_lanes.hpp>
 namespace coterie::inline v0::trace::detail {
 
 enum class lane_state : std::uint8_t {
@@ -60971,7 +61290,7 @@ private:
 
 }
 
-// <coterie/trace/diagram_marks.hpp>
+// <coterie/trace/detail/diagram_marks.hpp>
 namespace coterie::inline v0::trace::detail {
 
 inline void draw_sign(diagram_canvas& canvas, trace_kind kind, point p) {
@@ -61097,7 +61416,7 @@ private:
 
 }
 
-// <coterie/trace/diagram_legend.hpp>
+// <coterie/trace/detail/diagram_legend.hpp>
 namespace coterie::inline v0::trace::detail {
 
 class diagram_legend {
@@ -61697,7 +62016,7 @@ private:
 
 }
 
-// <coterie/sim/anchor.hpp>
+// <coterie/sim/detail/anchor.hpp>
 namespace coterie::inline v0::sim::detail {
 
 class anchored_base;
@@ -61774,7 +62093,7 @@ inline void anchor::release() noexcept {
 
 }
 
-// <coterie/sim/message_text.hpp>
+// <coterie/sim/detail/message_text.hpp>
 namespace coterie::inline v0::sim::detail {
 
 template <class M>
@@ -61832,7 +62151,7 @@ std::string describe_message(const M& m) {
 
 }
 
-// <coterie/sim/slot_table.hpp>
+// <coterie/sim/detail/slot_table.hpp>
 namespace coterie::inline v0::sim::detail {
 
 template <class T>
@@ -62002,7 +62321,7 @@ struct task_promise<void> : task_promise_base {
 
 }
 
-// <coterie/sim/world_events.hpp>
+// <coterie/sim/detail/world_events.hpp>
 namespace coterie::inline v0::sim::detail {
 
 class event_target {
@@ -63707,69 +64026,6 @@ private:
 
 void run_script(world& w, fault_script script);
 
-struct fault_weights {
-    std::uint32_t partition = 4;
-    std::uint32_t cut = 2;
-    std::uint32_t hold = 1;
-    std::uint32_t bad_link = 2;
-    std::uint32_t bad_links = 2;
-
-    std::uint32_t crash = 4;
-
-    std::uint32_t pause = 2;
-
-    std::uint32_t step = 1;
-
-    std::uint32_t drift = 1;
-
-    std::uint32_t freeze = 1;
-
-    std::uint32_t disk_full = 1;
-
-    std::uint32_t disk_slow = 1;
-
-    std::uint32_t disk_failing = 1;
-};
-
-struct nemesis_profile {
-
-    std::chrono::nanoseconds duration = std::chrono::seconds(30);
-
-    std::chrono::nanoseconds calm = std::chrono::seconds(30);
-
-    std::chrono::nanoseconds between = std::chrono::seconds(1);
-
-    std::chrono::nanoseconds lasting = std::chrono::seconds(2);
-    fault_weights weights{};
-
-    probability loss = percent(30);
-    probability duplicate = percent(10);
-    probability corrupt{};
-
-    std::chrono::nanoseconds delay = std::chrono::milliseconds(500);
-
-    std::chrono::nanoseconds step = std::chrono::seconds(2);
-    sim::drift drift = ppm(500);
-
-    std::chrono::nanoseconds sync = std::chrono::seconds(1);
-    probability disk_failing = percent(50);
-
-    bool minority_down = true;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (between.count() < 0) return "between: expected 0 or more";
-        if (lasting.count() < 0) return "lasting: expected 0 or more";
-        if (weights.drift > 0 &&
-            (drift.parts_per_billion < 0 || drift.parts_per_billion >= 500'000'000))
-            return "drift: expected 0 or more, and less than 500000 ppm";
-        return nullptr;
-    }
-};
-
-template <random_bit_generator G>
-[[nodiscard]] fault_script draw_script(const nemesis_profile& profile,
-                                       std::span<const std::string> nodes, G&& random);
-
 inline nemesis::nemesis(world& w) : world_(&w), nodes_(w.node_count()) {
     for_each_link([&](trace::node_id from, trace::node_id to) {
         links_.push_back(w.links().profile(from, to));
@@ -63924,15 +64180,6 @@ inline void nemesis::make_disk_well(trace::node_id id) {
 
 namespace detail {
 
-inline void sort_by_time(std::vector<fault>& faults) {
-    event_queue<fault> queue;
-    for (fault& f : faults) {
-        const steady_time at(f.at);
-        queue.push(at, std::move(f));
-    }
-    for (fault& f : faults) f = queue.pop().what;
-}
-
 class script_runner {
 public:
     script_runner(world& w, fault_script script)
@@ -63961,238 +64208,6 @@ private:
 inline void run_script(world& w, fault_script script) {
     detail::sort_by_time(script.faults);
     detail::script_runner(w, std::move(script)).wait();
-}
-
-namespace detail {
-
-template <class G>
-class script_drawer {
-    using nanoseconds = std::chrono::nanoseconds;
-
-public:
-    script_drawer(const nemesis_profile& profile, std::span<const std::string> nodes, G& random)
-        : profile_(profile),
-          nodes_(nodes),
-          random_(random),
-          busy_(nodes.size()),
-          out_(nodes.size()) {}
-
-    fault_script draw() {
-        for (nanoseconds t = pause(profile_.between); t < profile_.duration;
-             t += pause(profile_.between))
-            draw_fault(t);
-        sort_by_time(script_.faults);
-        script_.faults.push_back({.at = whole(profile_.duration), .kind = fault_kind::calm});
-        return std::move(script_);
-    }
-
-private:
-    static nanoseconds whole(nanoseconds d) {
-        return std::max(nanoseconds(std::chrono::milliseconds(1)),
-                        nanoseconds(std::chrono::duration_cast<std::chrono::milliseconds>(d)));
-    }
-    nanoseconds pause(nanoseconds mean) { return whole(draw_exponential(random_, mean)); }
-    nanoseconds up_to(nanoseconds most) {
-        return whole(nanoseconds(
-            uniform_between(random_, std::int64_t{0},
-                            static_cast<std::int64_t>(std::max(most, nanoseconds(0)).count()))));
-    }
-
-    probability up_to(probability most) {
-        const std::uint32_t steps = most.per_million / 1'000;
-        return {steps == 0 ? most.per_million
-                           : uniform_between(random_, std::uint32_t{1}, steps) * 1'000};
-    }
-    bool coin() { return uniform_below(random_, 2) == 0; }
-
-    void draw_fault(nanoseconds t) {
-        const fault_weights& w = profile_.weights;
-        const std::pair<std::uint32_t, void (script_drawer::*)(nanoseconds, nanoseconds)> kinds[] =
-            {
-                {w.partition, &script_drawer::draw_partition},
-                {w.cut, &script_drawer::draw_cut},
-                {w.hold, &script_drawer::draw_hold},
-                {w.bad_link, &script_drawer::draw_bad_link},
-                {w.bad_links, &script_drawer::draw_bad_links},
-                {w.crash, &script_drawer::draw_crash},
-                {w.pause, &script_drawer::draw_pause},
-                {w.step, &script_drawer::draw_step},
-                {w.drift, &script_drawer::draw_drift},
-                {w.freeze, &script_drawer::draw_freeze},
-                {w.disk_full, &script_drawer::draw_full},
-                {w.disk_slow, &script_drawer::draw_slow},
-                {w.disk_failing, &script_drawer::draw_failing},
-            };
-        std::uint64_t sum = 0;
-        for (const auto& kind : kinds) sum += kind.first;
-        if (sum == 0) return;
-        std::uint64_t choice = uniform_below(random_, sum);
-        const nanoseconds end = t + pause(profile_.lasting);
-        for (const auto& [weight, draw_kind] : kinds) {
-            if (choice < weight) return (this->*draw_kind)(t, end);
-            choice -= weight;
-        }
-    }
-
-    void add(fault f) { script_.faults.push_back(std::move(f)); }
-
-    void add_end(fault f) {
-        if (f.at < profile_.duration) add(std::move(f));
-    }
-
-    std::optional<std::size_t> claim(nanoseconds t, nanoseconds end) {
-        if (nodes_.empty()) return {};
-        const std::size_t node = coterie::detail::index_below(random_, nodes_.size());
-        if (busy_[node] > t) return {};
-        busy_[node] = end;
-        return node;
-    }
-
-    std::optional<std::size_t> claim_out(nanoseconds t, nanoseconds end) {
-        const auto out = static_cast<std::size_t>(
-            std::count_if(out_.begin(), out_.end(), [&](nanoseconds until) { return until > t; }));
-        if (profile_.minority_down && (out + 1) * 2 >= nodes_.size()) return {};
-        const auto node = claim(t, end);
-        if (node) out_[*node] = end;
-        return node;
-    }
-    bool claim(nanoseconds& busy, nanoseconds t, nanoseconds end) {
-        if (nodes_.size() < 2 || busy > t) return false;
-        busy = end;
-        return true;
-    }
-
-    void draw_partition(nanoseconds t, nanoseconds end) {
-        if (!claim(network_busy_, t, end)) return;
-        std::vector<std::string> order(nodes_.begin(), nodes_.end());
-        for (std::size_t i = order.size(); i > 1; --i)
-            std::swap(order[i - 1], order[coterie::detail::index_below(random_, i)]);
-        const auto middle = order.begin() + static_cast<std::ptrdiff_t>(
-                                                1 + uniform_below(random_, order.size() - 1));
-        std::sort(order.begin(), middle);
-        std::sort(middle, order.end());
-        add({.at = t,
-             .kind = fault_kind::partition,
-             .groups = {{order.begin(), middle}, {middle, order.end()}}});
-        add_end({.at = end, .kind = fault_kind::heal});
-    }
-
-    fault on_some_link(nanoseconds t, fault_kind kind) {
-        const std::size_t from = coterie::detail::index_below(random_, nodes_.size());
-        const std::size_t to =
-            (from + 1 + coterie::detail::index_below(random_, nodes_.size() - 1)) % nodes_.size();
-        return {.at = t, .kind = kind, .node = nodes_[from], .to = nodes_[to]};
-    }
-    void draw_closed_link(nanoseconds t, nanoseconds end, fault_kind kind) {
-        if (!claim(network_busy_, t, end)) return;
-        fault closed = on_some_link(t, kind);
-        add(closed);
-        closed.at = end;
-        closed.kind = fault_kind::release;
-        add_end(std::move(closed));
-    }
-    void draw_cut(nanoseconds t, nanoseconds end) { draw_closed_link(t, end, fault_kind::cut); }
-    void draw_hold(nanoseconds t, nanoseconds end) { draw_closed_link(t, end, fault_kind::hold); }
-
-    link_change draw_change() {
-        link_change c;
-        if (coin()) c.loss = up_to(profile_.loss);
-        if (coin()) c.duplicate = up_to(profile_.duplicate);
-        if (coin() && profile_.corrupt.per_million > 0) c.corrupt = up_to(profile_.corrupt);
-        if (coin() || c == link_change{}) {
-            const nanoseconds high = up_to(profile_.delay);
-            c.delay = delay_range{std::min(up_to(high), high), high};
-        }
-        return c;
-    }
-    void draw_bad_link(nanoseconds t, nanoseconds end) {
-        if (!claim(links_busy_, t, end)) return;
-        fault bad = on_some_link(t, fault_kind::link);
-        fault well = bad;
-        bad.change = draw_change();
-        add(std::move(bad));
-        well.at = end;
-        well.kind = fault_kind::link_well;
-        add_end(std::move(well));
-    }
-    void draw_bad_links(nanoseconds t, nanoseconds end) {
-        if (!claim(links_busy_, t, end)) return;
-        add({.at = t, .kind = fault_kind::links, .change = draw_change()});
-        add_end({.at = end, .kind = fault_kind::links_well});
-    }
-
-    void draw_crash(nanoseconds t, nanoseconds end) {
-        const auto node = claim_out(t, end);
-        if (!node) return;
-        add({.at = t, .kind = fault_kind::crash, .node = nodes_[*node]});
-        add_end({.at = end, .kind = fault_kind::restart, .node = nodes_[*node]});
-    }
-    void draw_pause(nanoseconds t, nanoseconds end) {
-        if (const auto node = claim_out(t, end))
-            add({.at = t, .kind = fault_kind::pause, .node = nodes_[*node], .amount = end - t});
-    }
-    void draw_step(nanoseconds t, nanoseconds  ) {
-        const auto node = claim(t, t);
-        if (!node) return;
-        const nanoseconds by = up_to(profile_.step);
-        add({.at = t,
-             .kind = fault_kind::step,
-             .node = nodes_[*node],
-             .amount = coin() ? by : -by});
-    }
-    void draw_drift(nanoseconds t, nanoseconds end) {
-        const auto node = claim(t, end);
-        if (!node) return;
-        const std::int64_t most = profile_.drift.parts_per_billion / 1'000;
-        add({.at = t,
-             .kind = fault_kind::drift,
-             .node = nodes_[*node],
-             .rate = ppm(uniform_between(random_, -most, most))});
-        add_end({.at = end, .kind = fault_kind::drift, .node = nodes_[*node]});
-    }
-    void draw_freeze(nanoseconds t, nanoseconds end) {
-        if (const auto node = claim_out(t, end))
-            add({.at = t, .kind = fault_kind::freeze, .node = nodes_[*node], .amount = end - t});
-    }
-    void draw_bad_disk(nanoseconds t, nanoseconds end, fault bad) {
-        const auto node = claim(t, end);
-        if (!node) return;
-        bad.at = t;
-        bad.node = nodes_[*node];
-        add(std::move(bad));
-        add_end({.at = end, .kind = fault_kind::disk_well, .node = nodes_[*node]});
-    }
-    void draw_full(nanoseconds t, nanoseconds end) {
-        draw_bad_disk(t, end, {.kind = fault_kind::disk_full});
-    }
-    void draw_slow(nanoseconds t, nanoseconds end) {
-        const nanoseconds high = up_to(profile_.sync);
-        draw_bad_disk(t, end, {.kind = fault_kind::disk_slow, .sync = {whole(high / 2), high}});
-    }
-    void draw_failing(nanoseconds t, nanoseconds end) {
-        draw_bad_disk(t, end,
-                      {.kind = fault_kind::disk_failing, .failing = up_to(profile_.disk_failing)});
-    }
-
-    const nemesis_profile& profile_;
-    std::span<const std::string> nodes_;
-    G& random_;
-    fault_script script_;
-
-    std::vector<nanoseconds> busy_;
-    nanoseconds network_busy_{};
-    nanoseconds links_busy_{};
-
-    std::vector<nanoseconds> out_;
-};
-
-}
-
-template <random_bit_generator G>
-fault_script draw_script(const nemesis_profile& profile, std::span<const std::string> nodes,
-                         G&& random) {
-    COTERIE_DETAIL_REQUIRE_VALID(profile);
-    return detail::script_drawer(profile, nodes, random).draw();
 }
 
 }
