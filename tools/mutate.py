@@ -21,7 +21,7 @@ import sys
 
 from headers import LIBRARY, ROOT
 
-PATCH = re.compile(r"^[^#\s].*(?:\n +.*)*", re.MULTILINE)
+PATCH = re.compile(r"^[^#\s].*(?:\n[ \t]+.*)*", re.MULTILINE)
 INSERTION = re.compile(r"\{\+(.*?)\+\}", re.DOTALL)
 PRAGMA = "#pragma once\n\n"
 
@@ -38,15 +38,28 @@ def switched(code: str) -> str:
     return f" {code.replace('@', '::coterie::test::is_mutant()')} "
 
 
+def problem_of(patch: str, places: list[str]) -> str | None:
+    """Why a patch cannot be applied, if the code that it quotes is in these headers."""
+    parts = INSERTION.split(patch)
+    if len(parts) == 1 or any("{+" in part for part in parts):
+        return "expected insertions, each from {+ to +}"
+    if any("//" in code for code in parts[1::2]):
+        return "a comment in an insertion would hide the rest of its line"
+    if len(places) != 1:
+        return f"the code of this patch occurs {len(places)} times, not once {sorted(set(places))}"
+    return None
+
+
 def mutated(texts: dict[str, str], patches: str) -> dict[str, str]:
     """The texts of some headers with all patches. Raises ValueError for a patch that does not apply."""
     insertions: dict[str, list[tuple[int, str]]] = {name: [] for name in texts}
-    for patch in PATCH.findall(patches):
+    for found in PATCH.finditer(patches):
+        patch = found[0]
         # A match begins at code, so that the white space before it does not make it several.
         pattern = re.compile(r"(?=\S)" + pattern_of(patch))
         places = [(name, match) for name, text in texts.items() for match in pattern.finditer(text)]
-        if len(places) != 1:
-            raise ValueError(f"the headers have the code of this patch {len(places)} times, not once:\n{patch}")
+        if problem := problem_of(patch, [name for name, _ in places]):
+            raise ValueError(f"{len(patches[:found.start()].splitlines()) + 1}: {problem}:\n{patch}")
         name, match = places[0]
         for group, code in enumerate(INSERTION.findall(patch), 1):
             place = match.start(group)
@@ -63,9 +76,11 @@ def mutated(texts: dict[str, str], patches: str) -> dict[str, str]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("module")
-    parser.add_argument("out", metavar="OUT", type=pathlib.Path, help="the folder to put on the include path")
+    parser.add_argument("module", choices=sorted(path.parent.name for path in ROOT.glob("tests/*/mutants.txt")))
+    parser.add_argument("out", metavar="OUT", type=pathlib.Path, help="its folder coterie/<module> is replaced")
     arguments = parser.parse_args()
+    if (arguments.out / "coterie").resolve() == LIBRARY:
+        parser.error("OUT must not be the folder of the shipped headers")
 
     tests = ROOT / "tests" / arguments.module
     patches = (tests / "mutants.txt").read_text()
@@ -74,10 +89,10 @@ def main() -> None:
     try:
         copies = mutated(texts, patches)
     except ValueError as error:
-        sys.exit(f"{tests / 'mutants.txt'}: {error}")
+        sys.exit(f"{tests / 'mutants.txt'}:{error}")
 
-    names = list(dict.fromkeys(re.findall(r"@(\w+)", patches)))
-    sources = "".join(path.read_text() for path in tests.rglob("*_test.cpp"))
+    names = list(dict.fromkeys(re.findall(r"@(\w+)", " ".join(PATCH.findall(patches)))))
+    sources = re.sub(r"//.*", "", "".join(path.read_text() for path in tests.rglob("*_test.cpp")))
     unused = [name for name in names if f'"{name}"' not in sources and "<all_mutants.hpp>" not in sources]
     if unused:
         sys.exit(f"{tests / 'mutants.txt'}: no test runs {', '.join(unused)}")
@@ -85,7 +100,7 @@ def main() -> None:
     copies["all_mutants.hpp"] = f"#pragma once\ninline constexpr const char* all_mutants[] = {{{quoted}}};\n"
 
     # A copy of a header that has since been removed would hide that from the compiler.
-    for path in arguments.out.rglob("*.hpp"):
+    for path in (arguments.out / "coterie" / arguments.module).rglob("*.hpp"):
         if path.relative_to(arguments.out).as_posix() not in copies:
             path.unlink()
     for name, text in copies.items():
