@@ -44,6 +44,7 @@ function(coterie_verify_headers name files)
     add_library(${name} INTERFACE)
     target_sources(${name} INTERFACE FILE_SET HEADERS BASE_DIRS include FILES ${files})
     target_compile_options(${name} INTERFACE ${flags} ${warnings} -O0 -Werror ${ARGN})
+    target_link_libraries(${name} INTERFACE coterie::coterie)
     set_target_properties(${name} PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
 endfunction()
 
@@ -126,6 +127,7 @@ coterie_verify_headers(throwing_headers "${throwing_headers}")
 
 # This target is never built. It puts each header into compile_commands.json, as a main file for clang-tidy.
 add_library(each_header OBJECT EXCLUDE_FROM_ALL ${current})
+target_link_libraries(each_header PRIVATE coterie::coterie)
 target_compile_options(each_header PRIVATE ${flags} ${warnings} -Wno-pragma-once-outside-header)
 set_source_files_properties(${current} PROPERTIES LANGUAGE CXX)
 set_source_files_properties(${plain_headers} PROPERTIES COMPILE_OPTIONS "${bare}")

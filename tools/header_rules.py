@@ -72,7 +72,7 @@ def may_include(room, other):
 
 
 def check_includes(header, apart, forwarders):
-    room = room_of(header)
+    room = room_of(header) or (header.removesuffix(".hpp") if header.removesuffix(".hpp") in ROOMS else "")
     for included in headers.includes(header):
         if included.startswith("coterie/"):
             other = included.removeprefix("coterie/")
