@@ -33380,7 +33380,8 @@ enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") raft_mistake : std::ui
 };
 
 struct no_mistakes {
-    [[nodiscard]] static constexpr bool has(auto  ) noexcept { return false; }
+    COTERIE_DETAIL_DEPRECATED("It has no effect.")
+    [[nodiscard]] static constexpr bool has(raft_mistake  ) noexcept { return false; }
 };
 
 }
@@ -44940,7 +44941,8 @@ enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") swim_mistake : std::ui
 };
 
 struct no_mistakes {
-    [[nodiscard]] static constexpr bool has(auto  ) noexcept { return false; }
+    COTERIE_DETAIL_DEPRECATED("It has no effect.")
+    [[nodiscard]] static constexpr bool has(swim_mistake  ) noexcept { return false; }
 };
 
 }
@@ -49315,7 +49317,8 @@ enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") replication_mistake : 
 };
 
 struct no_mistakes {
-    [[nodiscard]] static constexpr bool has(auto  ) noexcept { return false; }
+    COTERIE_DETAIL_DEPRECATED("It has no effect.")
+    [[nodiscard]] static constexpr bool has(replication_mistake  ) noexcept { return false; }
 };
 
 }
@@ -50236,12 +50239,6 @@ private:
 // <coterie/replication/epoch_log.hpp>
 namespace coterie::inline v0::replication {
 
-namespace detail {
-
-using crdt::detail::count_leading;
-
-}
-
 inline constexpr std::uint64_t max_log_number = std::uint64_t{1} << 62;
 
 struct epoch_start {
@@ -50351,13 +50348,13 @@ private:
 
     [[nodiscard]] std::size_t starts_until(std::uint64_t index) const noexcept {
         if (!starts_.empty() && starts_.back().index <= index) return starts_.size();
-        return detail::count_leading(starts_,
-                                     [index](const epoch_start& s) { return s.index <= index; });
+        return crdt::detail::count_leading(
+            starts_, [index](const epoch_start& s) { return s.index <= index; });
     }
 
     [[nodiscard]] std::size_t epochs_until(std::uint64_t epoch) const noexcept {
-        return detail::count_leading(starts_,
-                                     [epoch](const epoch_start& s) { return s.epoch <= epoch; });
+        return crdt::detail::count_leading(
+            starts_, [epoch](const epoch_start& s) { return s.epoch <= epoch; });
     }
 
     [[nodiscard]] std::size_t begin_of(std::uint64_t index) const noexcept {
@@ -50890,7 +50887,10 @@ enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") leader_follower_mistak
 };
 
 struct no_leader_follower_mistakes {
-    [[nodiscard]] static constexpr bool has(auto  ) noexcept { return false; }
+    COTERIE_DETAIL_DEPRECATED("It has no effect.")
+    [[nodiscard]] static constexpr bool has(leader_follower_mistake  ) noexcept {
+        return false;
+    }
 };
 
 }
@@ -55137,7 +55137,7 @@ std::uint64_t basic_leader_follower<M>::safe_until() {
     for (const follower& f : followers_) {
         if (!f.counts) continue;
         const std::size_t ahead =
-            detail::count_leading(reached_, [&f](std::uint64_t x) { return x >= f.matched; });
+            crdt::detail::count_leading(reached_, [&f](std::uint64_t x) { return x >= f.matched; });
         reached_.insert(reached_.begin() + static_cast<std::ptrdiff_t>(ahead), f.matched);
     }
     const bool is_synchronous = options_.mode == shipping_mode::synchronous;

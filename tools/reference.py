@@ -33,7 +33,7 @@ SPECIFIERS = r"(?:(?:\[\[[^\]]*\]\]|inline|static|extern|constexpr|consteval|exp
 # What a declaration in column 0 may name, the first that fits.
 DECLARATIONS = (
     ("macro", re.compile(r"#\s*define (COTERIE_\w+)")),
-    ("enum", re.compile(r"enum(?: class)? (\w+)")),
+    ("enum", re.compile(r"enum(?: class)?(?: COTERIE_DETAIL_DEPRECATED\(.*?\))? (\w+)")),
     ("type", re.compile(r"(?:class|struct|union)(?: \[\[.*?\]\])? (\w+)\b(?!::|\s*<)")),
     ("concept", re.compile(r"concept (\w+)")),
     ("type", re.compile(r"using (?:[\w:]+::)?(\w+)(?: =|;| COTERIE_DETAIL_DEPRECATED)")),

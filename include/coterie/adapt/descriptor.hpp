@@ -4,4 +4,4 @@
 #include <coterie/adapt/detail/posix/descriptor.hpp>  // IWYU pragma: export
 #include <coterie/core/detail/deprecated.hpp>
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/adapt/detail/posix/descriptor.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/adapt/posix_files.hpp")

@@ -4,4 +4,4 @@
 #include <coterie/core/detail/bits.hpp>  // IWYU pragma: export
 #include <coterie/core/detail/deprecated.hpp>
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/core/detail/bits.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/core.hpp")

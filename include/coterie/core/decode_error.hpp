@@ -5,8 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
-#include <optional>
 
 #include <coterie/core/error.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export

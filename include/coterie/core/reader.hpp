@@ -8,9 +8,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <expected>
-#include <optional>
 #include <span>
 #include <string_view>
 #include <type_traits>

@@ -4,4 +4,4 @@
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/record_frame.hpp>  // IWYU pragma: export
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/core/detail/record_frame.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/core.hpp")

@@ -4,4 +4,4 @@
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/sharing.hpp>  // IWYU pragma: export
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/core/detail/sharing.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/core.hpp")

@@ -4,4 +4,4 @@
 #include <coterie/core/detail/content_count.hpp>  // IWYU pragma: export
 #include <coterie/core/detail/deprecated.hpp>
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/core/detail/content_count.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/core.hpp")

@@ -4,4 +4,4 @@
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/id/detail/monotonic_engine.hpp>  // IWYU pragma: export
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/id/detail/monotonic_engine.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/id.hpp")

@@ -4,4 +4,4 @@
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/id/detail/text_x86.hpp>  // IWYU pragma: export
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/id/detail/text_x86.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/id.hpp")

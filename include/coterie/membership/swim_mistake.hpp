@@ -23,7 +23,8 @@ enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") swim_mistake : std::ui
 
 /// Deprecated: the default of the parameter `Mistakes`, which has no effect.
 struct no_mistakes {
-    [[nodiscard]] static constexpr bool has(auto /*mistake*/) noexcept { return false; }
+    COTERIE_DETAIL_DEPRECATED("It has no effect.")
+    [[nodiscard]] static constexpr bool has(swim_mistake /*m*/) noexcept { return false; }
 };
 
 }  // namespace coterie::inline v0::membership

@@ -26,7 +26,6 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
-#include <coterie/quorum/detail/elementary.hpp>
 #include <coterie/quorum/node_set.hpp>
 
 namespace coterie::inline v0::quorum {

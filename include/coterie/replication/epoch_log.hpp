@@ -25,12 +25,6 @@
 
 namespace coterie::inline v0::replication {
 
-namespace detail {
-
-using crdt::detail::count_leading;
-
-}  // namespace detail
-
 /// The greatest index and the greatest epoch of a log.
 inline constexpr std::uint64_t max_log_number = std::uint64_t{1} << 62;
 
@@ -150,13 +144,13 @@ private:
     // The number of epochs that begin up to an entry.
     [[nodiscard]] std::size_t starts_until(std::uint64_t index) const noexcept {
         if (!starts_.empty() && starts_.back().index <= index) return starts_.size();
-        return detail::count_leading(starts_,
-                                     [index](const epoch_start& s) { return s.index <= index; });
+        return crdt::detail::count_leading(
+            starts_, [index](const epoch_start& s) { return s.index <= index; });
     }
     // The number of epochs that are no later than this one.
     [[nodiscard]] std::size_t epochs_until(std::uint64_t epoch) const noexcept {
-        return detail::count_leading(starts_,
-                                     [epoch](const epoch_start& s) { return s.epoch <= epoch; });
+        return crdt::detail::count_leading(
+            starts_, [epoch](const epoch_start& s) { return s.epoch <= epoch; });
     }
     // Where an entry begins in the bytes, also the one after the last.
     [[nodiscard]] std::size_t begin_of(std::uint64_t index) const noexcept {

@@ -22,7 +22,10 @@ enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") leader_follower_mistak
 
 /// Deprecated: the default of the parameter `Mistakes`, which has no effect.
 struct no_leader_follower_mistakes {
-    [[nodiscard]] static constexpr bool has(auto /*mistake*/) noexcept { return false; }
+    COTERIE_DETAIL_DEPRECATED("It has no effect.")
+    [[nodiscard]] static constexpr bool has(leader_follower_mistake /*m*/) noexcept {
+        return false;
+    }
 };
 
 }  // namespace coterie::inline v0::replication

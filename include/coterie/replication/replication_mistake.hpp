@@ -24,7 +24,8 @@ enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") replication_mistake : 
 
 /// Deprecated: the default of the parameter `Mistakes`, which has no effect.
 struct no_mistakes {
-    [[nodiscard]] static constexpr bool has(auto /*mistake*/) noexcept { return false; }
+    COTERIE_DETAIL_DEPRECATED("It has no effect.")
+    [[nodiscard]] static constexpr bool has(replication_mistake /*m*/) noexcept { return false; }
 };
 
 }  // namespace coterie::inline v0::replication

@@ -4,4 +4,4 @@
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/replication/detail/reconciliation/tree_nodes.hpp>  // IWYU pragma: export
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/replication/detail/reconciliation/tree_nodes.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/replication.hpp")

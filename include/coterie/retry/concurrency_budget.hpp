@@ -6,7 +6,6 @@
 // Source: Envoy's retry budget.
 
 #include <cstdint>
-#include <optional>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>

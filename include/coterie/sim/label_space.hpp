@@ -4,4 +4,4 @@
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/trace/detail/label_space.hpp>  // IWYU pragma: export
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace/detail/label_space.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace.hpp")

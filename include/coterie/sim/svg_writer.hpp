@@ -4,4 +4,4 @@
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/trace/detail/svg_writer.hpp>  // IWYU pragma: export
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace/detail/svg_writer.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace.hpp")

@@ -4,4 +4,4 @@
 #include <coterie/check/detail/text_of.hpp>  // IWYU pragma: export
 #include <coterie/core/detail/deprecated.hpp>
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/check/detail/text_of.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/check.hpp")

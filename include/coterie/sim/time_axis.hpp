@@ -4,4 +4,4 @@
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/trace/detail/time_axis.hpp>  // IWYU pragma: export
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace/detail/time_axis.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/trace.hpp")

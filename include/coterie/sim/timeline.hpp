@@ -4,4 +4,4 @@
 #include <coterie/check/detail/timeline.hpp>  // IWYU pragma: export
 #include <coterie/core/detail/deprecated.hpp>
 
-COTERIE_DETAIL_DEPRECATED_HEADER("coterie/check/detail/timeline.hpp")
+COTERIE_DETAIL_DEPRECATED_HEADER("coterie/check.hpp")

@@ -5,9 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <expected>
-#include <optional>
 #include <span>
 #include <utility>
 

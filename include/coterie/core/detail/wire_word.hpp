@@ -4,8 +4,6 @@
 // What the reader, the writer and the codecs share.
 
 #include <concepts>
-#include <cstring>
-#include <optional>
 
 #include <coterie/core/detail/platform.hpp>
 

@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/membership/basic_swim.hpp>

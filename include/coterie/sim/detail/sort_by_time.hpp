@@ -3,7 +3,6 @@
 
 // Puts the faults of a script in order.
 
-#include <optional>
 #include <utility>
 #include <vector>
 

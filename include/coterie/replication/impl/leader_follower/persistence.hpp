@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host_traits.hpp>
