@@ -27,13 +27,12 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/host_traits.hpp>
-#include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/leader_follower.hpp>
 #include <coterie/replication/leader_follower_event.hpp>
+#include <coterie/replication/leader_follower_message.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 
-#include "support/catch.hpp"
 #include "support/test_cluster.hpp"
 
 namespace coterie::test {
@@ -225,8 +224,8 @@ private:
         if (e.what == kind::committed) {
             apply(name);
         } else if (e.what == kind::snapshot_wanted) {
-            (void)call(name, [&](node& n, steady_time now, output& out) {
-                return n.send_snapshot(bytes_of(m.state), now, out);
+            call(name, [&](node& n, steady_time now, output& out) {
+                return n.send_snapshot(bytes_of(m.state), now, out).has_value();
             });
         } else if (e.what == kind::snapshot_ready) {
             call(name, [&](node& n, steady_time, output& out) {

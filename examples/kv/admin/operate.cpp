@@ -40,7 +40,7 @@ namespace {
 using namespace std::chrono_literals;
 using std::chrono::steady_clock;
 
-constexpr auto limit = 60s;  // for a change of the members that makes no progress
+constexpr auto change_limit = 60s;  // for a change of the members that makes no progress
 
 /// Adds a command that is carried out with the address of the cluster.
 CLI::App* add_command(CLI::App& app, const char* name, const char* what, tool& chosen,
@@ -137,15 +137,15 @@ public:
     }
     /// Extends the wait if more is done than before.
     void note_progress(std::uint64_t done) {
-        if (std::exchange(done_, done) < done) until_ = steady_clock::now() + limit;
+        if (std::exchange(done_, done) < done) until_ = steady_clock::now() + change_limit;
     }
     [[nodiscard]] int give_up() const {
         return fail(fmt::format("not done within {} s: {}; it may still be: see kv status",
-                                limit.count(), told_));
+                                change_limit.count(), told_));
     }
 
 private:
-    steady_clock::time_point until_ = steady_clock::now() + limit;
+    steady_clock::time_point until_ = steady_clock::now() + change_limit;
     std::string told_;
     std::uint64_t done_ = 0;
 };

@@ -50,22 +50,22 @@ inline void append_verbatim(std::string& out, resp version, std::string_view tex
 inline void translate_reply(std::string& out, resp version, std::string_view& replies,
                             bool is_set) {
     for (std::size_t left = 1; left > 0 && !replies.empty(); --left) {
-        const char kind = replies.front();
+        const char prefix = replies.front();
         const std::size_t line = std::min(replies.find('\n'), replies.size() - 1) + 1;
         std::int64_t length = 0;
-        if (kind == '$' || kind == '*')
+        if (prefix == '$' || prefix == '*')
             std::from_chars(replies.data() + 1, replies.data() + line, length);
         const auto size = static_cast<std::size_t>(length);
         const std::string_view part =
-            replies.substr(0, kind == '$' && length >= 0 ? line + size + 2 : line);
+            replies.substr(0, prefix == '$' && length >= 0 ? line + size + 2 : line);
         replies.remove_prefix(part.size());
         if (length < 0)
             append_null(out, version);
-        else if (kind == '*' && is_set)
+        else if (prefix == '*' && is_set)
             append_set(out, version, size);
         else
             out += part;
-        if (kind == '*' && length > 0) left += size;
+        if (prefix == '*' && length > 0) left += size;
     }
 }
 

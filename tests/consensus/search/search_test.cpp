@@ -14,6 +14,7 @@
 
 #include <coterie/consensus/basic_replicated.hpp>
 
+#include "consensus/raft_cluster.hpp"
 #include "consensus/search/bounds.hpp"
 #include "support/catch.hpp"
 #include "support/mutants.hpp"

@@ -71,10 +71,11 @@ void command_runner::on_value(step s, const entry& found) {
             t.count =
                 type == entry_type::set ? static_cast<std::int64_t>(found.members().size()) : 0;
             break;
-        case action::set:  // KEEPTTL
-            return write(
-                std::move(s),
-                text_update(o.values[s.key], type == entry_type::none ? 0 : found.deadline()));
+        case action::set: {  // KEEPTTL
+            const entry_update u =
+                text_update(o.values[s.key], type == entry_type::none ? 0 : found.deadline());
+            return write(std::move(s), u);
+        }
         default: return change(std::move(s), found, type);
     }
     finish_key(s);

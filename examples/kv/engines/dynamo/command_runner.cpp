@@ -138,10 +138,9 @@ void command_runner::start(step s) {
         s.leads = true;
     }
     if (s.others.empty() && is_late(s)) return refuse_late(s);
-    if (o.what == action::set && !o.keeps_deadline)
-        write(std::move(s), text_update(o.values[s.key], o.number));
-    else
-        read(std::move(s));
+    if (o.what != action::set || o.keeps_deadline) return read(std::move(s));
+    const entry_update u = text_update(o.values[s.key], o.number);
+    write(std::move(s), u);
 }
 
 bool command_runner::is_late(const step& s) const {
