@@ -28,6 +28,7 @@
 #include "core/child.hpp"
 #include "support/catch.hpp"
 #include "support/clocks.hpp"
+#include "support/skip.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace std::chrono_literals;
@@ -253,7 +254,10 @@ TEST_CASE("what a crash left beside a mark is replaced, unless it is no file") {
 }
 
 TEST_CASE("a mark that nobody may read or write is an error") {
-    if (::geteuid() == 0) return;  // who may do all
+    if (::geteuid() == 0) {
+        test::skip("file permissions do not bind root");
+        return;
+    }
     const test::temporary_folder dir;
     const file_mark mark = file_mark::create((dir.path() / "mark").string()).value();
     fs::permissions(dir.path() / "mark", fs::perms::none);

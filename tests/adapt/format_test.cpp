@@ -9,6 +9,7 @@
 
 #include "adapt/text_types.hpp"
 #include "support/catch.hpp"
+#include "support/skip.hpp"
 
 using namespace coterie::id::literals;
 using coterie::parse_errc;
@@ -71,6 +72,7 @@ struct formatter {
 
 TEST_CASE("without <format> the header leaves std::formatter alone") {
     STATIC_REQUIRE(std::formatter<coterie::id::ulid, char>::primary);
+    coterie::test::skip("the standard library has no <format>");
 }
 
 #endif

@@ -34,6 +34,7 @@
 #include "core/record_log_crashes.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
+#include "support/skip.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;
@@ -310,7 +311,10 @@ TEST_CASE("files that were synced are not kept open") {
     const auto open_files = [] {
         return std::distance(fs::directory_iterator("/proc/self/fd"), {});
     };
-    if (!fs::exists("/proc/self/fd")) return;
+    if (!fs::exists("/proc/self/fd")) {
+        test::skip("this system has no /proc/self/fd");
+        return;
+    }
     file_log l = opened(files, (folder.path() / "log").string());
     const auto before = open_files();
     for (int i = 0; i < 100; ++i) {

@@ -9,6 +9,7 @@
 
 #include "support/catch.hpp"
 #include "support/seed.hpp"
+#include "support/skip.hpp"
 
 using coterie::causality::detail::counters_order;
 namespace detail = coterie::causality::detail;
@@ -17,21 +18,35 @@ namespace {
 
 using counters = std::vector<std::uint64_t>;
 
+#if defined(__GNUC__) && defined(__x86_64__) && !defined(_WIN32)
+/// Whether this processor has a level. If not, the first call reports a skip.
+template <detail::x86::level Level>
+bool can_run() {
+    static const bool has_level = [] {
+        if (detail::x86::best_level() >= Level) return true;
+        coterie::test::skip(Level == detail::x86::level::avx2 ? "this processor lacks AVX2"
+                                                              : "this processor lacks AVX-512");
+        return false;
+    }();
+    return has_level;
+}
+#endif
+
 /// Each way that this processor has, the chosen one among them.
 template <class F>
 void for_each_compare(F&& f) {
     f(detail::compare_counters);
 #if defined(__GNUC__) && defined(__x86_64__) && !defined(_WIN32)
-    if (detail::x86::best_level() >= detail::x86::level::avx2) f(detail::x86::compare_avx2);
-    if (detail::x86::best_level() >= detail::x86::level::avx512) f(detail::x86::compare_avx512);
+    if (can_run<detail::x86::level::avx2>()) f(detail::x86::compare_avx2);
+    if (can_run<detail::x86::level::avx512>()) f(detail::x86::compare_avx512);
 #endif
 }
 template <class F>
 void for_each_raise(F&& f) {
     f(detail::raise_counters);
 #if defined(__GNUC__) && defined(__x86_64__) && !defined(_WIN32)
-    if (detail::x86::best_level() >= detail::x86::level::avx2) f(detail::x86::raise_avx2);
-    if (detail::x86::best_level() >= detail::x86::level::avx512) f(detail::x86::raise_avx512);
+    if (can_run<detail::x86::level::avx2>()) f(detail::x86::raise_avx2);
+    if (can_run<detail::x86::level::avx512>()) f(detail::x86::raise_avx512);
 #endif
 }
 

@@ -22,6 +22,7 @@
 #include "membership/published.hpp"
 #include "support/catch.hpp"
 #include "support/sanitized.hpp"
+#include "support/skip.hpp"
 
 using namespace coterie;
 using namespace std::chrono_literals;
@@ -61,7 +62,10 @@ void run_period(test::cluster& nodes, F&& f) {
 TEST_CASE("a dead member is asked as soon as published") {
     test::for_each_row(test::published("swim_detection"), [](const auto& column) {
         const auto n = static_cast<std::size_t>(number(column("N")));
-        if (test::is_sanitized && n > 128) return;
+        if (test::is_sanitized && n > 128) {
+            test::skip("clusters of more than 128 nodes are too slow under a sanitizer");
+            return;
+        }
         const bool is_random = column("mode") == "random";
         test::cluster nodes(n,
                             in_periods(is_random ? membership::probe_order::random

@@ -19,6 +19,7 @@
 #include "membership/published.hpp"
 #include "support/catch.hpp"
 #include "support/sanitized.hpp"
+#include "support/skip.hpp"
 
 using namespace coterie;
 using namespace std::chrono_literals;
@@ -36,7 +37,10 @@ TEST_CASE("gossip takes as many rounds, and misses somebody as often, as publish
         const auto wanted = [&](const char* name) {
             return static_cast<std::size_t>(number(column(name)));
         };
-        if (test::is_sanitized && wanted("N") > 128) return;
+        if (test::is_sanitized && wanted("N") > 128) {
+            test::skip("clusters of more than 128 nodes are too slow under a sanitizer");
+            return;
+        }
         // To introduce many nodes to each other takes longer than a trial with them.
         if (n != wanted("N") || o.gossip_fanout != wanted("fanout") ||
             o.retransmit_multiplier != wanted("mult")) {
