@@ -4,15 +4,22 @@
 
 names     Each header in the release's names.txt exists, and still gives the names that it declared. A header that
           declared none may go, unless a page, an example or a benchmark of the release names it.
-programs  The programs in the release's README.md and docs/ compile. What passed before is remembered.
+types     Each public declaration keeps its types and qualifiers, and each aggregate the order of its members. The
+          release's headers come from git.
+programs  The programs in the release's README.md and docs/ compile, joined into one translation unit. Those that are
+          still in today's pages are left to snippets.py. With --full all are compiled, each alone, which also finds
+          an include that a header no longer gives.
+examples  Each file of the release's examples and benchmarks compiles. This part runs with --full, or when named.
 history   No commit, and no uncommitted change, takes anything out of tests/data/releases.
 
+The parts types and examples apply from 0.2.0 on.
 With --add COMMIT it writes the names.txt of a new release instead.
 """
 
 import argparse
 import collections.abc
 import concurrent.futures
+import contextlib
 import io
 import itertools
 import os
@@ -24,19 +31,29 @@ import tarfile
 import tempfile
 
 import headers
+from changed_types import changed_types
 from new_files import git
-from public_names import public_names
-from remembered import RememberedUnits
+from program_units import Program, grouped, unit_text
+from public_declarations import Interface, read_interface
+from public_names import names_in, parse, public_names
+from released_examples import broken_examples
 from snippets import FENCE
 
 Problems = collections.abc.Iterator[str]
 
 RELEASES = pathlib.Path("tests/data/releases")
+PARTS = ("history", "names", "types", "programs", "examples")
+
+# 0.2.0 changed dozens of the types of these releases, most of them to a type that converts from the old one. Comparing
+# today's types with those of 0.2.0 also holds every type that it kept.
+BEFORE_0_2_0 = ("6e15778", "ec43dc4")
 
 # The steps of docs/upgrading.md that a release's names and programs need. 6e15778 gave the name sim::host to a
 # template, and ec43dc4 to a class. A snowflake_block is moved, since both copies of one gave the same ids.
 STEPS = {"6e15778": {"sim::host::": "sim::protocol_host::",
-                     "const auto more = shared": "auto more = shared", "mine = *more;": "mine = std::move(*more);"}}
+                     "const auto more = shared": "auto more = shared", "mine = *more;": "mine = std::move(*more);"},
+         # This corrects its names.txt, which counts the parameter of the callback that answers() returns.
+         "ec43dc4": {"store_server:: answers/1": "store_server:: answers/0"}}
 
 
 def upgraded(text: str, commit: str) -> str:
@@ -45,14 +62,16 @@ def upgraded(text: str, commit: str) -> str:
     return text
 
 
-def unpack(root: pathlib.Path, commit: str, folder: pathlib.Path) -> None:
-    """Writes the headers and the pages of a commit into a folder."""
-    archive = subprocess.run(["git", "-C", root, "archive", commit, "include", "docs", "README.md"],
-                             capture_output=True)
+@contextlib.contextmanager
+def unpacked(commit: str, *paths: str) -> collections.abc.Iterator[pathlib.Path]:
+    """A temporary folder with some paths of a commit, or with all of them."""
+    archive = subprocess.run(["git", "-C", headers.ROOT, "archive", commit, *paths], capture_output=True)
     if archive.returncode != 0:
         sys.exit(f"git archive {commit}: {archive.stderr.decode().strip()}\nThis check needs a full clone.")
-    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
-        files.extractall(folder)
+    with tempfile.TemporaryDirectory() as folder:
+        with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
+            files.extractall(folder)
+        yield pathlib.Path(folder)
 
 
 def list_of(names: dict[str, set[str]]) -> str:
@@ -88,31 +107,53 @@ def gone_names(listed: str, today: dict[str, set[str]], shown: collections.abc.S
                     yield f"<coterie/{header}> no longer gives {name}"
 
 
-def programs_of(root: pathlib.Path) -> dict[str, str]:
-    """The programs of a tree's pages, each with its place."""
-    programs = {}
+def programs_of(root: pathlib.Path) -> collections.abc.Iterator[Program]:
+    """The programs of a tree's pages."""
     for page in (root / "README.md", *sorted(root.glob("docs/*.md"))):
         text = page.read_text()
         for block in FENCE.finditer(text):
             if block[1].strip() == "cpp":
-                programs[block[2]] = f"{page.relative_to(root)}:{text.count(chr(10), 0, block.start()) + 1}"
-    return programs
+                yield Program(page.relative_to(root).as_posix(), text.count("\n", 0, block.start(2)) + 1, block[2])
 
 
-def run(command: list[str], unit: str) -> str | None:
-    """What a command says, if it fails."""
-    ran = subprocess.run(command, input=unit, capture_output=True, text=True)
-    return None if ran.returncode == 0 else ran.stdout + ran.stderr
+def released_programs(commits: list[str]) -> list[Program]:
+    """The programs of the releases' pages, each once. A page is named as `git show` takes it."""
+    programs = {}
+    for commit in commits:
+        with unpacked(commit, "README.md", "docs") as tree:
+            for page, line, code in programs_of(tree):
+                program = Program(f"{commit}:{page}", line, upgraded(code, commit))
+                programs[program.code] = program
+    return list(programs.values())
 
 
-def broken_programs(programs: dict[str, str], compiler: str, flags: list[str]) -> Problems:
-    command = [compiler, f"-I{headers.INCLUDE}", *flags, "-x", "c++", "-"]
-    memory = RememberedUnits("compat", __file__, compiler, [*command, "-E", "-P"], programs)
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        problems = pool.map(lambda code: memory.judge(lambda: run([*command, "-fsyntax-only"], code), code), programs)
-        for place, problem in zip(programs.values(), problems):
-            if problem is not None:
-                yield f"the program at {place} no longer compiles:\n{problem}"
+def first_named(programs: list[Program], errors: str) -> Program | None:
+    """The first program into which the compiler's messages point."""
+    for page, line in re.findall(r"(\S+\.md):(\d+)", errors):
+        for program in programs:
+            if program.page == page and 0 <= int(line) - program.line < len(program.code.splitlines()):
+                return program
+    return None
+
+
+def unit_problem(programs: list[Program], command: list[str]) -> str | None:
+    compiled = subprocess.run(command, input=unit_text(programs), capture_output=True, text=True)
+    if compiled.returncode == 0:
+        return None
+    suspect = programs[0] if len(programs) == 1 else first_named(programs, compiled.stderr)
+    if suspect is None:
+        return f"the joined programs no longer compile:\n{compiled.stderr}"
+    if len(programs) > 1 and unit_problem([suspect], command) is None:
+        # A name of a program can collide with one from a header that only another includes. That breaks no user.
+        return unit_problem([program for program in programs if program != suspect], command)
+    return f"the program at {suspect.page}:{suspect.line} no longer compiles:\n{compiled.stderr}"
+
+
+def broken_programs(units: list[list[Program]], compiler: str, flags: list[str], jobs: int) -> Problems:
+    # In a namespace, main is an ordinary function that lacks its return statement.
+    command = [compiler, f"-I{headers.INCLUDE}", *flags, "-fsyntax-only", "-Wno-return-type", "-x", "c++", "-"]
+    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        yield from filter(None, pool.map(lambda programs: unit_problem(programs, command), units))
 
 
 def rewritten_files(root: pathlib.Path) -> Problems:
@@ -124,45 +165,88 @@ def rewritten_files(root: pathlib.Path) -> Problems:
             yield f"{path} was changed or removed; what a release wrote is only ever added to"
 
 
-def check_release(commit: str, today: dict[str, set[str]], compiler: str, flags: list[str]) -> list[str]:
-    listed = (headers.ROOT / RELEASES / commit / "names.txt").read_text()
-    with tempfile.TemporaryDirectory() as folder:
-        unpack(headers.ROOT, commit, pathlib.Path(folder))
-        programs = programs_of(pathlib.Path(folder))
-    current = programs_of(headers.ROOT)
-    old = {upgraded(code, commit): place for code, place in programs.items() if code not in current}
-    problems = [*gone_names(upgraded(listed, commit), today, shown_headers(headers.ROOT, commit)),
-                *broken_programs(old, compiler, flags)]
-    print(f"{commit}: names, and {len(old)} programs: {len(problems)} problems. {len(programs) - len(old)} more "
-          "programs are still in the pages, where ./dev check check runs them.", flush=True)
-    return [f"{commit}: {problem}" for problem in problems]
+def released_interface(commit: str, flags: list[str]) -> Interface:
+    with unpacked(commit, "include") as tree:
+        return read_interface(parse(tree / "include", flags))
+
+
+def check_headers(for_names: list[str], for_types: list[str], flags: list[str]) -> Problems:
+    """The parts names and types, each for its releases. They share one parse of today's headers."""
+    released = {commit: released_interface(commit, flags) for commit in for_types}
+    unit = parse(headers.INCLUDE, flags)
+    if for_names:
+        print(f"names: {', '.join(for_names)}", flush=True)
+        # A nested class of a release may be an alias today, so today's names look through one alias more.
+        names = names_in(unit, headers.INCLUDE, aliases=2)
+        for commit in for_names:
+            listed = upgraded((headers.ROOT / RELEASES / commit / "names.txt").read_text(), commit)
+            for problem in gone_names(listed, names, shown_headers(headers.ROOT, commit)):
+                yield f"{commit}: {problem}"
+    for commit, interface in released.items():
+        print(f"types: {sum(map(len, interface.declarations.values()))} declarations of {commit}", flush=True)
+        for problem in changed_types(interface, read_interface(unit, interface.scopes())):
+            yield f"{commit}: {problem}"
+
+
+def check_programs(commits: list[str], arguments: argparse.Namespace, flags: list[str]) -> Problems:
+    programs = released_programs(commits)
+    if arguments.full:
+        units = [[program] for program in programs]
+    else:
+        current = {program.code for program in programs_of(headers.ROOT)}
+        units = grouped([program for program in programs if program.code not in current])
+    count = sum(map(len, units))
+    print(f"programs: {count} in {len(units)} units; {len(programs) - count} more are left to snippets.py", flush=True)
+    yield from broken_programs(units, arguments.compiler, flags, arguments.jobs)
+
+
+def check(arguments: argparse.Namespace, flags: list[str]) -> Problems:
+    parts = arguments.part or [part for part in PARTS if arguments.full or part != "examples"]
+    commits = sorted(release.name for release in (headers.ROOT / RELEASES).glob("*/"))
+    recent = [commit for commit in commits if commit not in BEFORE_0_2_0]
+    if "history" in parts:
+        yield from rewritten_files(headers.ROOT)
+    if "names" in parts or "types" in parts:
+        yield from check_headers(commits if "names" in parts else [], recent if "types" in parts else [], flags)
+    if "programs" in parts:
+        yield from check_programs(commits, arguments, flags)
+    if "examples" in parts:
+        for commit in recent:
+            print(f"examples: {commit}", flush=True)
+            with unpacked(commit) as tree:
+                for problem in broken_examples(tree, arguments.compiler, arguments.jobs, arguments.only):
+                    yield f"{commit}: {problem}"
+
+
+def add_release(commit: str, flags: list[str]) -> None:
+    with unpacked(commit, "include") as tree:
+        text = list_of(public_names(tree / "include", flags))
+    folder = headers.ROOT / RELEASES / commit
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / "names.txt").write_text(text)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--compiler", default="g++")
     parser.add_argument("--add", metavar="COMMIT")
-    parser.add_argument("flags", nargs="*", help="flags for the compiler, after --")
+    parser.add_argument("--full", action="store_true", help="compile each program alone, and the examples too")
+    parser.add_argument("--part", action="append", choices=PARTS, help="run only this part; may be repeated")
+    parser.add_argument("--only", metavar="REGEX", default="", help="in the part examples, compile only these paths")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="compilers at once (default: one a core)")
+    parser.add_argument("flags", nargs="*", help="flags for the compiler, after --; the examples get theirs from CMake")
     arguments = parser.parse_args()
     flags = ["-std=c++23", "-DCOTERIE_NO_DEPRECATION_WARNINGS", *arguments.flags]
-    releases = headers.ROOT / RELEASES
-
     if arguments.add:
-        with tempfile.TemporaryDirectory() as folder:
-            unpack(headers.ROOT, arguments.add, pathlib.Path(folder))
-            text = list_of(public_names(pathlib.Path(folder) / "include", flags))
-        (releases / arguments.add).mkdir(parents=True, exist_ok=True)
-        (releases / arguments.add / "names.txt").write_text(text)
+        add_release(arguments.add, flags)
         return 0
 
-    # A nested class of a release may be an alias today, so today's names look through one alias more.
-    today = public_names(headers.INCLUDE, flags, aliases=2)
-    problems = list(rewritten_files(headers.ROOT))
-    for release in sorted(releases.glob("*/")):
-        problems += check_release(release.name, today, arguments.compiler, flags)
-    for problem in problems:
-        print(f"error: {problem}")
-    return 1 if problems else 0
+    count = 0
+    for problem in check(arguments, flags):
+        print(f"error: {problem}", flush=True)
+        count += 1
+    print(f"problems: {count}")
+    return 1 if count else 0
 
 
 if __name__ == "__main__":

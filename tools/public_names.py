@@ -13,7 +13,7 @@ import sys
 
 # Debian installs the bindings for its own Python, which need not be the one that runs this.
 sys.path.append("/usr/lib/python3/dist-packages")
-from clang import cindex  # type: ignore  # noqa: E402
+from clang import cindex as cindex  # type: ignore  # noqa: E402
 
 Kind = cindex.CursorKind
 Names = collections.abc.Iterator[str]
@@ -30,6 +30,8 @@ MACRO = re.compile(r"^#\s*define (COTERIE_(?!DETAIL)\w+)", re.MULTILINE)
 
 def named_class(cursor: cindex.Cursor) -> cindex.Cursor | None:
     """The class that an alias or a base specifier names, unless it is one of the standard library."""
+    if cursor.kind == Kind.CXX_BASE_SPECIFIER and cursor.type.get_canonical().get_declaration().kind not in CLASSES:
+        return None  # A base such as trait<T>::type does not have the members of the trait.
     for child in cursor.get_children():
         if child.kind == Kind.TYPE_ALIAS_DECL:
             return named_class(child)
@@ -39,6 +41,22 @@ def named_class(cursor: cindex.Cursor) -> cindex.Cursor | None:
                 return None
             return target if target.kind in CLASSES else named_class(target) if target.kind in ALIASES else None
     return None
+
+
+def is_constructor(function: cindex.Cursor) -> bool:
+    templated = cindex.conf.lib.clang_getTemplateCursorKind(function)
+    return function.kind == Kind.CONSTRUCTOR or templated == Kind.CONSTRUCTOR.value
+
+
+def parameters_of(function: cindex.Cursor) -> list[cindex.Cursor]:
+    # The parameters of a function type in the result are children too, but the function is not their parent.
+    return [child for child in function.get_children()
+            if child.kind == Kind.PARM_DECL and child.semantic_parent.kind in FUNCTIONS]
+
+
+def required_count(parameters: list[cindex.Cursor]) -> int:
+    """The number of parameters that have no default and are no pack."""
+    return sum(not any(token.spelling in ("=", "...") for token in parameter.get_tokens()) for parameter in parameters)
 
 
 def overloads(function: cindex.Cursor) -> Names:
@@ -51,13 +69,10 @@ def overloads(function: cindex.Cursor) -> Names:
         if name == "operator<=>":
             yield "operator=="
         return
-    templated = cindex.conf.lib.clang_getTemplateCursorKind(function)
-    if function.kind == Kind.CONSTRUCTOR or templated == Kind.CONSTRUCTOR.value:
+    if is_constructor(function):
         name = "constructor"
-    parameters = [child for child in function.get_children() if child.kind == Kind.PARM_DECL]
-    required = [parameter for parameter in parameters
-                if not any(token.spelling in ("=", "...") for token in parameter.get_tokens())]
-    yield from (f"{name}/{count}" for count in range(len(required), len(parameters) + 1))
+    parameters = parameters_of(function)
+    yield from (f"{name}/{count}" for count in range(required_count(parameters), len(parameters) + 1))
 
 
 def declarations_of(target: cindex.Cursor) -> list[cindex.Cursor]:
@@ -66,6 +81,11 @@ def declarations_of(target: cindex.Cursor) -> list[cindex.Cursor]:
         return [target.canonical]
     defined = target.get_definition() or target
     return [sibling for sibling in defined.lexical_parent.get_children() if sibling.spelling == target.spelling]
+
+
+def used_declarations(using: cindex.Cursor) -> collections.abc.Iterator[cindex.Cursor]:
+    for index in range(cindex.conf.lib.clang_getNumOverloadedDecls(using.referenced)):
+        yield from declarations_of(cindex.conf.lib.clang_getOverloadedDecl(using.referenced, index))
 
 
 def members(scope: cindex.Cursor, aliases: int, derived: tuple[cindex.Cursor, ...] = ()) -> Names:
@@ -87,16 +107,16 @@ def declared(cursor: cindex.Cursor, aliases: int) -> Names:
     """What one declaration adds to its scope. `aliases` says through how many aliases to look."""
     name = cursor.spelling
     if cursor.kind == Kind.USING_DECLARATION:
-        for index in range(cindex.conf.lib.clang_getNumOverloadedDecls(cursor.referenced)):
-            for target in declarations_of(cindex.conf.lib.clang_getOverloadedDecl(cursor.referenced, index)):
-                yield from declared(target, aliases)
+        for used in used_declarations(cursor):
+            yield from declared(used, aliases)
     elif cursor.kind == Kind.USING_DIRECTIVE:
         yield from members(list(cursor.get_children())[-1].referenced, aliases)
     elif cursor.kind in FUNCTIONS:
         yield from overloads(cursor)
     elif cursor.kind in CLASSES and cursor.is_definition():
         yield name
-        yield from (f"{name}::{member}" for member in members(cursor, max(aliases - 1, 0)))
+        if not cursor.location.is_in_system_header:
+            yield from (f"{name}::{member}" for member in members(cursor, max(aliases - 1, 0)))
     elif cursor.kind in ALIASES:
         yield name
         target = named_class(cursor) if aliases else None
@@ -106,33 +126,46 @@ def declared(cursor: cindex.Cursor, aliases: int) -> Names:
         yield name
 
 
-def in_namespace(space: cindex.Cursor, prefix: str, aliases: int) -> collections.abc.Iterator[tuple[str, str]]:
-    """Pairs of a file and a name that it declares."""
+def in_namespace(space: cindex.Cursor, prefix: str) -> collections.abc.Iterator[tuple[str, cindex.Cursor]]:
     for child in space.get_children():
         if child.kind != Kind.NAMESPACE:
             # A member that is defined outside its class was listed with the class.
             if child.semantic_parent == child.lexical_parent:
-                yield from ((child.location.file.name, prefix + name) for name in declared(child, aliases))
+                yield prefix, child
         elif child.spelling == "v0":
-            yield from in_namespace(child, prefix, aliases)
+            yield from in_namespace(child, prefix)
         elif child.spelling != "detail":
-            yield from in_namespace(child, f"{prefix}{child.spelling}::", aliases)
+            yield from in_namespace(child, f"{prefix}{child.spelling}::")
 
 
-def public_names(include: pathlib.Path, flags: list[str], aliases: int = 1) -> dict[str, set[str]]:
-    """The names that each header below include/coterie declares, macros too."""
+def namespace_members(unit: cindex.TranslationUnit) -> collections.abc.Iterator[tuple[str, cindex.Cursor]]:
+    """The declarations in the public namespaces, each after the prefix of its name, such as `id::`."""
+    for cursor in unit.cursor.get_children():
+        if cursor.kind == Kind.NAMESPACE and cursor.spelling == "coterie":
+            yield from in_namespace(cursor, "")
+
+
+def parse(include: pathlib.Path, flags: list[str]) -> cindex.TranslationUnit:
+    """Parses all headers below include/coterie as one unit."""
     if not cindex.Config.loaded:
         cindex.Config.set_library_file("libclang-19.so.1")
-    library = include / "coterie"
-    names = {path: set(MACRO.findall(path.read_text())) for path in sorted(library.rglob("*.hpp"))}
-    source = "".join(f"#include <{path.relative_to(include)}>\n" for path in names)
+    source = "".join(f"#include <{path.relative_to(include)}>\n" for path in sorted(include.glob("coterie/**/*.hpp")))
     unit = cindex.Index.create().parse("all.cpp", [f"-I{include}", *flags], [("all.cpp", source)],
                                        cindex.TranslationUnit.PARSE_SKIP_FUNCTION_BODIES)
     errors = [str(found) for found in unit.diagnostics if found.severity >= cindex.Diagnostic.Error]
     if errors:
         sys.exit("\n".join(errors))
-    for cursor in unit.cursor.get_children():
-        if cursor.kind == Kind.NAMESPACE and cursor.spelling == "coterie":
-            for file, name in in_namespace(cursor, "", aliases):
-                names[pathlib.Path(file)].add(name)
+    return unit
+
+
+def names_in(unit: cindex.TranslationUnit, include: pathlib.Path, aliases: int = 1) -> dict[str, set[str]]:
+    """The names that each header below include/coterie declares, macros too."""
+    library = include / "coterie"
+    names = {path: set(MACRO.findall(path.read_text())) for path in sorted(library.rglob("*.hpp"))}
+    for prefix, cursor in namespace_members(unit):
+        names[pathlib.Path(cursor.location.file.name)].update(prefix + name for name in declared(cursor, aliases))
     return {path.relative_to(library).as_posix(): own for path, own in names.items()}
+
+
+def public_names(include: pathlib.Path, flags: list[str], aliases: int = 1) -> dict[str, set[str]]:
+    return names_in(parse(include, flags), include, aliases)

@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: BSL-1.0
 """Tests of tools/compat.py: each part fails for what breaks a promise, and accepts a forwarder."""
 
+import contextlib
+import io
 import pathlib
 import subprocess
 import tempfile
 import unittest
+import unittest.mock
 
 from library import COMPILER, library
 
 import compat
+from program_units import Program
 from public_names import public_names
 
 RELEASED = """
@@ -66,15 +70,43 @@ class Names(unittest.TestCase):
         for shown in ("core/helper.hpp", "helper.hpp"):
             self.assertEqual(self.gone(shown), ["<coterie/core/helper.hpp> is gone"])
 
+    def test_the_parameters_of_a_returned_callback_are_not_counted(self):
+        self.library.write("core/box.hpp", """namespace coterie {
+            template <class T> struct callback;
+            callback<void(int)> plain();
+            template <class T> auto generic(T) -> callback<void(int)>; }""")
+        self.assertEqual(public_names(self.library.include, ["-std=c++23"]), {"core/box.hpp": {"plain/0", "generic/1"}})
+
+    def test_a_base_that_a_trait_selects_does_not_add_the_members_of_the_trait(self):
+        self.library.write("core/box.hpp", """namespace coterie {
+            namespace detail { template <class T> struct trait { struct type {}; }; }
+            template <class T> struct box : detail::trait<T>::type {}; }""")
+        self.assertEqual(public_names(self.library.include, ["-std=c++23"]), {"core/box.hpp": {"box"}})
+
+
+class Programs(unittest.TestCase):
+    USER = Program("README.md", 11, "#include <coterie/core/box.hpp>\nint n = coterie::core::box<int>().get(1);")
+    COLLIDING = Program("README.md", 1, "int COTERIE_ONE;")
+
+    def setUp(self):
+        self.library = self.enterContext(library())
+        self.library.write("core/box.hpp", RELEASED)
+
+    def broken(self, *programs):
+        return list(compat.broken_programs([list(programs)], COMPILER, ["-std=c++23"], 1))
+
     def test_a_program_that_no_longer_compiles_is_reported(self):
-        programs = {"#include <coterie/core/box.hpp>\nint n = coterie::core::box<int>().get(1);": "README.md:1"}
-        self.assertEqual(list(compat.broken_programs(programs, COMPILER, ["-std=c++23"])), [])
+        self.assertEqual(self.broken(self.USER), [])
         self.library.write("core/box.hpp", RELEASED.replace("int place", "const char* place"))
-        [problem] = compat.broken_programs(programs, COMPILER, ["-std=c++23"])
-        self.assertIn("README.md:1 no longer compiles", problem)
+        for others in ([], [Program("README.md", 5, "int main() {}")], [self.COLLIDING]):
+            [problem] = self.broken(*others, self.USER)
+            self.assertIn("README.md:11 no longer compiles", problem)
+
+    def test_a_program_that_fails_only_beside_another_passes(self):
+        self.assertEqual(self.broken(self.COLLIDING, self.USER), [])
 
 
-class History(unittest.TestCase):
+class Repository(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.root / compat.RELEASES).mkdir(parents=True)
@@ -90,6 +122,8 @@ class History(unittest.TestCase):
         self.git("add", "--all")
         self.git("commit", "--message=change")
 
+
+class History(Repository):
     def rewritten(self):
         return sorted(pathlib.Path(problem.split()[0]).name for problem in compat.rewritten_files(self.root))
 
@@ -100,3 +134,45 @@ class History(unittest.TestCase):
         self.commit(rows=b"one\nthree\n", log=b"\0two")
         (self.root / compat.RELEASES / "store").unlink()
         self.assertEqual(self.rewritten(), ["log", "rows", "store"])
+
+
+class CommandLine(Repository):
+    def setUp(self):
+        super().setUp()
+        include = self.root / "include"
+        self.enterContext(unittest.mock.patch.multiple("headers", ROOT=self.root, INCLUDE=include,
+                                                       LIBRARY=include / "coterie"))
+        self.examples = self.enterContext(unittest.mock.patch("compat.broken_examples", return_value=[]))
+        self.write("include/coterie/box.hpp", "#include <cstddef>\nnamespace coterie { int size(); }")
+        self.write("README.md", "```cpp\n#include <coterie/box.hpp>\nstd::byte one;\n```\n")
+        self.write("docs/page.md", "```cpp\n#include <cstddef>\n```\n")
+        self.commit()
+        self.git("tag", "first")
+        self.run_compat("--add", "first")
+        self.write("README.md", "")
+        self.write("docs/page.md", "")
+
+    def write(self, name, text):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text)
+
+    def run_compat(self, *arguments):
+        """The first line of each error."""
+        with unittest.mock.patch("sys.argv", ["compat.py", "--compiler", COMPILER, "--jobs=1", *arguments]), \
+                contextlib.redirect_stdout(io.StringIO()) as output:
+            status = compat.main()
+        errors = [line for line in output.getvalue().splitlines() if line.startswith("error: ")]
+        self.assertEqual(status, 1 if errors else 0)
+        return errors
+
+    def test_the_types_of_a_new_release_come_from_git(self):
+        self.write("include/coterie/box.hpp", "#include <cstddef>\nnamespace coterie { long size(); }")
+        self.assertEqual(self.run_compat(), ["error: first: <coterie/box.hpp> changes size"])
+        self.assertEqual(self.run_compat("--part", "names"), [])
+
+    def test_the_full_check_finds_a_lost_include_and_compiles_the_examples(self):
+        self.write("include/coterie/box.hpp", "namespace coterie { int size(); }")
+        self.assertEqual(self.run_compat(), [])
+        self.examples.assert_not_called()
+        self.assertEqual(self.run_compat("--full"), ["error: the program at first:README.md:2 no longer compiles:"])
+        self.examples.assert_called_once()
