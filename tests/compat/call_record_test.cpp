@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
@@ -98,7 +99,7 @@ TEST_CASE("a reader that is used directly finds the layout of each record") {
             writer(log).raw(row.bytes);
         }
     }
-    REQUIRE(rows.size() == 32);
+    REQUIRE(rows.size() == 16 * std::size(releases_with_values));
     reader r(log);
     for (const value_row& row : rows) CHECK(value_text::of(r.value<record>()) == row.text);
     CHECK(r.finish());

@@ -6,6 +6,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <string>
 #include <vector>
@@ -102,12 +103,13 @@ TEST_CASE("old maps that are opened one by one merge to what their release made 
 
 TEST_CASE("replicas that go on from different old states lose no count and repeat none") {
     rng random(test::seed(), "counts");
-    for (int round = 0; round < 40; ++round) {
-        const old_cluster<pn_counter_map> old(releases_with_values[round % 2].commit,
+    constexpr std::size_t release_count = std::size(releases_with_values);
+    for (std::size_t round = 0; round < 20 * release_count; ++round) {
+        const old_cluster<pn_counter_map> old(releases_with_values[round % release_count].commit,
                                               "or_map<string, pn_counter>");
         auto states = old.states;
         states[0].merge(old.delta);
-        const bool has_removes = round % 4 >= 2;
+        const bool has_removes = round / release_count % 2 == 1;
         std::map<std::string, std::int64_t> added;
         std::vector<pn_counter_map> sent = old.states;
         sent.push_back(old.delta);
@@ -194,7 +196,7 @@ TEST_CASE("a reader that is used directly finds the layout of each map") {
             writer(log).raw(row.bytes);
         }
     }
-    REQUIRE(rows.size() == 10);
+    REQUIRE(rows.size() == 5 * std::size(releases_with_values));
     reader r(log);
     for (const value_row& row : rows)
         CHECK(value_text::whole(r.value<g_counter_map>()) == row.text);

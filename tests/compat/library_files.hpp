@@ -13,7 +13,9 @@
 #include <string>
 #include <vector>
 
+#include <coterie/consensus/configuration.hpp>
 #include <coterie/core/channel.hpp>
+#include <coterie/core/wire.hpp>
 #include <coterie/replication/store_operation.hpp>
 
 #include "compat/library_sessions.hpp"
@@ -24,9 +26,16 @@
 
 namespace coterie::test::library {
 
-/// The folder library/ of each release that has these formats. Add each new release here.
+/// A file or folder of 0.2.0 and of each later release. Add each new release here.
+inline std::vector<std::filesystem::path> since_0_2(const std::filesystem::path& name) {
+    return {project_data_dir() / "releases/b52dca7c" / name};
+}
+
+/// The folder library/ of each release that has these formats.
 inline std::vector<std::filesystem::path> releases() {
-    return {project_data_dir() / "releases/ec43dc4/library"};
+    auto all = since_0_2("library");
+    all.insert(all.begin(), project_data_dir() / "releases/ec43dc4/library");
+    return all;
 }
 
 /// A copy of a release's folder, since opening a store may change it.
@@ -49,6 +58,29 @@ inline std::map<std::string, std::string> files_in(const std::filesystem::path& 
     for (const auto& entry : std::filesystem::directory_iterator(folder))
         files[entry.path().filename().string()] = content_of(entry.path());
     return files;
+}
+
+/// The content of the snapshot in the folder of a record log, without the file's header and checksum.
+inline std::vector<std::byte> snapshot_in(const std::filesystem::path& folder) {
+    constexpr std::size_t header = 24;
+    constexpr std::size_t checksum = 4;
+    std::string file;
+    for (const auto& [name, content] : files_in(folder))
+        if (name.ends_with(".snapshot")) file = content;
+    REQUIRE(file.size() > header + checksum);
+    return bytes_of(file.substr(header, file.size() - header - checksum));
+}
+
+/// The disk ids of the nodes a and b. A node draws its id since 0.2.0, and stores it after the version of its snapshot.
+inline std::vector<consensus::member_disk> ledger_disks(const std::filesystem::path& cluster) {
+    std::vector<consensus::member_disk> disks;
+    for (const char* const node : {"a", "b"}) {
+        const auto snapshot = snapshot_in(cluster / node / "ledger");
+        reader r(snapshot);
+        (void)r.fixed<std::uint8_t>();
+        disks.push_back({.node = node, .number = r.fixed<std::uint64_t>()});
+    }
+    return disks;
 }
 
 /// Reads a file with a name and hexadecimal bytes in each line.

@@ -91,9 +91,11 @@ TEST_CASE("a record log with a file of a newer version is refused and not change
     const std::string file = GENERATE("00000000000000000006.snapshot", "00000000000000000007.log",
                                       "00000000000000000009.log");
     CAPTURE(file);
-    const folder_copy copy(releases().back() / "log_with_snapshot");
+    const auto release = GENERATE(from_range(releases()));
+    CAPTURE(release);
+    const folder_copy copy(release / "log_with_snapshot");
     // These two are covered by the snapshot, and were about to be removed.
-    std::filesystem::copy(releases().back() / "log/00000000000000000005.log", copy.path());
+    std::filesystem::copy(release / "log/00000000000000000005.log", copy.path());
     std::ofstream(copy.path() / "00000000000000000002.snapshot") << "older";
     add_crash_remains(copy.path());
     set_header_version(copy.path() / file, 2);
@@ -101,8 +103,20 @@ TEST_CASE("a record log with a file of a newer version is refused and not change
     check_refused(copy.path(), [&] { return posix_log::open(files, copy.path()); });
 }
 
+TEST_CASE("a record log with a high-water mark of a newer version is refused and not changed") {
+    for (const auto& folder : since_0_2("library/log_with_snapshot")) {
+        const folder_copy copy(folder);
+        add_crash_remains(copy.path());
+        set_header_version(copy.path() / "durable", 2);
+        adapt::posix_files files;
+        check_refused(copy.path(), [&] { return posix_log::open(files, copy.path()); });
+    }
+}
+
 TEST_CASE("a record log whose repair is deferred changes no file until it is repaired") {
-    const folder_copy copy(releases().back() / "log_killed");
+    const auto release = GENERATE(from_range(releases()));
+    CAPTURE(release);
+    const folder_copy copy(release / "log_killed");
     add_crash_remains(copy.path());
     const auto before = files_in(copy.path());
     adapt::posix_files files;
@@ -147,7 +161,9 @@ TEST_CASE("a protocol with a record or snapshot of a newer version is refused an
     const std::string protocol = GENERATE("ledger", "coordination-keys", "shipped");
     const bool is_snapshot = GENERATE(false, true);
     CAPTURE(protocol, is_snapshot);
-    const folder_copy copy(releases().back() / "cluster");
+    const auto release = GENERATE(from_range(releases()));
+    CAPTURE(release);
+    const folder_copy copy(release / "cluster");
     const auto folder = copy.path() / "a" / protocol;
     (is_snapshot ? add_snapshot : add_record)(folder, bytes_of("\77 is the version of this"));
     add_crash_remains(folder);
@@ -187,7 +203,9 @@ TEST_CASE("a Raft snapshot with a state of a newer version is refused") {
     CHECK(restored.error().code == decode_errc::unsupported_version);
     CHECK(node.log().applied() == 0);
 
-    const folder_copy copy(releases().back() / "cluster");
+    const auto release = GENERATE(from_range(releases()));
+    CAPTURE(release);
+    const folder_copy copy(release / "cluster");
     const auto folder = copy.path() / "a/ledger";
     std::vector<std::byte> bytes;
     writer w(bytes);
@@ -199,7 +217,9 @@ TEST_CASE("a Raft snapshot with a state of a newer version is refused") {
 }
 
 TEST_CASE("a host repairs a log that it accepts") {
-    const folder_copy copy(releases().back() / "cluster");
+    const auto release = GENERATE(from_range(releases()));
+    CAPTURE(release);
+    const folder_copy copy(release / "cluster");
     add_crash_remains(copy.path() / "a/ledger");
     folder_host a(copy.path(), "a", 20, {.defer_repair = true});
     REQUIRE(a.add("ledger", consensus::replicated<ledger>({.name = "a"})).has_value());

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -17,6 +19,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/record_log.hpp>
+#include <coterie/core/record_log_error.hpp>
 #include <coterie/replication/leader_follower.hpp>
 #include <coterie/replication/logged_store.hpp>
 
@@ -53,6 +56,36 @@ TEST_CASE("the record logs of each release have all records, and take more") {
     }
 }
 
+TEST_CASE("the high-water mark of each release reveals a lost segment") {
+    for (const auto& folder : since_0_2("library/log")) {
+        CAPTURE(folder);
+        const folder_copy copy(folder);
+        REQUIRE(std::filesystem::remove(copy.path() / "00000000000000000009.log"));
+        adapt::posix_files files;
+        const auto refused = record_log<adapt::posix_files>::open(files, copy.path());
+        REQUIRE(!refused.has_value());
+        CHECK(refused.error().code == record_log_errc::missing);
+        // No other file tells of the loss.
+        REQUIRE(std::filesystem::remove(copy.path() / "durable"));
+        CHECK(record_log<adapt::posix_files>::open(files, copy.path()).value().synced() == 8);
+    }
+}
+
+TEST_CASE("the logs of the clusters are of version 2 since 0.2.0") {
+    for (const auto& cluster : since_0_2("library/cluster")) {
+        CAPTURE(cluster);
+        for (const char* const name : {"a/ledger", "b/ledger", "a/coordination-keys", "a/shipped"})
+            CHECK(snapshot_in(cluster / name).at(0) == std::byte{2});
+        const folder_copy copy(cluster / "b/shipped");
+        adapt::posix_files files;
+        auto log = record_log<adapt::posix_files>::open(files, copy.path()).value();
+        std::set<std::byte> versions;
+        const auto note = [&](std::uint64_t, auto record) { versions.insert(record[0]); };
+        REQUIRE(log.replay(note).has_value());
+        CHECK(versions.contains(std::byte{2}));
+    }
+}
+
 TEST_CASE("the logged store of each release has all rows, and takes more") {
     for (const auto& release : releases()) {
         const folder_copy copy(release / "logged_store");
@@ -66,9 +99,9 @@ TEST_CASE("the logged store of each release has all rows, and takes more") {
 
 TEST_CASE("the Raft cluster of each release has its state, members and sessions, and goes on") {
     using replica = consensus::replicated<ledger>;
-    const consensus::configuration members{
-        .voters = {"a", "b"}, .learners = {"c"}, .disks = {{"a", 11}, {"b", 12}}};
     for (const auto& release : releases()) {
+        const consensus::configuration members{
+            .voters = {"a", "b"}, .learners = {"c"}, .disks = ledger_disks(release / "cluster")};
         const folder_copy copy(release / "cluster");
         std::vector<std::string> lines{"first", std::string(1000, 'x'), "last"};
         for (const std::uint64_t boot : {20U, 30U}) {

@@ -10,6 +10,7 @@
 #include <coterie/adapt/file_mark.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/high_water_mark.hpp>
+#include <coterie/core/wire.hpp>
 
 #include "compat/library_files.hpp"
 #include "compat/stored_values.hpp"
@@ -25,9 +26,13 @@ TEST_CASE("the high-water marks of each release load, and are stored as the same
     const test::temporary_folder folder;
     const auto mark = adapt::file_mark::create(folder.path() / "mark");
     REQUIRE(mark.has_value());
-    const auto created = values_folder("ec43dc4") / "created.mark";
-    CHECK(adapt::file_mark(created).load() == sys_milliseconds::min());
-    CHECK(content_of(mark->path()) == content_of(created));
+    for (const auto& release : releases_with_values) {
+        // 6e15778 made the file only with the first store.
+        if (release.name == wire_release::commit_6e15778) continue;
+        const auto created = values_folder(release.commit) / "created.mark";
+        CHECK(adapt::file_mark(created).load() == sys_milliseconds::min());
+        CHECK(content_of(mark->path()) == content_of(created));
+    }
     REQUIRE(mark->store(stored).has_value());
     for (const auto& release : releases_with_values) {
         const auto file = values_folder(release.commit) / "stored.mark";

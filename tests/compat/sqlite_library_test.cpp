@@ -45,7 +45,9 @@ TEST_CASE("the SQLite stores of each release have all rows, and take more") {
 }
 
 TEST_CASE("an SQLite store of a newer version is refused and not changed") {
-    const folder_copy closed(releases().back() / "sqlite/closed");
+    const auto release = GENERATE(from_range(releases()));
+    CAPTURE(release);
+    const folder_copy closed(release / "sqlite/closed");
     sqlite3* db = nullptr;
     REQUIRE(sqlite3_open((closed.path() / "store.sqlite").c_str(), &db) == SQLITE_OK);
     const char* const upgrade =

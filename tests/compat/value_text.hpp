@@ -251,7 +251,7 @@ using nested_counter_map = crdt::or_map<std::string, pn_counter_map>;
 using tiny_counter_map = crdt::or_map<std::uint8_t, crdt::g_counter<std::uint8_t>, std::uint8_t>;
 using status_and_body = std::pair<int, std::string>;
 
-/// Calls `f.template operator()<T>(name)` for each type of both releases. A name is never changed or taken away.
+/// Calls `f.template operator()<T>(name)` for each type of the releases. A name is never changed or taken away.
 template <class F>
 void for_each_stored_type(F&& f) {
     using text = std::string;

@@ -129,6 +129,26 @@ TEST_CASE("today's build writes the bytes of the release, or the last ones of wi
     }
 }
 
+TEST_CASE("0.2.0 wrote the same values as ec43dc4, in its new versions") {
+    // The writer gave both releases the same inputs, so the earlier one confirms the values of the later one.
+    const auto earlier = value_rows("ec43dc4");
+    const auto rows = value_rows("b52dca7c");
+    REQUIRE(rows.size() == earlier.size());
+    for (const value_row& row : rows) {
+        CAPTURE(row.line, row.type);
+        CHECK(row.text == earlier[row.line - 1].text);
+        const std::string hex = test::to_hex(row.bytes);
+        const bool has_counter = row.type.contains("g_counter") || row.type.contains("pn_counter");
+        if (row.is_sealed()) {
+            CHECK(hex.starts_with("4352445403"));
+        } else if (row.type.starts_with("call_record")) {
+            CHECK(hex.starts_with("01"));
+        } else if (row.type.starts_with("or_map") && has_counter) {
+            CHECK(hex.starts_with("800002"));
+        }
+    }
+}
+
 TEST_CASE("an envelope without a signature has the bytes of the last version before 3") {
     int sealed = 0;
     for (const value_row& row : value_rows("ec43dc4")) {
