@@ -57,6 +57,8 @@ public:
 
     /// The first packet that this node has sent.
     std::vector<std::byte> first_packet;
+    /// Sees each packet that this node sends.
+    callback<void(std::span<const std::byte>)> on_packet = [](std::span<const std::byte>) {};
 
 private:
     struct packet {
@@ -80,6 +82,7 @@ private:
                   std::string_view /*label*/) override {
         unsent_.push_back({to, via, {bytes.begin(), bytes.end()}});
         if (first_packet.empty()) first_packet = unsent_.back().bytes;
+        on_packet(bytes);
     }
     void set_alarm(std::optional<steady_time> /*when*/) override {}
     std::expected<any_record_log*, host_error> open_log(const std::string& protocol) override {
