@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Compares a file of samples that the releases wrote with today's build.
+
+#include <string>
+#include <vector>
+
+#include "compat/library_files.hpp"
+#include "compat/sample.hpp"
+#include "core/bytes.hpp"
+#include "support/catch.hpp"
+
+namespace coterie::test::library {
+
+/// Checks that the stored bytes begin as specified, open to the value, and are those that today's build writes.
+inline void check_samples(const std::string& name, const std::vector<sample>& samples) {
+    for (const auto& file : since_0_2("samples/" + name)) {
+        const auto stored = named_bytes(file);
+        CHECK(stored.size() == samples.size());
+        for (const sample& s : samples) {
+            CAPTURE(file, s.name);
+            REQUIRE(stored.contains(s.name));
+            const auto& bytes = stored.at(s.name);
+            const std::string specified = to_hex(from_hex(s.begins_with));
+            CHECK(to_hex(bytes).substr(0, specified.size()) == specified);
+            CHECK(s.is_read_from(bytes));
+            CHECK(to_hex(s.bytes) == to_hex(bytes));
+        }
+    }
+}
+
+}  // namespace coterie::test::library
