@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSL-1.0
-"""Command lines whose meaning differed between releases. Scripts that were written for either release must work."""
+"""Command lines whose meaning differed between releases. Scripts that were written for any release must work."""
 
 import pathlib
 import subprocess
 import tempfile
 import unittest
 
-from release_build import TODAY
+from release_build import RELEASES, TODAY
 
 BAD_INPUT = 2
 
@@ -44,6 +44,15 @@ class Mark(ScriptTest):
         discord_epoch = 1_420_070_400_000
         self.assertGreater(int((self.folder / "w.mark").read_text()),
                            discord_epoch + (int(second.stdout.split()[-1]) >> 22))
+
+    def test_the_marks_that_the_releases_wrote_are_raised(self):
+        marks = sorted(RELEASES.glob("*/values/*.mark"))
+        self.assertTrue(marks, f"{RELEASES} has no marks")
+        for mark in marks:
+            with self.subTest(release=mark.parents[1].name, file=mark.name):
+                (self.folder / "w.mark").write_bytes(mark.read_bytes())
+                self.assert_increasing(self.mint("--mark w.mark"))
+                self.assertGreater(int((self.folder / "w.mark").read_text()), int(mark.read_text()))
 
     def test_a_missing_mark_names_the_step(self):
         """6e15778 made the file, and so took an unmounted volume for a new worker. That stays corrected."""
@@ -90,8 +99,26 @@ class Quorum(ScriptTest):
         self.assertIn("zones {0} read and write; zones {1} are refused both", report)
         self.assertIn("in zone 1 a read takes 80 ms, a write 80 ms", report)
 
+    def test_a_table_of_delays_takes_a_column_as_in_b52dca7c(self):
+        (self.folder / "table.csv").write_text("101,0.8\n102,2.5\n")
+        line = "quorum staleness --trials 200 --delays table.csv"
+        self.assertIn("--column", self.run_tool(line, BAD_INPUT).stderr)
+        self.run_tool(line + " --column 2 --unit ms")
+
+
+class Linearizable(ScriptTest):
+    def test_an_unknown_field_is_ignored_on_request_as_in_b52dca7c(self):
+        history = "{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :result 9}\n"
+        (self.folder / "read.edn").write_text(history)
+        self.assertIn("--ignore-field result", self.run_tool("linearizable read.edn", BAD_INPUT).stderr)
+        self.assertIn("read.edn: linearizable", self.run_tool("linearizable --ignore-field result read.edn").stdout)
+
 
 class Numbers(ScriptTest):
+    def test_a_leading_zero_is_decimal_as_in_b52dca7c(self):
+        minted = int(self.run_tool("id mint snowflake --layout twitter --worker 010").stdout)
+        self.assertEqual(minted >> 12 & 1023, 10)
+
     def test_hexadecimal_and_signed_numbers(self):
         def simulate(seed):
             return self.run_tool(f"quorum staleness --trials 200 --seed {seed}").stdout
