@@ -67,11 +67,11 @@ async def eventually(attempt, what):
 class Cluster:
     """The nodes keep their data in <folder>/<name>.data. All are killed at the end of `async with`."""
 
-    def __init__(self, engine, folder, *options):
+    def __init__(self, engine, folder, *options, names=NAMES):
         self.engine = engine
         self.options = options
         self.folder = folder
-        self.network = Network(NAMES, seed=1)
+        self.network = Network(names, seed=1)
         self.running = {}
 
     async def __aenter__(self):

@@ -15,12 +15,14 @@ import tempfile
 import time
 import unittest
 
-from kv_cluster import NAMES, PATIENCE, Cluster
+from kv_cluster import NAMES, PATIENCE, Cluster, eventually
 from kv_model import Model
+from kv_sqlite import query
 from release_build import RELEASES, TODAY
 
 BAD_INPUT = 2
 LOCK_NOT_TAKEN = 75
+LOG_HEADER_BYTES = 24
 
 
 class FolderTest(unittest.IsolatedAsyncioTestCase):
@@ -30,22 +32,30 @@ class FolderTest(unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self):
         asyncio.get_running_loop().set_debug(False)
 
-    def archives(self, engine):
-        found = sorted(RELEASES.glob(f"*/kv-{engine}.tar.xz"))
-        self.assertTrue(found, f"{RELEASES} has no folders of the engine {engine}")
+    def archives(self, name):
+        found = sorted(RELEASES.glob(f"*/kv-{name}.tar.xz"))
+        self.assertTrue(found, f"{RELEASES} has no kv-{name}.tar.xz")
         return found
 
     @contextlib.asynccontextmanager
-    async def unpacked(self, engine, path):
+    async def unpacked(self, engine, path, names=NAMES):
         with tempfile.TemporaryDirectory(prefix="coterie_") as scratch:
             with tarfile.open(path) as archive:
                 archive.extractall(scratch)
-            async with Cluster(engine, pathlib.Path(scratch)) as cluster:
+            async with Cluster(engine, pathlib.Path(scratch), names=names) as cluster:
                 # The stored addresses may belong to other programs by now.
                 unused = "%s:%d" % cluster.network.nowhere[0].getsockname()
                 for book in cluster.folder.glob("*.data/nodes"):
                     book.write_text(re.sub(r"127\.0\.0\.1:\d+", unused, book.read_text()))
                 yield cluster
+
+    async def refusal(self, cluster, name, *options):
+        """Starts a node that must refuse its folder, and returns its message."""
+        node = await cluster.launch(name, TODAY, *options)
+        await asyncio.wait_for(node.changed.wait(), PATIENCE)
+        await cluster.kill(name) if node.port else await node.end()
+        self.assertEqual(node.process.returncode, BAD_INPUT, node.complaints)
+        return node.complaints
 
 
 class ReleasedFolders(FolderTest):
@@ -128,10 +138,69 @@ class ReleasedFolders(FolderTest):
             with self.subTest(release=path.parent.name):
                 await self.open_and_write_on("raft", path, "--state-on-disk")
 
+    async def test_raft_that_was_on_disk(self):
+        for path in self.archives("raft-on-disk"):
+            with self.subTest(release=path.parent.name):
+                await self.open_and_write_on("raft", path, "--state-on-disk", "--cluster", "orders")
+
     async def test_dynamo(self):
         for path in self.archives("dynamo"):
             with self.subTest(release=path.parent.name):
                 await self.open_and_write_on("dynamo", path)
+
+
+def setup_of(data):
+    """Returns the lines @setup of a node's address book, without the ports."""
+    return re.findall(r"^@setup .*", re.sub(r":\d+", "", (data / "nodes").read_text()), re.MULTILINE)
+
+
+class LaterFormats(FolderTest):
+    """The archives hold the formats that date from 0.2.0, and today's kv gives the small files their meaning."""
+
+    async def test_the_rows_and_logs_of_a_state_on_disk(self):
+        async with self.unpacked("raft", RELEASES / "b52dca7c/kv-raft-on-disk.tar.xz") as cluster:
+            for data in map(cluster.data, NAMES):
+                (file,) = data.glob("keys.state/state-*.sqlite")
+                self.assertEqual(query(file, "PRAGMA user_version"), [1])
+                self.assertEqual({chr(key[0]) for key in query(file, "SELECT key FROM rows")}, set("tkmdg"))
+                for log in (data / "keys", data / "coordination-keys"):
+                    self.assertEqual(max(log.glob("*.snapshot")).read_bytes()[LOG_HEADER_BYTES], 2)
+                    self.assertEqual((log / "durable").read_bytes()[:8], b"clogd\0\0\1")
+                self.assertTrue(any(b"limits 1" in log.read_bytes() for log in data.glob("coordination-keys/*.log")))
+
+    async def test_the_mark_of_a_replica_is_a_hash(self):
+        async with self.unpacked("dynamo", RELEASES / "b52dca7c/kv-dynamo.tar.xz") as cluster:
+            (row,) = query(cluster.data("a") / "copies.sqlite", "SELECT value FROM mark")
+            _, mark = struct.unpack("<IQ", row)
+            self.assertGreater(mark, 2**62)
+
+    async def test_a_folder_keeps_the_name_and_the_setup_of_its_cluster(self):
+        for path in self.archives("raft-on-disk"):
+            with self.subTest(release=path.parent.name):
+                async with self.unpacked("raft", path) as cluster:
+                    self.assertIn("the cluster orders", await self.refusal(cluster, "a", "--cluster", "other"))
+                    # A node trusts its stored addresses only if it describes its command line as the release did.
+                    data = cluster.data("a")
+                    setup = ["@setup orders,a=127.0.0.1,b=127.0.0.1,c=127.0.0.1"]
+                    self.assertEqual(setup_of(data), setup)
+                    (data / "nodes").unlink()
+                    await cluster.start("ab", TODAY, "--state-on-disk", "--cluster", "orders")
+                    await eventually(lambda: asyncio.to_thread((data / "nodes").exists), "a stored its addresses")
+                    self.assertEqual(setup_of(data), setup)
+
+    async def test_a_lone_founder_goes_on_alone(self):
+        for path in self.archives("alone"):
+            with self.subTest(release=path.parent.name):
+                async with self.unpacked("raft", path, names="a") as cluster:
+                    await cluster.start("a", TODAY)
+                    self.assertEqual(await cluster.insist("a", "GET", "founder"), "a")
+
+    async def test_a_lone_founder_refuses_other_first_voters(self):
+        for path in self.archives("alone"):
+            with self.subTest(release=path.parent.name):
+                async with self.unpacked("raft", path) as cluster:
+                    self.assertEqual((cluster.data("a") / "founding").read_text(), "alone\n")
+                    self.assertIn("a cluster of this node alone", await self.refusal(cluster, "a"))
 
 
 def crc32c(data):
@@ -181,8 +250,13 @@ def digests(folder):
 
 class NewerFolders(FolderTest):
     async def assert_refused(self, engine, changes):
+        for path in self.archives(engine):
+            with self.subTest(release=path.parent.name):
+                await self.assert_archive_refused(engine, path, changes)
+
+    async def assert_archive_refused(self, engine, path, changes):
         """Each change makes the last file that matches its pattern newer, in the folder of a node that was killed."""
-        async with self.unpacked(engine, self.archives(engine)[0]) as cluster:
+        async with self.unpacked(engine, path) as cluster:
             data = cluster.data("b")
             original = data.rename(cluster.folder / "original")
             # A crash during a snapshot leaves this file, and opening its log would remove it.
@@ -195,12 +269,9 @@ class NewerFolders(FolderTest):
                     file = max(shutil.copytree(original, data).glob(pattern))
                     make_newer(file)
                     before = digests(data)
-                    node = await cluster.launch("b", TODAY)
-                    await asyncio.wait_for(node.changed.wait(), PATIENCE)
-                    await cluster.kill("b") if node.port else await node.end()
-                    self.assertEqual(node.process.returncode, BAD_INPUT, node.complaints)
+                    message = await self.refusal(cluster, "b")
                     self.assertEqual(digests(data), before)
-                    self.assertRegex(node.complaints, re.escape(f"{file}: unsupported format version") + f".*{NEWER}")
+                    self.assertRegex(message, re.escape(f"{file}: unsupported format version") + f".*{NEWER}")
 
     async def test_raft(self):
         logs = [(f"{log}/*.{kind}", make_log_newer) for log in ("keys", "coordination-keys")

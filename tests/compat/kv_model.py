@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: BSL-1.0
 """What the keys of a Redis server hold after some commands. The tests take their expected values from it."""
 
+import time
+
 
 class Model:
     def __init__(self, values=(), deadlines=()):
@@ -9,11 +11,16 @@ class Model:
 
     def apply(self, command, key, *rest):
         before, rest = self.values.get(key), [str(word) for word in rest]
-        if command == "SET":
+        if command == "SET" and rest[1:] == ["XX"]:
+            self.values[key] = None if before is None else rest[0]
+            self.deadlines.pop(key, None)
+        elif command == "SET":
             self.values[key] = rest[0]
             self.deadlines.pop(key, None)
             if rest[1:2] == ["PXAT"]:
                 self.deadlines[key] = int(rest[2])
+            elif rest[1:2] == ["EX"]:
+                self.deadlines[key] = int(time.time() + int(rest[2])) * 1000
             elif rest[1:] == ["PX", "1"]:
                 self.values[key] = None  # it expires before anybody reads it
             elif rest[1:]:
@@ -25,6 +32,10 @@ class Model:
             self.values[key] = rest[0] if before is None else before
         elif command == "INCRBY":
             self.values[key] = str(int(before or 0) + int(rest[0]))
+        elif command == "DECRBY":
+            self.apply("INCRBY", key, -int(rest[0]))
+        elif command == "INCR":
+            self.apply("INCRBY", key, 1)
         elif command == "SADD":
             self.values[key] = sorted({*(before or ()), *rest})
         elif command == "SREM":

@@ -22,6 +22,8 @@ CLIENTS = 6
 WRITES_PER_STAGE = 40  # through each node
 # This is more than a leader keeps of its log: 16 MiB since its snapshot, and 4 MiB before.
 FILLER, FILLER_WRITES = "." * 250_000, 96
+# With its state on disk a leader keeps 64 MiB before its checkpoint.
+FILLER_WRITES_ON_DISK = 352
 
 
 class Client:
@@ -107,6 +109,7 @@ class Upgrade:
         self.cluster = cluster
         self.old = old
         self.is_raft = cluster.engine == "raft"
+        self.begins_on_disk = "--state-on-disk" in cluster.options
         self.acknowledged = collections.Counter()
         self.total = 0
         self.clients = [Client(number, cluster, lambda: self.acknowledged) for number in range(CLIENTS)]
@@ -169,13 +172,14 @@ class Upgrade:
         needs_snapshot = needs_snapshot and self.is_raft
         log = self.cluster.data(name) / "keys"
         segments = set(log.glob("*.log"))
-        for _ in range(FILLER_WRITES if needs_snapshot else 0):
+        writes = FILLER_WRITES_ON_DISK if self.begins_on_disk else FILLER_WRITES
+        for _ in range(writes if needs_snapshot else 0):
             await self.cluster.insist(min(self.cluster.running), "SET", "filler", FILLER)
         await self.cluster.start(name, programs, *options)
         if needs_snapshot:
             if await self.cluster.insist(name, "GET", "filler") != FILLER:
                 raise AssertionError(f"{name} has not caught up")
-            if sum(file.stat().st_size for file in set(log.glob("*.log")) - segments) >= len(FILLER) * FILLER_WRITES:
+            if sum(file.stat().st_size for file in set(log.glob("*.log")) - segments) >= len(FILLER) * writes:
                 raise AssertionError(f"{name} caught up by the log, so no snapshot was tested; raise FILLER_WRITES")
             await self.cluster.insist(name, "DEL", "filler")
         await self.stage()
@@ -197,7 +201,7 @@ class Upgrade:
             await self.restart("b", TODAY, is_killed=True)
             await self.restart("c", self.old, needs_snapshot=True)
             await self.restart("c", TODAY)
-            for name in NAMES if self.is_raft else "":
+            for name in NAMES if self.is_raft and not self.begins_on_disk else "":
                 await self.restart(name, TODAY, "--state-on-disk", is_killed=name == "b", needs_snapshot=name == "a")
         finally:
             for client in self.clients:
@@ -213,12 +217,13 @@ class Upgrade:
 
 
 class RollingUpgrade(unittest.TestCase):
-    def upgrade(self, engine, *options):
+    def upgrade(self, engine, *options, archive=None):
+        """Upgrades from each release that has the archive, by default that of the engine."""
         async def run(old, folder):
             async with Cluster(engine, folder, *options) as cluster:
                 await Upgrade(cluster, old).run()
 
-        releases = sorted(path.parent.name for path in RELEASES.glob(f"*/kv-{engine}.tar.xz"))
+        releases = sorted(path.parent.name for path in RELEASES.glob(f"*/kv-{archive or engine}.tar.xz"))
         self.assertTrue(releases, f"{RELEASES} names no release of kv")
         for release in releases:
             with self.subTest(release=release), tempfile.TemporaryDirectory(prefix="coterie_") as scratch:
@@ -228,6 +233,9 @@ class RollingUpgrade(unittest.TestCase):
 
     def test_raft(self):
         self.upgrade("raft")
+
+    def test_raft_on_disk(self):
+        self.upgrade("raft", "--state-on-disk", archive="raft-on-disk")
 
     def test_dynamo(self):
         self.upgrade("dynamo")

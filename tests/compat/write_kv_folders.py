@@ -5,21 +5,24 @@
 There is one archive for each engine, kv-raft.tar.xz and kv-dynamo.tar.xz. An archive has the folders of three nodes and
 expected.json. Node a was stopped, and b and c were killed. Values come from kv_model.py. Only revisions and the fencing
 token, which the store chooses, come from its replies. An archive that exists is never replaced.
+
+Since 0.2.0 there are two more. kv-raft-on-disk.tar.xz is of a cluster with a name and with --state-on-disk.
+kv-alone.tar.xz has the folder of a node that has founded a cluster alone.
 """
 
 import argparse
 import asyncio
-import contextlib
+import functools
 import itertools
 import json
 import pathlib
-import shutil
-import sqlite3
+import subprocess
 import tarfile
 import tempfile
 
 from kv_cluster import NAMES, Cluster
 from kv_model import Model
+from kv_sqlite import query
 from release_build import RELEASES, build_release
 
 ALL_BYTES = bytes(range(256)).decode("latin-1")
@@ -50,9 +53,12 @@ def commands_of_every_kind(engine, prefix):
         ("INCRBY", "expiring counter", 2), ("PEXPIREAT", "expiring counter", YEAR_2100 + 86_400_000),
         ("SADD", "expiring set", "here"), ("PEXPIREAT", "expiring set", YEAR_2100 + 2 * 86_400_000),
         ("SET", "persistent", "here", "PXAT", YEAR_2100), ("PERSIST", "persistent"),
+        ("SET", "once with seconds", "here", "EX", 100), ("PERSIST", "once with seconds"),
+        ("INCR", "negative"), ("DECRBY", "negative", 3),
     ]
     if engine == "raft":
         commands += [("SETNX", "taken", "winner"), ("SETNX", "taken", "loser")]
+        commands += [("SET", "never set", "no", "XX"), ("SET", "first", "replaced", "XX")]
     return [(command, prefix + key, *rest) for command, key, *rest in commands]
 
 
@@ -113,6 +119,11 @@ class Author:
         if self.cluster.engine == "raft":
             await self.configure("config/filler", None)
 
+    async def leave_garbage(self):
+        """Makes a state on disk commit while it still has members of a deleted set. It commits after 256 KiB."""
+        await self.write(("SADD", "large set", *range(1000)), ("DEL", "large set"))
+        await self.write(("SET", "filler", FILLER * 3), ("DEL", "filler"))
+
     async def settle(self):
         """Waits until each node has all writes."""
         if self.cluster.engine == "dynamo":
@@ -128,17 +139,14 @@ def check_coverage(engine, data):
         counts = [len(list((data / log).glob(pattern))) for log in ("keys", "coordination-keys")
                   for pattern in ("*.snapshot", "*.log")]
     else:
-        with tempfile.TemporaryDirectory() as scratch:  # SQLite changes the files that it opens
-            copy = shutil.copytree(data, pathlib.Path(scratch) / "copy")
-            with contextlib.closing(sqlite3.connect(copy / "copies.sqlite")) as store:
-                counts = [store.execute(f"SELECT count(*) FROM {t}").fetchone()[0] for t in ("copies", "recent")]
+        counts = [query(data / "copies.sqlite", f"SELECT count(*) FROM {table}")[0] for table in ("copies", "recent")]
     print(engine, data.name, counts)
     if not all(counts):
         raise RuntimeError(f"{data}: expected snapshots and logs, or rows and recent changes")
 
 
-async def write_folders(engine, programs, folder):
-    async with Cluster(engine, folder) as cluster:
+async def write_folders(engine, programs, folder, options=()):
+    async with Cluster(engine, folder, *options) as cluster:
         author = Author(cluster, programs)
         await cluster.start(NAMES, programs)
         await author.write_every_kind("early/")
@@ -149,6 +157,8 @@ async def write_folders(engine, programs, folder):
             await cluster.stop(name)
         await cluster.start(NAMES, programs)
         await author.write_every_kind("late/")
+        if "--state-on-disk" in options:
+            await author.leave_garbage()
         # These changes are in the log, and the values that they replace are in the snapshot or the rows.
         await author.write(("DEL", "early/string:5"), ("SET", "early/string:6", "replaced"),
                            ("INCRBY", "early/counter", 7), ("SREM", "early/set", "red"))
@@ -165,6 +175,23 @@ async def write_folders(engine, programs, folder):
     (folder / "expected.json").write_text(json.dumps(expected, indent=1))
 
 
+async def write_lone_folder(programs, folder):
+    async with Cluster("raft", folder, names="a") as cluster:
+        await cluster.start("a", programs)
+        await cluster.insist("a", "SET", "founder", "a")
+        await cluster.stop("a")
+
+
+def writers_of(programs):
+    """Returns the function that fills each archive of a release, by the name of the archive."""
+    writers = {engine: functools.partial(write_folders, engine) for engine in ("raft", "dynamo")}
+    if "--state-on-disk" in subprocess.check_output([programs / "kv", "--help"], text=True):
+        options = ("--state-on-disk", "--cluster", "orders")
+        writers["raft-on-disk"] = functools.partial(write_folders, "raft", options=options)
+        writers["alone"] = write_lone_folder
+    return writers
+
+
 def without_owner(member):
     member.uid = member.gid = 0
     member.uname = member.gname = ""
@@ -177,13 +204,13 @@ def main():
     commit = parser.parse_args().commit
     programs = build_release(commit, "example_kv", "example_coordinate")
     (RELEASES / commit).mkdir(parents=True, exist_ok=True)
-    for engine in ("raft", "dynamo"):
-        path = RELEASES / commit / f"kv-{engine}.tar.xz"
+    for name, write in writers_of(programs).items():
+        path = RELEASES / commit / f"kv-{name}.tar.xz"
         if path.exists():
             print(f"{path} exists and is kept")
             continue
         with tempfile.TemporaryDirectory(prefix="coterie_") as scratch:
-            asyncio.run(write_folders(engine, programs, pathlib.Path(scratch)))
+            asyncio.run(write(programs, pathlib.Path(scratch)))
             with tarfile.open(path, "x:xz") as archive:
                 for entry in sorted(pathlib.Path(scratch).iterdir()):
                     archive.add(entry, entry.name, filter=without_owner)
