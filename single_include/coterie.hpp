@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 //
-// coterie 0.2.0: the headers in one file, for Compiler Explorer and quick trials.
+// coterie 0.3.0: the headers in one file, for Compiler Explorer and quick trials.
 // python3 tools/amalgamate.py makes this file from include/coterie. Do not edit it.
 //
 // It holds what <coterie/coterie.hpp> holds. Define a macro before the include to get another room:
@@ -40,8 +40,8 @@
 
 #if !defined(COTERIE_SINGLE_INCLUDE_ONLY) && __has_include(<coterie/coterie.hpp>)
 #include <coterie/coterie.hpp>
-#if COTERIE_VERSION_MAJOR != 0 || COTERIE_VERSION_MINOR != 2 || COTERIE_VERSION_PATCH != 0
-#error "The single header is coterie 0.2.0, but <coterie/coterie.hpp> is on the include path in another version. Use one of the two. Or define COTERIE_SINGLE_INCLUDE_ONLY, and include no <coterie/...> header."
+#if COTERIE_VERSION_MAJOR != 0 || COTERIE_VERSION_MINOR != 3 || COTERIE_VERSION_PATCH != 0
+#error "The single header is coterie 0.3.0, but <coterie/coterie.hpp> is on the include path in another version. Use one of the two. Or define COTERIE_SINGLE_INCLUDE_ONLY, and include no <coterie/...> header."
 #endif
 #ifdef COTERIE_WITH_CHECK
 #include <coterie/check.hpp>
@@ -25675,7 +25675,7 @@ using atomic_watched_breaker =
 
 // <coterie/version.hpp>
 #define COTERIE_VERSION_MAJOR 0
-#define COTERIE_VERSION_MINOR 2
+#define COTERIE_VERSION_MINOR 3
 #define COTERIE_VERSION_PATCH 0
 
 #define COTERIE_DETAIL_QUOTE_(x) #x
