@@ -10,7 +10,8 @@ uuid   uuids.cpp times each library by the same loop, in processor time.
 raft   etcd_raft.go repeats the work of consensus/raft_bench.cpp on etcd's Raft core, in processor time.
 etcd   kv/load.go drives kv by RESP and etcd by its gRPC client. Writes are synced, and reads are linearizable.
        A row marked "multiplexed" has equal requests in flight, but gives etcd only one connection to each node.
-redis  redis-benchmark drives one node of kv, and redis-server with `appendfsync always`.
+redis  redis-benchmark drives one node of kv, and redis-server with `appendfsync always`. Each load of SET is long
+       enough for kv to take snapshots.
 
 Each round measures both sides, one right after the other, and gives a ratio. The table has the medians, and the range
 of the ratios. A peer that is missing is named below the table. The servers listen on free ports of loopback and have
@@ -43,6 +44,8 @@ RAFT_LOADS = (("commits, 1 at a time", 1, 16), ("commits, 64 at a time", 64, 16)
               ("commits, 1,024 at a time", 1024, 16), ("commits of 100 letters, 64 at a time", 64, 100))
 UUID_LIBRARIES = {"Boost.UUID": "CMake found no Boost with from_chars; ./dev installs one with micromamba",
                   "libuuid": "CMake did not find it (uuid-dev, pkg-config)"}
+# Requests of redis-benchmark for each of Bench.seconds. So many SETs exceed the 16 MiB between two snapshots of kv.
+REDIS_REQUESTS = 200_000
 TARGETS = {("Boost.UUID", "to_chars"): 1.0}
 
 
@@ -65,6 +68,10 @@ def output_of(*command: object) -> str:
     if ran.returncode != 0:
         sys.exit(f"{command[0]} failed: {ran.stderr.strip()}")
     return ran.stdout
+
+
+def snapshots_of(servers: compare.Servers) -> set[pathlib.Path]:
+    return set(servers.folder.rglob("*.snapshot"))
 
 
 @dataclasses.dataclass
@@ -161,16 +168,21 @@ class Bench:
             return
         peer = f"redis-server {compare.version_of('redis-server')}"
         loads = [(test, depth) for depth in (1, 16) for test in ("set", "get")]
+        # Both get the same number of requests, so that a GET finds its key as often in one as in the other.
+        requests = round(self.seconds * REDIS_REQUESTS)
 
-        def rates(started: compare.Servers) -> list[float]:
-            # Both get the same number of requests, so that a GET finds its key as often in one as in the other.
+        def rates(started: compare.Servers, takes_snapshots: bool) -> list[float]:
+            measured = []
             with started as servers:
                 compare.benchmark(servers.ports[0], "set", 1, 500)  # the warm-up
-                return [compare.benchmark(servers.ports[0], test, depth,
-                                          round(self.seconds * (8_000 if depth == 1 else 40_000)))[0]
-                        for test, depth in loads]
-        both = self.in_turn(lambda: rates(self.start_kv(1)),
-                            lambda: rates(compare.start_redis(self.folders.make(), "always")))
+                for test, depth in loads:
+                    before = snapshots_of(servers)
+                    measured.append(compare.benchmark(servers.ports[0], test, depth, requests)[0])
+                    if takes_snapshots and test == "set" and snapshots_of(servers) <= before:
+                        sys.exit(f"kv took no snapshot during {requests:,} SETs; raise REDIS_REQUESTS")
+            return measured
+        both = self.in_turn(lambda: rates(self.start_kv(1), takes_snapshots=True),
+                            lambda: rates(compare.start_redis(self.folders.make(), "always"), takes_snapshots=False))
         for (test, depth), ours, theirs in zip(loads, *both):
             yield Row(f"kv: {test.upper()}, {describe(1, 50, depth)}", peer, "1/s"), ours, theirs
 
