@@ -9,6 +9,8 @@
 #else
 #define CATCH_CONFIG_RUNNER
 #include <catch2/catch.hpp>
+
+#include "support/compact_assertions.hpp"
 #define COTERIE_TEST_CATCH_MAJOR 2
 #endif
 
@@ -48,6 +50,16 @@ std::uint64_t coterie::test::seed() {
     static const std::uint64_t chosen = choose_seed();
     return chosen;
 }
+
+#if COTERIE_TEST_CATCH_MAJOR == 2
+void coterie::test::report_assertion(const char* macro, const char* file, unsigned line,
+                                     const char* text, Catch::ResultDisposition::Flags disposition,
+                                     const Catch::ITransientExpression& expression) {
+    Catch::AssertionHandler handler(macro, {file, line}, text, disposition);
+    handler.handleExpr(expression);
+    handler.complete();
+}
+#endif
 
 int main(int argc, char** argv) {
     const std::uint64_t seed = coterie::test::seed();
