@@ -152,6 +152,8 @@ def unit_problem(programs: list[Program], command: list[str]) -> str | None:
 def broken_programs(units: list[list[Program]], compiler: str, flags: list[str], jobs: int) -> Problems:
     # In a namespace, main is an ordinary function that lacks its return statement.
     command = [compiler, f"-I{headers.INCLUDE}", *flags, "-fsyntax-only", "-Wno-return-type", "-x", "c++", "-"]
+    # GCC's garbage collector finds little to free in a unit, so it starts late. clang ignores the option.
+    command.append("--param=ggc-min-heapsize=2097152")
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         yield from filter(None, pool.map(lambda programs: unit_problem(programs, command), units))
 

@@ -1,9 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSL-1.0
-"""Formats the C++ files of the project with clang-format 19, or with --check only judges them.
-
-What was found well formatted is remembered (remembered.py).
-"""
+"""Formats the C++ files of the project with clang-format 19, or with --check only judges them."""
 
 import argparse
 import pathlib
@@ -12,7 +9,6 @@ import subprocess
 import sys
 
 from headers import ROOT
-from remembered import Remembered, version_of
 
 FOLDERS = ("include", "tests", "examples", "benchmarks")
 
@@ -30,21 +26,14 @@ def main():
     if not arguments.check:
         return subprocess.run([program, "-i", *files]).returncode
 
-    memory = Remembered("format", __file__, version_of(program), (ROOT / ".clang-format").read_bytes())
-    unknown = [path for path in files if memory.recall(path.read_bytes()) is None]
-    wrong = set()
-    if unknown:
-        run = subprocess.run([program, "--dry-run", "--Werror", *unknown], stderr=subprocess.PIPE, text=True)
-        wrong = {pathlib.Path(line.split(":")[0])
-                 for line in run.stderr.splitlines() if line.endswith("[-Wclang-format-violations]")}
-        if run.returncode != 0 and not wrong:
-            sys.exit(run.stderr)
-    for path in unknown:
-        if path in wrong:
-            print(f"./dev format would change {path.relative_to(ROOT)}")
-        else:
-            memory.keep("", path.read_bytes())
-    print(f"{len(files)} files, {len(wrong)} to change; {memory.summary()}")
+    run = subprocess.run([program, "--dry-run", "--Werror", *files], stderr=subprocess.PIPE, text=True)
+    wrong = {pathlib.Path(line.split(":")[0])
+             for line in run.stderr.splitlines() if line.endswith("[-Wclang-format-violations]")}
+    if run.returncode != 0 and not wrong:
+        sys.exit(run.stderr)
+    for path in sorted(wrong):
+        print(f"./dev format would change {path.relative_to(ROOT)}")
+    print(f"{len(files)} files, {len(wrong)} to change")
     return 1 if wrong or not files else 0
 
 

@@ -1,9 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSL-1.0
-"""Runs a fuzzer for --seconds; or for a quarter of that if the same program passed before with the same seeds.
-
-That a program passed is remembered (remembered.py). COTERIE_TEST_SEED, where it is set, seeds the fuzzer.
-"""
+"""Runs a fuzzer for --seconds. COTERIE_TEST_SEED, where it is set, seeds it."""
 
 import argparse
 import os
@@ -11,13 +8,11 @@ import pathlib
 import subprocess
 import sys
 
-from remembered import Remembered
-
 
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seconds", type=int, required=True, help="how long a new program is run")
+    parser.add_argument("--seconds", type=int, required=True, help="how long the program is run")
     parser.add_argument("--found", type=pathlib.Path, required=True,
                         help="the folder for what the fuzzer finds; what makes it fail is put beside it")
     parser.add_argument("program", type=pathlib.Path)
@@ -26,21 +21,13 @@ def main():
     if arguments.seconds < 1:
         sys.exit(f"--seconds: {arguments.seconds}; expected at least 1")
 
-    memory = Remembered("fuzz", __file__, str(arguments.seconds))
-    seeds = [path.read_bytes() for folder in arguments.seeds for path in sorted(folder.iterdir())]
-    what = [arguments.program.read_bytes(), *seeds]
-    seconds = arguments.seconds
-    if memory.recall(*what) is not None:
-        seconds = max(1, seconds // 4)
-        print(f"passed before: {seconds} s instead of {arguments.seconds} s", flush=True)
     arguments.found.mkdir(parents=True, exist_ok=True)
     # libFuzzer's seed has 32 bits, and with 0 it draws one.
     given = os.environ.get("COTERIE_TEST_SEED")
     seed = (int(given) % 2**32 or 1) if given else 0
-    status = subprocess.run([arguments.program, f"-max_total_time={seconds}", f"-artifact_prefix={arguments.found}.",
+    status = subprocess.run([arguments.program, f"-max_total_time={arguments.seconds}",
+                             f"-artifact_prefix={arguments.found}.",
                              f"-seed={seed}", "-print_final_stats=1", arguments.found, *arguments.seeds]).returncode
-    if status == 0:
-        memory.keep("", *what)
     return 1 if status else 0
 
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSL-1.0
 """Lints the new files of the project (new_files.py).
 
-C++      clang-tidy; what passed before is remembered. The headers of include/ are left to the step tidy.
+C++      clang-tidy, on one unit for each folder (lint_units.py). The headers of include/ are left to the step tidy.
 Python   flake8; and mypy, unless the file is below tests/
 scripts  shellcheck
 """
@@ -15,27 +15,14 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 
+import lint_units
 from headers import ROOT
 from new_files import BASE, new_files
-from remembered import Remembered, version_of
 
 # Old modules have no annotations. New ones may call them, and mypy says nothing about them.
-MYPY = ["mypy", "--strict", "--allow-untyped-calls", "--no-warn-return-any", "--follow-imports=silent",
-        "--cache-dir=/dev/null"]
-
-# clang-tidy 22 skips the declarations in system headers, which take most of the time of version 19. These are the
-# checks that it adds to the patterns of .clang-tidy. Without them, both versions run the same checks.
-NOT_IN_19 = (
-    *(f"bugprone-{name}" for name in (
-        "bitwise-pointer-cast", "capturing-this-in-member-variable", "command-processor",
-        "copy-constructor-mutates-argument", "default-operator-new-on-overaligned-type",
-        "derived-method-shadowing-base-method", "exception-copy-constructor-throws", "float-loop-counter",
-        "incorrect-enable-shared-from-this", "invalid-enum-default-initialization", "misleading-setter-of-reference",
-        "nondeterministic-pointer-iteration-order", "random-generator-seed", "raw-memory-call-on-non-trivial-type",
-        "std-namespace-modification", "tagged-union-member-count", "throwing-static-initialization",
-        "unchecked-string-to-number-conversion", "unintended-char-ostream-output")),
-    "readability-redundant-parentheses", "readability-redundant-typename")
+MYPY = ["mypy", "--strict", "--allow-untyped-calls", "--no-warn-return-any", "--follow-imports=silent"]
 
 
 def problem_of(command: list[str], root: pathlib.Path) -> str | None:
@@ -51,53 +38,82 @@ def is_script(path: pathlib.Path) -> bool:
         return path.suffix == ".sh" or re.match(rb"#!.*\b(ba|da)?sh\b", file.readline(200)) is not None
 
 
-def tidy(file: str, tool: str, flags: list[str], root: pathlib.Path) -> str | None:
-    flags = ["-xc++", *flags, "-Itests", "-Iexamples", "-Ibenchmarks", "-Wno-pragma-once-outside-header"]
+def tidy(file: str, command: list[str], flags: list[str], root: pathlib.Path) -> str | None:
+    # clang-tidy 22 skips system headers, and the library is the business of the step tidy.
+    flags = ["-xc++", "-isystem", "include", *flags, "-Itests", "-Iexamples", "-Ibenchmarks",
+             "-Wno-pragma-once-outside-header"]
     if file.endswith(".hpp"):
         # A header defines these for the files that include it.
         flags += ["-Wno-unused-const-variable", "-Wno-unused-function"]
-    preprocessed = subprocess.run([tool.replace("clang-tidy", "clang++"), *flags, "-E", "-P", file], cwd=root,
-                                  capture_output=True, text=True).stdout
-    configs = [root / folder / ".clang-tidy" for folder in pathlib.Path(file).parents]
-    memory = Remembered("lint", __file__, version_of(tool), *(path.read_text() for path in configs if path.exists()))
+    return problem_of([*command, "--quiet", file, "--", *flags], root)
+
+
+def tidy_unit(files: list[str], tool: str, flags: list[str], root: pathlib.Path) -> str | None:
+    with tempfile.TemporaryDirectory() as folder:
+        unit = pathlib.Path(folder, "unit.cpp")
+        unit.write_text(lint_units.unit_text(root, files))
+        config = subprocess.check_output([tool, "--dump-config", files[0], "--"], cwd=root)
+        unit.with_name(".clang-tidy").write_bytes(config)
+        own_files = "|".join(map(re.escape, files))
+        # Two files may include one header, each with a comment of its own.
+        command = [tool, f"--header-filter=({own_files})$", "--checks=-readability-duplicate-include"]
+        folders = sorted({f"-iquote{pathlib.Path(file).parent}" for file in files})
+        return tidy(str(unit), command, [*flags, *folders], root)
+
+
+def tidy_group(files: list[str], tool: str, flags: list[str], root: pathlib.Path) -> dict[str, str | None]:
+    """Lints the files as a unit. If that finds anything, each file is linted alone, which gives the true place."""
+    together = None
+    if len(files) > 1:
+        together = tidy_unit(files, tool, flags, root)
+        if together is None:
+            return dict.fromkeys(files)
     # A new header is linted as a file of its own, and an old one is exempt. Version 22 would report on both.
-    command = [tool, "--quiet", "--header-filter=", "--checks=" + ",".join(f"-{name}" for name in NOT_IN_19), file,
-               "--", *flags]
-    return memory.judge(lambda: problem_of(command, root), (root / file).read_text(),
-                        *(text.replace(str(root), ".") for text in (preprocessed, *flags)))
+    problems = {file: tidy(file, [tool, "--header-filter="], flags, root) for file in files}
+    if together is not None and not any(problems.values()):
+        print(f"note: the files beside {files[0]} pass only one by one, which is slow. Their unit has:\n{together}")
+    return problems
 
 
-def lint(root: pathlib.Path, files: list[str], tool: str, flags: list[str]) -> dict[str, str | None]:
-    """What each linter finds wrong with its share of the files, or None."""
+def shares_of(root: pathlib.Path, files: list[str], cache: str) -> list[tuple[list[str], list[str]]]:
+    """The commands for Python and for scripts, each with its files."""
     python = [file for file in files if file.endswith(".py")]
-    shares = [
+    return [
         (["flake8", "--max-line-length=120"], python),
-        *((MYPY, [file]) for file in python if not file.startswith("tests/")),
+        *(([*MYPY, f"--cache-dir={cache}"], [file]) for file in python if not file.startswith("tests/")),
         (["shellcheck"], [file for file in files if is_script(root / file)]),
     ]
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        jobs = {f"clang-tidy {file}": pool.submit(tidy, file, tool, flags, root) for file in files
-                if file.endswith((".cpp", ".hpp")) and not file.startswith(("include/", "single_include/"))}
-        for command, share in shares:
-            if share:
-                jobs[" ".join([command[0], *share])] = pool.submit(problem_of, [*command, *share], root)
-    return {name: job.result() for name, job in jobs.items()}
+
+
+def lint(root: pathlib.Path, files: list[str], tool: str, flags: list[str],
+         alone: bool = False) -> dict[str, str | None]:
+    """What each linter finds wrong with its share of the files, or None."""
+    cpp = [file for file in files
+           if file.endswith((".cpp", ".hpp")) and not file.startswith(("include/", "single_include/"))]
+    groups = [[file] for file in cpp] if alone else lint_units.grouped(root, cpp)
+    # mypy's cache lets its later runs skip the standard library.
+    with tempfile.TemporaryDirectory() as cache, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        tidied = pool.map(lambda group: tidy_group(group, tool, flags, root), groups)
+        others = {" ".join([command[0], *share]): problem_of([*command, *share], root)
+                  for command, share in shares_of(root, files, cache) if share}
+        return {f"clang-tidy {file}": problem for group in tidied for file, problem in group.items()} | others
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--clang-tidy", default="clang-tidy-22")
+    parser.add_argument("--alone", action="store_true", help="lint each C++ file alone, which finds more and is slow")
     parser.add_argument("flags", nargs="*", help="flags for the compiler, after --")
     arguments = parser.parse_args()
     if shutil.which(arguments.clang_tidy) is None:
         sys.exit(f"{arguments.clang_tidy} is not installed")
 
     files = new_files(ROOT)
-    problems = lint(ROOT, files, arguments.clang_tidy, arguments.flags or ["-std=c++23", "-Iinclude"])
+    problems = lint(ROOT, files, arguments.clang_tidy, arguments.flags or ["-std=c++23", "-Iinclude"], arguments.alone)
     for name, problem in problems.items():
         print(f"{name}: ok" if problem is None else f"error: {name}:\n{problem.rstrip()}")
     failed = sum(problem is not None for problem in problems.values())
-    print(f"{len(files)} files are new since {BASE}; {len(problems)} runs of a linter, {failed} failed")
+    print(f"{len(files)} files are new since {BASE}; {len(problems)} results, {failed} failed")
     return 1 if failed else 0
 
 

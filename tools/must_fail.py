@@ -3,7 +3,7 @@
 """Compiles code that must not compile: tests/must_fail/*.cpp.
 
 Each file holds its fault under `#if COTERIE_MUST_FAIL` and sound code under `#else`. It is compiled without
-its fault as well, so that it fails for no other reason. What passed before is remembered (remembered.py).
+its fault as well, so that it fails for no other reason.
 """
 
 import argparse
@@ -13,7 +13,6 @@ import subprocess
 import sys
 
 import headers
-from remembered import RememberedUnits
 
 
 def check(source, command):
@@ -38,16 +37,14 @@ def main():
     arguments = parser.parse_args()
     command = [arguments.compiler, *(arguments.flags or ["-std=c++23", f"-I{headers.INCLUDE}"])]
 
-    sources = {path: path.read_text() for path in sorted((headers.ROOT / "tests" / "must_fail").glob("*.cpp"))}
-    memory = RememberedUnits("must fail", __file__, arguments.compiler, [*command, "-E", "-P", "-x", "c++", "-"],
-                        sources.values())
+    sources = sorted((headers.ROOT / "tests" / "must_fail").glob("*.cpp"))
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        problems = pool.map(lambda path: memory.judge(lambda: check(path, command), sources[path]), sources)
+        problems = pool.map(lambda path: check(path, command), sources)
         for path, problem in zip(sources, problems):
             print(f"{path.stem}: {problem or 'ok'}")
             failed += problem is not None
-    print(f"{len(sources)} files, {failed} failed; {memory.summary()}")
+    print(f"{len(sources)} files, {failed} failed")
     return 1 if failed or not sources else 0
 
 

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSL-1.0
-"""Compiles and runs the C++ code in README.md and docs/*.md. What passed before is remembered (remembered.py).
+"""Compiles and runs the C++ code in README.md and docs/*.md.
 
 ```cpp            a program, with main(). It must compile without a warning and return 0. If the next
                   fenced block is ```text, that is what it must print.
 ```cpp fragment   only for reading: listed, not compiled. At most --max-fragments of them.
+
+The programs are compiled as one translation unit (program_units.py), and each runs in a process of its own.
 """
 
 import argparse
@@ -18,16 +20,29 @@ import sys
 import tempfile
 
 from headers import ROOT
-from remembered import RememberedUnits
+from program_units import Program, grouped, unit_text
 
 FENCE = re.compile(r"^```([^\n]*)\n(.*?)^```\s*$", re.MULTILINE | re.DOTALL)
+# A main() of several lines, without its closing brace.
+MAIN = re.compile(r"^int main\([^)]*\) \{\n.*?^(?=\})", re.MULTILINE | re.DOTALL)
+# The main() of a unit. It hides its argument from the program that it calls.
+DISPATCHER = """
+template <int (*Main)()> int call_main(char**) { return Main(); }
+template <int (*Main)(int, char**)> int call_main(char** argv) { return Main(1, argv); }
+int main(int, char** argv) {
+    int (*const mains[])(char**) = {MAINS};
+    const int number = std::atoi(argv[1]);
+    argv[1] = nullptr;
+    return mains[number](argv);
+}
+"""
 
 
 class Snippet:
     def __init__(self, page, line, kind, code):
         self.place = f"{page.relative_to(ROOT)}:{line}"
+        self.program = Program(str(page.relative_to(ROOT)), line + 1, code)
         self.kind = kind
-        self.code = code
         self.expected = None
 
 
@@ -46,19 +61,17 @@ def read_page(page):
     return snippets
 
 
-def check(snippet, command, libraries, folder):
-    """Returns what is wrong with a program, or nothing."""
-    if not re.search(r"\bint main\(", snippet.code):
-        return "has no main(); mark it ```cpp fragment if it is only for reading"
-    stem = pathlib.Path(folder) / re.sub(r"\W", "_", snippet.place)
-    source, program = stem.with_suffix(".cpp"), stem.with_suffix(".program")
-    source.write_text(snippet.code)
-    built = subprocess.run([*command, str(source), "-o", str(program), *(f"-l{library}" for library in libraries)],
-                           capture_output=True, text=True)
-    if built.returncode != 0:
-        return f"does not compile:\n{built.stderr}"
-    stem.mkdir()  # for the files that it makes
-    run = subprocess.run([str(program)], capture_output=True, text=True, timeout=60, cwd=stem)
+def joined(programs: list[Program]) -> str:
+    """The source of one program, which runs the one of these whose number is its argument."""
+    # In a namespace, main is an ordinary function and needs a return statement.
+    returning = [program._replace(code=MAIN.sub(r"\g<0>return 0;", program.code)) for program in programs]
+    mains = ", ".join(f"call_main<program_{number}::main>" for number in range(len(programs)))
+    return "#include <cstdlib>\n" + unit_text(returning) + DISPATCHER.replace("MAINS", mains)
+
+
+def problem_of_run(snippet: Snippet, command: list[str]) -> str | None:
+    with tempfile.TemporaryDirectory() as folder:  # for the files that it makes
+        run = subprocess.run(command, capture_output=True, text=True, timeout=60, cwd=folder)
     if run.returncode != 0:
         return f"returns {run.returncode}:\n{run.stdout}{run.stderr}"
     if snippet.expected is not None and run.stdout != snippet.expected:
@@ -68,11 +81,39 @@ def check(snippet, command, libraries, folder):
     return None
 
 
+def check(snippets: list[Snippet], command: list[str], libraries: list[str]) -> dict[Snippet, str | None]:
+    """Returns what is wrong with each program of a unit, or None."""
+    is_joined = len(snippets) > 1
+    programs = [snippet.program for snippet in snippets]
+    if not is_joined and not re.search(r"\bint main\(", programs[0].code):
+        return {snippets[0]: "has no main(); mark it ```cpp fragment if it is only for reading"}
+    with tempfile.TemporaryDirectory() as folder:
+        source, program = pathlib.Path(folder, "unit.cpp"), f"{folder}/program"
+        source.write_text(joined(programs) if is_joined else unit_text(programs))
+        built = subprocess.run([*command, str(source), "-o", program, *(f"-l{library}" for library in libraries)],
+                               capture_output=True, text=True)
+        if built.returncode == 0:
+            return {snippet: problem_of_run(snippet, [program, str(number)] if is_joined else [program])
+                    for number, snippet in enumerate(snippets)}
+    if not is_joined:
+        return {snippets[0]: f"does not compile:\n{built.stderr}"}
+    # The cause may be a name that collides only in the unit, which is no fault of the page.
+    print(f"The unit does not compile, so each program is compiled alone:\n{built.stderr[:4000]}", flush=True)
+    return {snippet: check([snippet], command, libraries)[snippet] for snippet in snippets}
+
+
+def units_of(snippets: list[Snippet]) -> list[list[Snippet]]:
+    usual = {snippet.program: snippet for snippet in snippets if "\nint main(" in snippet.program.code}
+    units = [[usual[program] for program in unit] for unit in grouped(list(usual))]
+    return units + [[snippet] for snippet in snippets if snippet.program not in usual]
+
+
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--compiler", default="g++")
     parser.add_argument("--link", action="append", default=[], help="a library that the programs may use")
+    parser.add_argument("--alone", action="store_true", help="compile each program alone, which finds a missing include")
     parser.add_argument("--max-fragments", type=int, default=20)
     parser.add_argument("flags", nargs="*", help="flags for the compiler, after --")
     arguments = parser.parse_args()
@@ -82,29 +123,24 @@ def main():
     snippets = [snippet for page in pages for snippet in read_page(page)]
     programs = [snippet for snippet in snippets if snippet.kind == "cpp"]
     fragments = [snippet for snippet in snippets if snippet.kind == "cpp fragment"]
-    memory = RememberedUnits("snippets", __file__, arguments.compiler, [*command, "-E", "-P", "-x", "c++", "-"],
-                        [snippet.code for snippet in programs])
     failed = len(snippets) - len(programs) - len(fragments)
     for snippet in snippets:
         if snippet.kind not in ("cpp", "cpp fragment"):
             print(f"{snippet.place}: unknown kind of block: {snippet.kind}")
 
-    with tempfile.TemporaryDirectory() as folder, \
-            concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        problems = pool.map(
-            lambda snippet: memory.judge(
-                lambda: check(snippet, command, arguments.link, folder), snippet.code, str(snippet.expected)),
-            programs)
-        for snippet, problem in zip(programs, problems):
-            print(f"{snippet.place}: {problem or 'ok'}")
-            failed += problem is not None
+    units = [[snippet] for snippet in programs] if arguments.alone else units_of(programs)
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        for problems in pool.map(lambda unit: check(unit, command, arguments.link), units):
+            for snippet, problem in problems.items():
+                print(f"{snippet.place}: {problem or 'ok'}")
+                failed += problem is not None
     for snippet in fragments:
         print(f"{snippet.place}: fragment, not compiled")
     if len(fragments) > arguments.max_fragments:
         print(f"error: {len(fragments)} fragments; at most {arguments.max_fragments} are allowed")
         failed += 1
-    print(f"{len(pages)} pages, {len(programs)} programs, {len(fragments)} fragments, {failed} failed; "
-          f"{memory.summary()}")
+    print(f"{len(pages)} pages, {len(programs)} programs in {len(units)} units, {len(fragments)} fragments, "
+          f"{failed} failed")
     return 1 if failed else 0
 
 

@@ -12,7 +12,6 @@ from library import COMPILER, library
 
 import amalgamate
 import headers
-from remembered import Remembered, version_of
 
 # One program of two files. Each file includes HEADERS.
 FIRST = """
@@ -49,8 +48,6 @@ def run(*command):
 
 
 class SingleHeader(unittest.TestCase):
-    """What passed before is remembered (remembered.py). A change of comments alone changes nothing here."""
-
     @classmethod
     def setUpClass(cls):
         cls.folder = tempfile.TemporaryDirectory()
@@ -59,7 +56,6 @@ class SingleHeader(unittest.TestCase):
         (cls.path / "single").mkdir()
         cls.text = amalgamate.amalgamated()
         (cls.path / "single" / "coterie.hpp").write_text(cls.text)
-        cls.memory = Remembered("amalgamate", __file__, version_of(COMPILER), cls.text)
 
     def compiler(self, name, text, *flags):
         """Runs the compiler on a source."""
@@ -80,15 +76,6 @@ class SingleHeader(unittest.TestCase):
                 self.tokens(f"{name}_single.cpp", single, self.path / "single"))
 
     def test_holds_the_code_of_the_headers(self):
-        self.memory.judge(self.compare_code, "code")
-
-    def test_two_files_of_a_program_can_include_it(self):
-        self.memory.judge(self.build_program, "program")
-
-    def test_stands_beside_the_usual_headers(self):
-        self.memory.judge(self.include_both, "both")
-
-    def compare_code(self):
         rooms = amalgamate.rooms()
         self.assertIn("sim", rooms)
         cases = [[], rooms, *([room] for room in rooms)]
@@ -99,7 +86,7 @@ class SingleHeader(unittest.TestCase):
                     single.sort()
                 self.assertTrue(usual == single, f"other code for the rooms {case}")
 
-    def build_program(self):
+    def test_two_files_of_a_program_can_include_it(self):
         single = f"-I{self.path / 'single'}"
         for name, text, header, flag in (
                 ("first.cpp", FIRST, SINGLE, single),
@@ -111,7 +98,7 @@ class SingleHeader(unittest.TestCase):
             run(COMPILER, str(self.path / "first.cpp.o"), str(self.path / f"{second}.o"), "-o", program)
             self.assertEqual(run(program), OUTPUT)
 
-    def include_both(self):
+    def test_stands_beside_the_usual_headers(self):
         text = f"#include <coterie/id/ulid.hpp>\n{SINGLE}\n#include <coterie/core/text.hpp>\n"
         flags = f"-I{self.path / 'single'}", f"-I{headers.INCLUDE}", "-fsyntax-only"
         self.compiler("beside.cpp", text, *flags)

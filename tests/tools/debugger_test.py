@@ -11,9 +11,7 @@ import xml.etree.ElementTree
 
 from library import COMPILER
 
-import amalgamate
 import headers
-from remembered import Remembered, version_of
 
 FOLDER = headers.ROOT / "tools" / "debugger"
 VALUES = pathlib.Path(__file__).with_name("debugger_values.cpp")
@@ -32,11 +30,6 @@ def gdb_can_run():
 class Gdb(unittest.TestCase):
     @unittest.skipUnless(gdb_can_run(), "gdb is not installed, or may not trace a process here")
     def test_prints_values(self):
-        printers = (FOLDER / "coterie_gdb.py").read_text()
-        memory = Remembered("debugger", __file__, version_of(COMPILER), version_of("gdb"))
-        memory.judge(self.compare, printers, VALUES.read_text(), amalgamate.amalgamated())
-
-    def compare(self):
         expected = {name: text for text, name in EXPECTED.findall(VALUES.read_text())}
         self.assertGreater(len(expected), 30)
         with tempfile.TemporaryDirectory() as folder:

@@ -36,29 +36,21 @@ class Fuzz(unittest.TestCase):
         ran = subprocess.run(
             [sys.executable, FUZZ, "--seconds", str(seconds), "--found", self.root / "found", self.root / "program",
              self.seeds, *arguments],
-            env={**os.environ, "COTERIE_REMEMBERED": str(self.root / "remembered")}, capture_output=True)
+            capture_output=True)
         noted = self.root / "arguments"
         told = noted.read_text().split() if noted.exists() else ["-max_total_time=0"]
         return ran.returncode, int(told[0].removeprefix("-max_total_time="))
 
-    def test_what_passed_runs_a_quarter_as_long(self):
-        self.assertEqual([self.run_for() for _ in range(3)], [(0, 20), (0, 5), (0, 5)])
-        self.assertEqual([self.run_for(seconds=2) for _ in range(2)], [(0, 2), (0, 1)])
+    def test_every_run_takes_the_whole_time(self):
+        self.assertEqual([self.run_for() for _ in range(2)], [(0, 20), (0, 20)])
 
-    def test_what_failed_runs_as_long_again(self):
+    def test_a_fuzzer_that_exits_with_an_error_has_failed(self):
         self.program("exit 77")
         self.assertEqual([self.run_for() for _ in range(2)], [(1, 20), (1, 20)])
 
     def test_a_fuzzer_that_a_signal_ends_has_failed(self):
         self.program("kill -9 $$")
         self.assertEqual([self.run_for() for _ in range(2)], [(1, 20), (1, 20)])
-
-    def test_another_program_or_other_seeds_run_as_long_as_new_ones(self):
-        self.assertEqual(self.run_for(), (0, 20))
-        self.seed("second", "b")
-        self.assertEqual(self.run_for(), (0, 20))
-        self.program("exit 0 # changed")
-        self.assertEqual([self.run_for() for _ in range(2)], [(0, 20), (0, 5)])
 
     def test_the_seed_of_the_tests_seeds_the_fuzzer(self):
         for given, told in ("7", 7), (str(2**32 + 7), 7), ("0", 1), ("", 0):

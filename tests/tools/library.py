@@ -16,13 +16,11 @@ COMPILER = os.environ.get("COTERIE_COMPILER", "c++")
 
 
 class Library:
-    """A folder of headers, and a memory of its own."""
+    """A folder of headers."""
 
     def __init__(self, root):
         self.include = root / "include"
-        self.foreign = root / "foreign"
-        self.foreign.mkdir()
-        self.flags = ["-std=c++23", f"-I{self.include}", "-isystem", str(self.foreign)]
+        self.flags = ["-std=c++23", f"-I{self.include}"]
 
     def write(self, header, text):
         """A header of the library: "core/one.hpp"."""
@@ -36,6 +34,5 @@ def library():
     """Gives a Library to which the tools' modules look while it lasts."""
     with tempfile.TemporaryDirectory() as folder:
         made = Library(pathlib.Path(folder))
-        with unittest.mock.patch.multiple(headers, INCLUDE=made.include, LIBRARY=made.include / "coterie"), \
-                unittest.mock.patch.dict(os.environ, COTERIE_REMEMBERED=str(pathlib.Path(folder) / "remembered")):
+        with unittest.mock.patch.multiple(headers, INCLUDE=made.include, LIBRARY=made.include / "coterie"):
             yield made

@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: BSL-1.0
 """Tests of tools/lint.py and new_files.py: a fault is reported in a new file, and old files stay exempt."""
 
-import os
 import pathlib
 import shutil
 import subprocess
 import tempfile
 import unittest
-import unittest.mock
 
 import library  # noqa: F401 (it puts tools/ on the path)
 
@@ -22,7 +20,6 @@ LONG_TEXT = "".join(f"line {number}\n" for number in range(50))
 class Lint(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.enterContext(unittest.mock.patch.dict(os.environ, COTERIE_REMEMBERED=""))
 
     def write(self, name, text):
         (self.root / name).parent.mkdir(parents=True, exist_ok=True)
@@ -42,10 +39,10 @@ class Lint(unittest.TestCase):
         self.commit()
         self.git("tag", "base")
 
-    def failed(self, files):
+    def failed(self, files, alone=False):
         for name, text in files.items():
             self.write(name, text)
-        problems = lint.lint(self.root, list(files), CLANG_TIDY, ["-std=c++23"])
+        problems = lint.lint(self.root, list(files), CLANG_TIDY, ["-std=c++23"], alone)
         return {name: problem for name, problem in problems.items() if problem is not None}
 
     def test_a_file_is_new_whether_it_is_committed_or_not(self):
@@ -100,6 +97,34 @@ class Lint(unittest.TestCase):
         shutil.copy(headers.ROOT / ".clang-tidy", self.root / ".clang-tidy")
         self.write("old.hpp", "inline int* null() { return 0; }\n")
         self.assertEqual(self.failed({"new.cpp": '#include "old.hpp"\nint* same() { return null(); }\n'}), {})
+
+    @unittest.skipUnless(CLANG_TIDY, "clang-tidy is not installed")
+    def test_a_unit_reports_a_planted_finding_at_its_place(self):
+        shutil.copy(headers.ROOT / ".clang-tidy", self.root / ".clang-tidy")
+        self.write("tests/m/old.hpp", "#pragma once\nnamespace old { inline int* null() { return 0; } }\n")
+        self.write("tests/m/other.hpp", "#pragma once\nint other();\n")
+        same = '#include "old.hpp"\nint* same() { return old::null(); }\n'
+        sound = {"tests/m/a_test.cpp": same, "tests/m/b_test.cpp": same, "tests/m/new.hpp": "#pragma once\n\n"}
+        self.assertEqual(self.failed(sound), {})
+        self.assertIsNone(lint.tidy_unit(list(sound), CLANG_TIDY, ["-std=c++23"], self.root))
+        for file, line, check in (
+                ("new.hpp", "inline int* none() { return 0; }", "modernize-use-nullptr"),
+                ("b_test.cpp", "int* none() { return 0; }", "modernize-use-nullptr"),
+                ("b_test.cpp", "using old::null;", "misc-unused-using-decls"),
+                ("b_test.cpp", "namespace unused = old;", "misc-unused-alias-decls"),
+                ("b_test.cpp", '#include "other.hpp"', "misc-include-cleaner")):
+            with self.subTest(line):
+                path = f"tests/m/{file}"
+                failed = self.failed({**sound, path: f"{sound[path]}{line}\n"})
+                self.assertEqual(list(failed), [f"clang-tidy {path}"])
+                self.assertRegex(failed[f"clang-tidy {path}"], f"{file}:3:.*{check}")
+
+    @unittest.skipUnless(CLANG_TIDY, "clang-tidy is not installed")
+    def test_an_include_that_only_a_neighbour_needs_is_found_alone(self):
+        shutil.copy(headers.ROOT / ".clang-tidy", self.root / ".clang-tidy")
+        files = {"tests/m/a_test.cpp": "#include <cstddef>\nstd::size_t size();\n",
+                 "tests/m/b_test.cpp": "#include <cstddef>\n"}
+        self.assertEqual(list(self.failed(files, alone=True)), ["clang-tidy tests/m/b_test.cpp"])
 
 
 if __name__ == "__main__":

@@ -1,0 +1,37 @@
+# SPDX-License-Identifier: BSL-1.0
+"""Tests of tools/snippets.py: in a unit, each program still has a result of its own."""
+
+import unittest
+
+from library import COMPILER
+
+import headers
+import snippets
+
+
+def problems_of(*bodies):
+    """The problems of programs with these bodies, each of which should print "right"."""
+    programs = []
+    for number, body in enumerate(bodies):
+        code = f"#include <cstdio>\nint main() {{\n    {body}\n}}\n"
+        programs.append(snippets.Snippet(headers.ROOT / "page.md", 10 * number, "cpp", code))
+        programs[-1].expected = "right\n"
+    unit, = snippets.units_of(programs)
+    return list(snippets.check(unit, [COMPILER, "-Wall", "-Werror"], []).values())
+
+
+class Unit(unittest.TestCase):
+    def test_a_wrong_output_and_a_wrong_status_are_told_apart(self):
+        output, sound, status = problems_of('std::puts("wrong");', 'std::puts("right");', "return 3;")
+        self.assertIn("-right\n+wrong\n", output)
+        self.assertIsNone(sound)
+        self.assertIn("returns 3", status)
+
+    def test_only_the_program_that_does_not_compile_fails(self):
+        sound, broken = problems_of('std::puts("right");', "missing();")
+        self.assertIsNone(sound)
+        self.assertRegex(broken, r"(?s)does not compile.*page\.md:13:")
+
+
+if __name__ == "__main__":
+    unittest.main()
