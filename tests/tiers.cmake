@@ -39,6 +39,7 @@ set(slow_files
     coordination/mistakes
     coordination/session
     core/crashing_world
+    core/fields_in_raft
     core/sharing
     crdt/all_or_nothing
     crdt/anti_entropy_traffic
@@ -58,9 +59,11 @@ set(slow_files
     membership/lifeguard
     membership/memberlist
     membership/partitions
+    membership/swim_mistakes
     membership/unequal_views
     placement/libmemcached
     placement/redis_server
+    platforms/seeded_runs
     quorum/quorum_mistakes
     quorum/replicated_register
     quorum/split_brain
@@ -73,6 +76,7 @@ set(slow_files
     replication/options
     replication/replicated_map_mistakes
     replication/replicated_map_world
+    replication/replication_mistakes
     replication/requests
     replication/traffic
     replication/traps

@@ -26,15 +26,11 @@
 #include <variant>
 #include <vector>
 
-#include <coterie/consensus/replicated.hpp>
 #include <coterie/core/hash_key.hpp>
-#include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/crdt/envelope.hpp>
 #include <coterie/crdt/or_set.hpp>
-#include <coterie/sim/host.hpp>
-#include <coterie/sim/world.hpp>
 
 #include "core/bytes.hpp"
 #include "support/allocation_counter.hpp"
@@ -133,15 +129,6 @@ public:
 
 private:
     std::vector<T> items_;
-};
-
-struct stock {
-    using command = order;
-    using answer = std::uint32_t;
-    answer apply(const order& x) { return amounts[x.item] += x.amount; }
-
-    std::map<std::string, std::uint32_t> amounts;
-    COTERIE_FIELDS(amounts)
 };
 
 enum class own_enum : std::uint8_t {
@@ -250,30 +237,6 @@ TEST_CASE("fields: a struct is an element of a CRDT") {
     REQUIRE(back.has_value());
     CHECK(back->contains(later_order{.amount = 3}));
     CHECK_FALSE(back->contains(later_order{}));
-}
-
-TEST_CASE("fields: structs are the command and the state of Raft") {
-    using shared_stock = coterie::consensus::replicated<stock>;
-    std::multiset<std::uint32_t> answers;
-    coterie::sim::world world(1);
-    coterie::sim::host_network net(world);
-    const auto run_node = [&answers](coterie::host& node) {
-        auto& shared =
-            *node.add("stock", shared_stock({.name = node.name(), .first_voters = {"a", "b", "c"}}))
-                 .value();
-        shared.on_event([&answers](const shared_stock::event& e) {
-            if (e.what == shared_stock::event::answered) answers.insert(e.answer);
-        });
-        node.after(std::chrono::seconds(2), [&shared] {
-            const auto number = shared.call([](auto& protocol, auto now, auto& out) {
-                return protocol.submit(order{.amount = 7}, now, out);
-            });
-            CHECK(number.has_value());
-        });
-    };
-    for (const char* name : {"a", "b", "c"}) net.add(name, run_node);
-    world.run_for(std::chrono::seconds(5));
-    CHECK(answers == std::multiset<std::uint32_t>{7, 14, 21});
 }
 
 TEST_CASE("fields: types that would lose data have no codec") {

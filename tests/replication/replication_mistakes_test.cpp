@@ -2,8 +2,8 @@
 
 // Mistakes that others have made in stores without a leader, each a patch of
 // replication/mutants.txt. Each one stands with the seed that finds it; four more are found by
-// replication/replicated_map_mistakes_test.cpp. `replication_mutant_tests "[.first]"` finds these seeds again,
-// and `replication_mutant_tests "[.sweep]"` says how many of 10,000 find each mistake.
+// replication/replicated_map_mistakes_test.cpp. `replication_slow_mutant_tests "[.first]"` finds these seeds again,
+// and `replication_slow_mutant_tests "[.sweep]"` says how many of 10,000 find each mistake.
 //
 // A few nodes hold three copies of a few keys, through a storm and then through a calm. Clients go from node to node. What was
 // promised depends on the seed (`promise`), and is judged at each answer: values are lattices, so "sees a write" is <=.
