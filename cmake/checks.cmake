@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSL-1.0
 #
 # The checks beside the tests, as targets and as tests with the label `check`. Headers are found by
-# glob: a new one is covered without an edit.
+# glob: a new one is covered without an edit. Those with the label `sources` run for every change.
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(tools ${PROJECT_SOURCE_DIR}/tools)
@@ -37,15 +37,15 @@ endforeach()
 set(throwing "/adapt/(detail/)?(asio|json|retry_|server_link|store_thread)")
 set(bare -fno-exceptions -fno-rtti)
 
-# coterie_verify_headers(<name> <headers> <option>...): the target all_verify_interface_header_sets compiles each public
-# one of them alone. clang-tidy compiles the internal ones alone.
-function(coterie_verify_headers name files)
-    list(FILTER files EXCLUDE REGEX "/(detail|impl)/")
-    add_library(${name} INTERFACE)
-    target_sources(${name} INTERFACE FILE_SET HEADERS BASE_DIRS include FILES ${files})
-    target_compile_options(${name} INTERFACE ${flags} ${warnings} -O0 -Werror ${ARGN})
-    target_link_libraries(${name} INTERFACE coterie::coterie)
-    set_target_properties(${name} PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
+# coterie_compile_headers(<name> <headers> <option>...): a target that compiles them as one unit.
+function(coterie_compile_headers name files)
+    list(TRANSFORM files REPLACE "^include/(.+)" "#include <\\1>\n")
+    list(JOIN files "" includes)
+    set(unit ${PROJECT_BINARY_DIR}/generated/${name}.cpp)
+    file(CONFIGURE OUTPUT ${unit} CONTENT "${includes}")
+    add_library(${name} OBJECT ${unit})
+    target_compile_options(${name} PRIVATE -O0 ${ARGN})
+    target_link_libraries(${name} PRIVATE coterie::coterie coterie_warnings)
 endfunction()
 
 if(CMAKE_CROSSCOMPILING)
@@ -56,9 +56,8 @@ if(CMAKE_CROSSCOMPILING)
     list(TRANSFORM rooms REPLACE "\\.hpp$" "")
     list(TRANSFORM rooms TOUPPER)
     list(TRANSFORM rooms PREPEND -DCOTERIE_WITH_)
-    # With modules, clang parses each standard header once. What a header does not include remains invisible to it.
     list(FILTER current EXCLUDE REGEX "/(adapt/|sim/explore|sim\\.hpp)")
-    coterie_verify_headers(wasm_headers "${current}" ${bare} -fmodules -fmodules-cache-path=${PROJECT_BINARY_DIR}/modules)
+    coterie_compile_headers(wasm_headers "${current}" ${flags} ${bare})
     add_custom_target(
         single_header ALL
         COMMAND ${Python3_EXECUTABLE} ${tools}/amalgamate.py --output ${single}
@@ -90,19 +89,15 @@ endif()
 
 # A unit that includes every header, linked twice into one program: what is defined in it must be inline.
 # error_code.hpp comes last, which fails if another header has asked std::is_error_code_enum about an error.
-set(includes ${headers})
-list(REMOVE_ITEM includes coterie/adapt/error_code.hpp)
-list(APPEND includes coterie/adapt/error_code.hpp)
-list(TRANSFORM includes REPLACE "(.+)" "#include <\\1>\n")
-list(JOIN includes "" includes)
+set(ordered ${header_paths})
+list(REMOVE_ITEM ordered include/coterie/adapt/error_code.hpp)
+list(APPEND ordered include/coterie/adapt/error_code.hpp)
+coterie_compile_headers(every_header "${ordered}" -DCOTERIE_NO_DEPRECATION_WARNINGS)
 set(twice ${PROJECT_BINARY_DIR}/generated/linked_twice)
-file(CONFIGURE OUTPUT ${twice}/every_header.cpp CONTENT "${includes}")
 file(CONFIGURE OUTPUT ${twice}/main.cpp CONTENT "int main() {}\n")
-add_library(every_header OBJECT ${twice}/every_header.cpp)
-target_compile_options(every_header PRIVATE -O0 -DCOTERIE_NO_DEPRECATION_WARNINGS)
 target_link_libraries(
     every_header PRIVATE coterie::asio coterie::etcd coterie::fmt coterie::sodium coterie::sqlite coterie::xxhash
-                         coterie::zookeeper coterie_warnings
+                         coterie::zookeeper
 )
 set(copy ${twice}/every_header_again${CMAKE_CXX_OUTPUT_EXTENSION})
 add_custom_command(
@@ -116,14 +111,11 @@ target_link_libraries(
     headers_linked_twice PRIVATE coterie::asio coterie::etcd coterie::fmt coterie::sodium coterie::sqlite coterie::xxhash
                                  coterie::zookeeper
 )
-add_test(NAME headers.linked_twice COMMAND headers_linked_twice)
+coterie_add_test(headers.linked_twice "check;sources" headers_linked_twice)
 
 set(plain_headers ${current})
-set(throwing_headers ${current})
 list(FILTER plain_headers EXCLUDE REGEX ${throwing})
-list(FILTER throwing_headers INCLUDE REGEX ${throwing})
-coterie_verify_headers(plain_headers "${plain_headers}" ${bare})
-coterie_verify_headers(throwing_headers "${throwing_headers}")
+coterie_compile_headers(plain_headers "${plain_headers}" ${flags} ${bare})
 
 # This target is never built. It puts each header into compile_commands.json, as a main file for clang-tidy.
 add_library(each_header OBJECT EXCLUDE_FROM_ALL ${current})
@@ -132,38 +124,46 @@ target_compile_options(each_header PRIVATE ${flags} ${warnings} -Wno-pragma-once
 set_source_files_properties(${current} PROPERTIES LANGUAGE CXX)
 set_source_files_properties(${plain_headers} PROPERTIES COMPILE_OPTIONS "${bare}")
 
-# A few checks look at the main file alone, and run on each header of a module. The others cost far more than the parsing,
-# and run on all headers in one unit. clang-tidy also reports what clang itself warns of.
-find_program(RUN_CLANG_TIDY run-clang-tidy-19)
-mark_as_advanced(RUN_CLANG_TIDY)
-set(run ${RUN_CLANG_TIDY} -quiet -p ${PROJECT_BINARY_DIR} -config-file ${PROJECT_SOURCE_DIR}/.clang-tidy)
-set(main_file_checks bugprone-suspicious-include,misc-include-cleaner,misc-unused-alias-decls,misc-unused-using-decls)
-string(REPLACE "," ",-" other_checks -${main_file_checks})
-add_custom_target(
-    tidy_one_unit COMMAND ${run} -checks=${other_checks} -header-filter=/include/coterie/ "/every_header\\.cpp$" VERBATIM
-)
-add_custom_target(
-    tidy_each_header COMMAND ${run} -checks=-*,clang-diagnostic-*,${main_file_checks} "/include/coterie/[a-z]+/" VERBATIM
-)
-add_custom_target(tidy DEPENDS tidy_one_unit tidy_each_header)
-
+# Most checks run on all headers in one unit. Version 22 skips the system headers, which take most of the time of version 19.
 find_program(LINT_CLANG_TIDY clang-tidy-22)
-mark_as_advanced(LINT_CLANG_TIDY)
+find_program(RUN_CLANG_TIDY run-clang-tidy-19)
+mark_as_advanced(LINT_CLANG_TIDY RUN_CLANG_TIDY)
+set(tidy_options -quiet -p ${PROJECT_BINARY_DIR} -config-file ${PROJECT_SOURCE_DIR}/.clang-tidy)
 add_custom_target(
-    lint
-    COMMAND ${Python3_EXECUTABLE} ${tools}/lint.py --clang-tidy ${LINT_CLANG_TIDY} -- ${flags} ${warnings}
-    COMMENT "clang-tidy, flake8, mypy and shellcheck over the new files"
+    tidy
+    COMMAND ${LINT_CLANG_TIDY} ${tidy_options} -checks=-misc-include-cleaner -header-filter=/include/coterie/
+            ${PROJECT_BINARY_DIR}/generated/every_header.cpp
+    VERBATIM
+)
+
+# This is the one place where each header is compiled alone: for clang's errors and warnings, and for the checks that look
+# only at the main file. The header of a whole module includes what it does not use.
+set(basic_checks -*,clang-diagnostic-*,bugprone-suspicious-include)
+set(main_file_checks misc-include-cleaner,misc-unused-alias-decls,misc-unused-using-decls,readability-redundant-preprocessor)
+add_custom_target(
+    tidy_each_header
+    COMMAND ${RUN_CLANG_TIDY} ${tidy_options} -checks=${basic_checks},${main_file_checks} "/include/coterie/[a-z]+/"
+    COMMAND ${RUN_CLANG_TIDY} ${tidy_options} -checks=${basic_checks} "/include/coterie/[a-z]+\\.hpp"
     USES_TERMINAL VERBATIM
 )
 
+set(lint ${Python3_EXECUTABLE} ${tools}/lint.py --clang-tidy ${LINT_CLANG_TIDY})
+add_custom_target(
+    lint
+    COMMAND ${lint} -- ${flags} ${warnings}
+    COMMENT "clang-tidy, flake8, mypy and shellcheck over the new files"
+    USES_TERMINAL VERBATIM
+)
+add_custom_target(lint_each_file COMMAND ${lint} --alone -- ${flags} ${warnings} USES_TERMINAL VERBATIM)
+
 # coterie_add_check(<name> <command>...)
 function(coterie_add_check name)
-    add_test(NAME ${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-    set_tests_properties(${name} PROPERTIES LABELS check SKIP_RETURN_CODE 77)
+    coterie_add_test(${name} check ${ARGN})
+    set_tests_properties(${name} PROPERTIES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 endfunction()
 
 coterie_add_check(header.rules ${Python3_EXECUTABLE} ${tools}/header_rules.py)
-coterie_add_check(header.lines ${Python3_EXECUTABLE} ${tools}/header_lines.py --compiler ${CMAKE_CXX_COMPILER})
+coterie_add_check(header.lines ${Python3_EXECUTABLE} ${tools}/header_lines.py)
 coterie_add_check(links ${Python3_EXECUTABLE} ${tools}/links.py)
 coterie_add_check(error_table ${Python3_EXECUTABLE} ${tools}/error_table.py)
 coterie_add_check(single_include ${Python3_EXECUTABLE} ${tools}/amalgamate.py --check)
@@ -173,15 +173,35 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     set(one_file -fwhole-program)
 endif()
 get_directory_property(link_options LINK_OPTIONS)
-coterie_add_check(
-    snippets ${Python3_EXECUTABLE} ${tools}/snippets.py --compiler ${CMAKE_CXX_COMPILER} --link sodium --link sqlite3 --link cpp-httplib --link ssl --link crypto --link zookeeper_mt -- ${flags} ${warnings}
-    -Werror ${one_file} ${link_options}
+set(snippet_options --compiler ${CMAKE_CXX_COMPILER} --link sodium --link sqlite3 --link cpp-httplib --link ssl --link crypto
+                    --link zookeeper_mt -- ${flags} ${warnings} -Werror ${one_file} ${link_options}
 )
+coterie_add_check(snippets ${Python3_EXECUTABLE} ${tools}/snippets.py ${snippet_options})
+coterie_add_check(snippets.alone ${Python3_EXECUTABLE} ${tools}/snippets.py --alone ${snippet_options})
+
+# The benchmarks take long to optimise, so only their syntax is checked.
+file(GLOB benchmarks CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} benchmarks/*/*_bench.cpp)
+file(GLOB benchmark_programs CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} benchmarks/*/*.cpp)
+list(REMOVE_ITEM benchmark_programs ${benchmarks})
+# This one replaces operator new, which no namespace can enclose.
+set_source_files_properties(benchmarks/crdt/counter_bench.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+coterie_units(units benchmarks NAMESPACES SOURCES ${benchmarks})
+coterie_add_check(
+    benchmarks.syntax ${CMAKE_CXX_COMPILER} ${flags} ${warnings} -Werror -fsyntax-only -I. -Ibenchmarks -Itests
+    -DCOTERIE_HAS_SODIUM -DTHREADED ${units} ${benchmark_programs}
+)
+
+set_property(
+    TEST header.rules header.lines links error_table single_include format snippets benchmarks.syntax
+    APPEND PROPERTY LABELS sources
+)
+# These two take longest, so they start first.
+set_tests_properties(snippets benchmarks.syntax PROPERTIES COST 100)
 
 coterie_add_check(
     must_fail ${Python3_EXECUTABLE} ${tools}/must_fail.py --compiler ${CMAKE_CXX_COMPILER} -- ${flags} ${warnings}
 )
-set_tests_properties(snippets must_fail PROPERTIES PROCESSORS 2)
+set_tests_properties(snippets.alone must_fail PROPERTIES PROCESSORS 2)
 
 # The tests of the tools themselves.
 file(GLOB tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/tools/*_test.py)

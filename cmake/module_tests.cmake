@@ -3,7 +3,7 @@
 # How the files of tests/<module>/ become programs and CTest entries.
 #
 #   <module>_tests        the files of the quick tier, with their [slow] cases
-#   <module>_slow_tests   those, and the files that tests/tiers.cmake names
+#   <module>_slow_tests   those, the files that have only slow cases, and the files that tests/tiers.cmake names
 #   <module>_mutant_tests, <module>_slow_mutant_tests
 #                         the files of each tier that include support/mutants.hpp, compiled with patched headers
 #   <module>_cost_tests   the files *_cost_test.cpp, compiled to count their steps (cost_tests.cmake)
@@ -21,18 +21,6 @@ function(coterie_module_needs module)
         add_custom_target(tests_of_${module})
     endif()
     add_dependencies(tests_of_${module} ${ARGN})
-endfunction()
-
-# coterie_add_test(<name> <labels> <command>...): an entry that reports a skip as one (support/skip.hpp).
-function(coterie_add_test name labels)
-    set(only)
-    if("soak" IN_LIST labels)
-        set(only CONFIGURATIONS soak)
-    endif()
-    add_test(NAME ${name} ${only} COMMAND ${ARGN})
-    set_tests_properties(
-        ${name} PROPERTIES LABELS "${labels}" SKIP_RETURN_CODE 77 SKIP_REGULAR_EXPRESSION "\nNo tests ran\n"
-    )
 endfunction()
 
 # Sets `kinds` to those that the cases of a file have, by their tags: plain, external, slow and soak.
@@ -143,12 +131,13 @@ function(coterie_add_mutant_program program module)
     coterie_use_mutants(${program}_objects ${module})
 endfunction()
 
-# coterie_add_module_tests(<module> [LIBRARIES <target>...] [OPTIONAL <name> <target>...])
+# coterie_add_module_tests(<module> [LIBRARIES <target>...] [OPTIONAL <name> <target>...] [SLOW_OBJECTS <object>...])
 #
 # Builds every <module>/*_test.cpp, with the module's other sources, which the tests share. Where an optional target does
-# not exist, <module>/<name>*_test.cpp is not built, and is reported as skipped.
+# not exist, <module>/<name>*_test.cpp is not built, and is reported as skipped. With SLOW_OBJECTS, the slow program
+# takes the shared sources from these, and does not link the quick tier.
 function(coterie_add_module_tests module)
-    cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "LIBRARIES;OPTIONAL")
+    cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "LIBRARIES;OPTIONAL;SLOW_OBJECTS")
     set(libraries coterie_test_support coterie_test_scenarios coterie_warnings ${arg_LIBRARIES})
     file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${module}/*_test.cpp)
     list(FILTER sources EXCLUDE REGEX "_cost_test\\.cpp$")
@@ -178,7 +167,7 @@ function(coterie_add_module_tests module)
         if(has_mutants)
             set(program mutant_tests)
         endif()
-        if(source MATCHES "^(${slow_files})_test" AND NOT COTERIE_ONLY_CONCURRENT_TESTS)
+        if((source MATCHES "^(${slow_files})_test" OR NOT kinds MATCHES "plain|external") AND NOT COTERIE_ONLY_CONCURRENT_TESTS)
             set(program slow_${program})
         endif()
         list(APPEND ${program} ${source})
@@ -209,6 +198,9 @@ function(coterie_add_module_tests module)
         set(objects $<TARGET_OBJECTS:${module}_tests_objects>)
         set(shared)
     endif()
+    if(arg_SLOW_OBJECTS)
+        set(objects ${arg_SLOW_OBJECTS})
+    endif()
     if(slow_tests)
         coterie_add_test_program(
             ${module}_slow_tests ${module} SOURCES ${shared} ${slow_tests} OBJECTS ${objects} LIBRARIES ${libraries}
@@ -216,13 +208,7 @@ function(coterie_add_module_tests module)
     endif()
 endfunction()
 
-# coterie_add_skipped(<name> <labels> <reason>): an entry in place of tests that cannot run here.
-function(coterie_add_skipped name labels reason)
-    add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E echo "SKIPPED: ${reason}")
-    set_tests_properties(${name} PROPERTIES LABELS "${labels}" SKIP_REGULAR_EXPRESSION SKIPPED)
-endfunction()
-
-# coterie_skip_test(<name> <missing targets>): the same for tests that were not built. Every tier reports them.
+# coterie_skip_test(<name> <missing targets>): an entry in place of tests that were not built. Every tier reports them.
 function(coterie_skip_test name missing)
     coterie_leave_out("the test ${name}" "${missing}")
     string(REGEX REPLACE "\\..*" "" module ${name})

@@ -44,7 +44,7 @@ function(coterie_add_platform_tests name)
     add_library(${name}_objects OBJECT ${units})
     add_executable(${name} $<TARGET_OBJECTS:${name}_objects>)
     target_link_libraries(${name} PRIVATE support)
-    add_test(NAME ${name} COMMAND ${name})
+    coterie_add_test(${name} platform ${name})
 endfunction()
 
 set(runs platforms/seeded_runs_test.cpp platforms/tokens_test.cpp same_results/same_results_test.cpp)

@@ -15,16 +15,15 @@ if(CMAKE_CXX_COMPILER_ID MATCHES "Clang" AND CMAKE_CXX_COMPILER_LAUNCHER AND CAT
         set(by_path TRUE)
     endif()
 endif()
+set(common_headers algorithm chrono deque expected filesystem fstream functional map random set span thread)
 set(COTERIE_CATCH_PCH ${CMAKE_CURRENT_BINARY_DIR}/catch.pch)
 
 # coterie_precompile_catch(<target>): precompiles it, with the flags of the target's folder.
 function(coterie_precompile_catch target)
     if(NOT by_path)
         target_sources(${target} PRIVATE support/precompiled.cpp)
-        target_precompile_headers(
-            ${target} PRIVATE <support/catch.hpp> <algorithm> <chrono> <deque> <expected> <filesystem> <fstream>
-                              <functional> <map> <nlohmann/json.hpp> <random> <set> <span> <thread>
-        )
+        list(TRANSFORM common_headers REPLACE ".+" "<\\0>")
+        target_precompile_headers(${target} PRIVATE <support/catch.hpp> <nlohmann/json.hpp> ${common_headers})
         return()
     endif()
     string(TOUPPER "${CMAKE_BUILD_TYPE}" type)
@@ -32,12 +31,14 @@ function(coterie_precompile_catch target)
     get_directory_property(options COMPILE_OPTIONS)
     get_directory_property(definitions COMPILE_DEFINITIONS)
     list(TRANSFORM definitions PREPEND -D)
+    list(TRANSFORM common_headers PREPEND --include=)
     # Its warnings count as those of the system's headers only where it is included, not as the main file. So it is
     # both: the second time its include guard leaves nothing of it.
     add_custom_command(
         OUTPUT ${COTERIE_CATCH_PCH}
         COMMAND ${CMAKE_CXX_COMPILER_LAUNCHER} ${CMAKE_CXX_COMPILER} ${flags} ${options} ${definitions} ${CMAKE_CXX23_STANDARD_COMPILE_OPTION} -w -Xclang
-                -fno-pch-timestamp -include ${CATCH_HEADER} -x c++-header ${CATCH_HEADER} -MD -MF ${COTERIE_CATCH_PCH}.d -o
+                -fno-pch-timestamp -fpch-instantiate-templates ${common_headers}
+                -include ${CATCH_HEADER} -x c++-header ${CATCH_HEADER} -MD -MF ${COTERIE_CATCH_PCH}.d -o
                 ${COTERIE_CATCH_PCH} -c
         DEPFILE ${COTERIE_CATCH_PCH}.d
         COMMENT "Precompiling Catch2"

@@ -25,6 +25,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Debug" AN
         -fno-guess-branch-probability -fno-ipa-profile -fno-ipa-reference -fno-ipa-reference-addressable -fno-reorder-blocks
         -fno-shrink-wrap -fno-split-wide-types -fno-thread-jumps -fira-region=one --param=ira-max-conflict-table-size=0
     )
+    # Without these, GCC marks the end of each object's life on every path of an exception.
+    add_compile_options(-fno-lifetime-dse -fstack-reuse=none)
 endif()
 
 # For clang -Og is -O1, which compiles for much longer than the tests then save.
@@ -32,10 +34,27 @@ if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
     string(REPLACE -Og -O0 CMAKE_CXX_FLAGS_DEBUG "${CMAKE_CXX_FLAGS_DEBUG}")
 endif()
 
+# A compiler takes up to 2.5 GB for a unit, so memory limits how many run at once. More of them than cores would only
+# evict each other from the processor's caches.
+cmake_host_system_information(RESULT memory QUERY TOTAL_PHYSICAL_MEMORY)
+cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+math(EXPR compilers "(${memory} + 2499) / 2500")
+if(compilers GREATER cores AND cores GREATER 0)
+    set(compilers ${cores})
+endif()
+set_property(GLOBAL APPEND PROPERTY JOB_POOLS coterie_compilers=${compilers})
+set(CMAKE_JOB_POOL_COMPILE coterie_compilers)
+
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # GCC takes the files of a unity build for headers, in which a type of an anonymous namespace would be a mistake.
-    # Its garbage collector finds little to free in them, so it starts late.
-    target_compile_options(coterie_warnings INTERFACE -Wno-subobject-linkage --param=ggc-min-heapsize=1048576)
+    target_compile_options(coterie_warnings INTERFACE -Wno-subobject-linkage)
+    # Its garbage collector finds little to free in them, so it starts late: at 1 GB, or at 3 GB where memory allows.
+    set(heap_kb 1048576)
+    math(EXPR memory_for_each "${memory} / ${compilers}")
+    if(memory_for_each GREATER 7500)
+        set(heap_kb 3145728)
+    endif()
+    target_compile_options(coterie_warnings INTERFACE --param=ggc-min-heapsize=${heap_kb})
     # Each use of std::move and std::forward would otherwise be a function to instantiate and inline.
     target_compile_options(coterie_warnings INTERFACE -ffold-simple-inlines)
     include(CheckLinkerFlag)
@@ -45,12 +64,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     endif()
 endif()
 
-# A compiler takes up to 2.5 GB for a unit, so memory limits how many run at once.
-cmake_host_system_information(RESULT memory QUERY TOTAL_PHYSICAL_MEMORY)
-math(EXPR compilers "(${memory} + 2499) / 2500")
-set_property(GLOBAL APPEND PROPERTY JOB_POOLS coterie_compilers=${compilers})
-set(CMAKE_JOB_POOL_COMPILE coterie_compilers)
-
+include(${CMAKE_CURRENT_LIST_DIR}/add_test.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/launcher.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/units.cmake)
 
 # coterie_leave_out(<what> <missing target>): says what is not built and why. Sets `reason` to the why.
@@ -62,6 +77,7 @@ function(coterie_leave_out what missing)
     set(coterie::sqlite "SQLite (libsqlite3-dev, pkg-config)")
     set(coterie::etcd "cpp-httplib (libcpp-httplib-dev)${coterie_httplib_reason}")
     set(coterie::zookeeper "libzookeeper_mt (libzookeeper-mt-dev)")
+    set(kv_parts "the example kv")
     set(rapidcheck "RapidCheck (librapidcheck-dev)")
     set(ZLIB::ZLIB "zlib (zlib1g-dev)")
     set(names)
@@ -84,30 +100,6 @@ function(coterie_find_missing variable)
     endforeach()
     set(${variable} ${missing} PARENT_SCOPE)
 endfunction()
-
-# ccache, where it is installed. A compilation in another checkout of the same sources is found as well: paths
-# below the source folder do not count, and what the compiler writes names them relative to it. Beside a
-# precompiled header ccache can only help when it may ignore that header's time stamp and its macros.
-# The launcher also has malloc ask for huge pages, which makes the compilers 5 to 10% faster.
-find_program(CCACHE ccache)
-mark_as_advanced(CCACHE)
-if(CCACHE AND UNIX AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-    set(CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_BINARY_DIR}/generated/by_ccache)
-    file(
-        CONFIGURE
-        OUTPUT ${CMAKE_CXX_COMPILER_LAUNCHER}
-        CONTENT
-            "#!/bin/sh
-GLIBC_TUNABLES=glibc.malloc.hugetlb=1 CCACHE_BASEDIR='${PROJECT_SOURCE_DIR}' CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 \\
-CCACHE_SLOPPINESS=pch_defines,time_macros exec '${CCACHE}' \"$@\"
-"
-    )
-    file(CHMOD ${CMAKE_CXX_COMPILER_LAUNCHER} PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
-    add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
-    if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-        add_compile_options(-fpch-preprocess)
-    endif()
-endif()
 
 # coterie_list_rooms(<variable> <pattern>): the folders, here, that hold files of the pattern.
 function(coterie_list_rooms variable pattern)

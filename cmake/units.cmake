@@ -35,7 +35,7 @@ function(coterie_units variable name)
             string(REGEX REPLACE "include \"(\\.\\./|[a-z_]+\\.hpp)" "include \"${folder}/\\1" directives "${directives}")
             string(APPEND includes ${directives})
         endif()
-        if(NOT arg_NAMESPACES OR NOT source MATCHES "_(test|fuzz)\\.cpp$"
+        if(NOT arg_NAMESPACES OR NOT source MATCHES "_(test|fuzz|bench)\\.cpp$"
            OR text MATCHES "\n(namespace (coterie|std)[ :]|(template[^\n]* )?struct (coterie|std)::)")
             # Shared code cannot be enclosed, nor can a file that adds to another namespace. It comes last, where the
             # others do not see it.

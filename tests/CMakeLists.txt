@@ -48,18 +48,17 @@ set_source_files_properties(
     fuzz/kv_session_fuzz.cpp compat/old_calls_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
 )
 
-# The clusters of a thousand nodes spend their time in this file, which runs twice as fast with -O2. As a unit of its own it is
-# linked first, so the linker takes its copies of inline functions.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    set_source_files_properties(
-        membership/cluster.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -O2
-    )
-endif()
+# The clusters of a thousand nodes spend their time in this file, which runs twice as fast with -O2. It is linked first, so
+# the linker takes its copies of inline functions.
+add_library(optimised_cluster OBJECT EXCLUDE_FROM_ALL membership/cluster.cpp)
+target_link_libraries(optimised_cluster PRIVATE coterie_test_support coterie_warnings)
+target_compile_options(optimised_cluster PRIVATE $<$<CXX_COMPILER_ID:GNU>:-O2>)
+coterie_add_module_tests(membership LIBRARIES coterie_test_allocations SLOW_OBJECTS $<TARGET_OBJECTS:optimised_cluster>)
 
 foreach(module IN ITEMS causality check id platforms quorum replication retry sim trace)
     coterie_add_module_tests(${module})
 endforeach()
-foreach(module IN ITEMS coordination crdt membership)
+foreach(module IN ITEMS coordination crdt)
     coterie_add_module_tests(${module} LIBRARIES coterie_test_allocations)
 endforeach()
 coterie_add_module_tests(placement OPTIONAL libmemcached PkgConfig::libmemcached)
@@ -69,7 +68,7 @@ coterie_add_module_tests(
     adapt LIBRARIES coterie::fmt coterie_test_allocations
     OPTIONAL sodium coterie::sodium sqlite coterie::sqlite asio coterie::asio etcd coterie::etcd zookeeper coterie::zookeeper
 )
-coterie_add_module_tests(compat OPTIONAL sodium coterie::sodium sqlite coterie::sqlite)
+coterie_add_module_tests(compat OPTIONAL sodium coterie::sodium sqlite coterie::sqlite kv kv_parts)
 if(COTERIE_ONLY_CONCURRENT_TESTS)
     return()
 endif()
@@ -97,13 +96,18 @@ if(TARGET coordinate_parts)
 endif()
 
 # ./dev check compat. The tool needs libclang and the history, so it is a target and no test.
+set(compat ${CMAKE_COMMAND} -E env ${COTERIE_COMPILER_ENVIRONMENT} ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/compat.py
+           --compiler ${CMAKE_CXX_COMPILER}
+)
 add_custom_target(
-    compat
-    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/compat.py --compiler ${CMAKE_CXX_COMPILER} -- ${httplib_CFLAGS}
-    COMMENT "The names and the programs of each release"
+    compat_sources
+    COMMAND ${compat} -- ${httplib_CFLAGS}
+    COMMENT "The names, the types and the programs of each release"
     USES_TERMINAL VERBATIM
 )
-add_dependencies(compat tests_of_compat)
+add_custom_target(compat_full COMMAND ${compat} --full -- ${httplib_CFLAGS} USES_TERMINAL VERBATIM)
+add_custom_target(compat)
+add_dependencies(compat compat_sources tests_of_compat)
 if(COTERIE_BUILD_EXAMPLES)
     include(compat/tools.cmake)
 endif()

@@ -97,5 +97,5 @@ check_platform() {
     esac
 }
 
-# What CI runs: 32 bits with an unsigned char, and the portable POSIX paths.
+# What ./dev check full runs: 32 bits with an unsigned char, and the portable POSIX paths.
 sample_platforms() { test_on_qemu armhf arm-linux-gnueabihf "every_header runs" && check_platform posix; }

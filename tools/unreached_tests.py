@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSL-1.0
 """Fails if a module's test program has a case that no CTest entry runs. Hidden cases do not count.
+It also fails if an entry has no timeout.
 
 CMake chooses the entries by reading the tags in the sources (cmake/module_tests.cmake). This asks the programs instead.
 
@@ -29,13 +30,17 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         pathlib.Path(folder, "CTestTestfile.cmake").write_text(f'subdirs("{build}")\n')
         listed = subprocess.run([ctest, "--show-only=json-v1"], cwd=folder, capture_output=True, check=True).stdout
-    commands = [test["command"] for test in json.loads(listed)["tests"] if "command" in test]
+    entries = json.loads(listed)["tests"]
+    unlimited = [test["name"] for test in entries if all(each["name"] != "TIMEOUT" for each in test["properties"])]
+    for name in unlimited:
+        print(f"error: {name} has no timeout; add it by coterie_add_test")
+    commands = [test["command"] for test in entries if "command" in test]
     reached = {case for command in commands if command[0].endswith("_tests") for case in cases_of(command)}
     present = {case for program in build.glob("tests/*_tests") for case in cases_of([str(program), "~[.]"])}
     for case in sorted(present - reached):
         print(f"error: no entry runs this case: {case}")
     print(f"{len(present)} cases, {len(present - reached)} not reached")
-    return 1 if present - reached or not present else 0
+    return 1 if unlimited or present - reached or not present else 0
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ on:
   push:
   pull_request:
   schedule:
+    - cron: "0 1 * * *"
     - cron: "0 3 * * 1"
 
 permissions:
@@ -38,5 +39,8 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
+        if: github.event_name != 'schedule'
+      - run: ./dev check full
+        if: github.event.schedule == '0 1 * * *'
       - run: ./dev check platforms
-        if: github.event_name == 'schedule'
+        if: github.event.schedule == '0 3 * * 1'

@@ -9,7 +9,7 @@ endif()
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-set(COTERIE_FUZZ_SECONDS 4 CACHE STRING "How long ctest runs each fuzzer that is new")
+set(COTERIE_FUZZ_SECONDS 4 CACHE STRING "How long ctest runs each fuzzer")
 
 file(GLOB sources CONFIGURE_DEPENDS *_fuzz.cpp)
 foreach(source IN LISTS sources)
@@ -30,9 +30,10 @@ foreach(source IN LISTS sources)
     if(NOT IS_DIRECTORY ${corpus})
         set(corpus)
     endif()
-    add_test(NAME fuzz.${name}
-             COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/fuzz.py --seconds ${COTERIE_FUZZ_SECONDS} --found
-                     ${CMAKE_CURRENT_BINARY_DIR}/${name} $<TARGET_FILE:${program}> ${corpus}
+    coterie_add_test(
+        fuzz.${name} fuzz ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/fuzz.py --seconds ${COTERIE_FUZZ_SECONDS} --found
+        ${CMAKE_CURRENT_BINARY_DIR}/${name} $<TARGET_FILE:${program}> ${corpus}
     )
-    set_tests_properties(fuzz.${name} PROPERTIES LABELS fuzz)
+    math(EXPR timeout "${COTERIE_FUZZ_SECONDS} + ${COTERIE_TEST_TIMEOUT}")
+    set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT ${timeout})
 endforeach()
