@@ -53,7 +53,7 @@ adapt::etcd_options user(const char* name) {
 /// Puts the leader first.
 std::vector<std::size_t> by_rank(const test::etcd_servers& etcd) {
     std::vector<std::size_t> all{0, 1, 2};
-    std::ranges::stable_partition(all, [&](std::size_t i) {
+    std::ranges::partition(all, [&](std::size_t i) {
         const auto status =
             nlohmann::json::parse(etcd.ask(i, {.path = "/v3/maintenance/status", .text = "{}"}));
         return status.at("leader") == status.at("header").at("member_id");

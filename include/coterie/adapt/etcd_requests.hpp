@@ -167,6 +167,7 @@ inline coordination::reply transaction_reply(const coordination::transaction& t,
 
 /// The response to a renewal is a stream of one line.
 inline const json& result_in(const coordination::request& q, const json& all) {
+    // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): no caller passes a temporary.
     return q.what == coordination::request_kind::renew ? member(all, "result") : all;
 }
 
