@@ -20,7 +20,9 @@ class Library:
 
     def __init__(self, root):
         self.include = root / "include"
-        self.flags = ["-std=c++23", f"-I{self.include}"]
+        self.foreign = root / "foreign"
+        self.foreign.mkdir()
+        self.flags = ["-std=c++23", f"-I{self.include}", "-isystem", str(self.foreign)]
 
     def write(self, header, text):
         """A header of the library: "core/one.hpp"."""
