@@ -4,11 +4,13 @@
 
 # A timeout ends a test that hangs and says nothing about speed, so it leaves room for a sanitizer on a busy machine.
 set(COTERIE_TEST_TIMEOUT 1200)
+set(COTERIE_SOAK_TIMEOUT 86400)
 if(NOT "$ENV{COTERIE_TEST_TIMEOUT}" STREQUAL "")
     set(COTERIE_TEST_TIMEOUT $ENV{COTERIE_TEST_TIMEOUT})
+    set(COTERIE_SOAK_TIMEOUT $ENV{COTERIE_TEST_TIMEOUT})
 endif()
 if(NOT COTERIE_TEST_TIMEOUT MATCHES "^[1-9][0-9]*$")
-    message(FATAL_ERROR "COTERIE_TEST_TIMEOUT is ${COTERIE_TEST_TIMEOUT}; expected a number of seconds above 0")
+    message(FATAL_ERROR "COTERIE_TEST_TIMEOUT is ${COTERIE_TEST_TIMEOUT}; expected a whole number of seconds above 0")
 endif()
 
 # coterie_add_test(<name> <labels> <command>...): the command reports a skip as tests/support/skip.hpp does.
@@ -17,7 +19,7 @@ function(coterie_add_test name labels)
     set(timeout ${COTERIE_TEST_TIMEOUT})
     if("soak" IN_LIST labels)
         set(only CONFIGURATIONS soak)
-        set(timeout 86400)
+        set(timeout ${COTERIE_SOAK_TIMEOUT})
     endif()
     add_test(NAME ${name} ${only} COMMAND ${ARGN})
     set_tests_properties(
