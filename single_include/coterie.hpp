@@ -39404,6 +39404,7 @@ inline void session::finish_transaction(const call& c, reply answer, steady_time
         l.refusal = std::move(answer);
         return send_marked(c.lane, c.owner, {}, now);
     }
+
     if (l.refusal) answer = *std::exchange(l.refusal, std::nullopt);
     l.is_busy = false;
     bool is_resent = false;
