@@ -109,59 +109,73 @@ TEST_CASE("an entry of an earlier term is committed with the next one") {
     CHECK(c.faults().empty());
 }
 
+namespace {
+
+// Adds the number of acknowledged commands to `all_answered`.
+// Returns: whether something was lost, or contradicts something else.
+bool goes_wrong_under_crashes(std::uint64_t seed, std::size_t& all_answered) {
+    rng random(seed);
+    const std::vector<std::string> nodes{"a", "b", "c"};
+    raft_cluster c(nodes, plain_elections());
+    std::set<std::int64_t> answered;
+    std::int64_t last = 0;
+    const auto runs = [&c](const std::string& node) { return c.is_running(node); };
+    for (int step = 0; step < 400; ++step) {
+        const std::string& node = nodes[uniform_below(random, 3U)];
+        const std::uint64_t what = uniform_below(random, 20U);
+        if (!c.is_running(node)) {
+            if (what < 10) c.start(node);
+        } else if (what == 0) {
+            c.crash(node);
+        } else if (what < 5) {
+            c.set_writing(node, what < 4);
+        } else if (what < 8) {
+            c.finish_writes(node, 1);
+        } else if (what < 16) {
+            (void)c.propose(node, ++last);
+        } else {
+            c.run(what == 19 ? 1500ms : 150ms);
+        }
+        for (const std::string& n : nodes)
+            if (runs(n) && c[n].role() == raft_role::leader)
+                for (const std::int64_t command : c.state(n)) answered.insert(command);
+    }
+    for (const std::string& node : nodes) {
+        if (!runs(node)) c.start(node);
+        c.set_writing(node, true);
+    }
+    c.run(20s);
+    all_answered += answered.size();
+    if (!c.faults().empty()) return true;
+    return std::any_of(nodes.begin(), nodes.end(), [&](const std::string& node) {
+        const auto state = c.state(node);
+        const std::set<std::int64_t> there(state.begin(), state.end());
+        return there.size() != state.size() ||
+               !std::includes(there.begin(), there.end(), answered.begin(), answered.end());
+    });
+}
+
+}  // namespace
+
 TEST_CASE("what was answered is there after nodes were killed again and again") {
-    // Returns: whether something was lost, or contradicts something else.
     std::size_t all_answered = 0;
-    const auto goes_wrong = [&all_answered](std::uint64_t seed) {
-        rng random(seed);
-        const std::vector<std::string> nodes{"a", "b", "c"};
-        raft_cluster c(nodes, plain_elections());
-        std::set<std::int64_t> answered;
-        std::int64_t last = 0;
-        const auto runs = [&c](const std::string& node) { return c.is_running(node); };
-        for (int step = 0; step < 400; ++step) {
-            const std::string& node = nodes[uniform_below(random, 3U)];
-            const std::uint64_t what = uniform_below(random, 20U);
-            if (!c.is_running(node)) {
-                if (what < 10) c.start(node);
-            } else if (what == 0) {
-                c.crash(node);
-            } else if (what < 5) {
-                c.set_writing(node, what < 4);
-            } else if (what < 8) {
-                c.finish_writes(node, 1);
-            } else if (what < 16) {
-                (void)c.propose(node, ++last);
-            } else {
-                c.run(what == 19 ? 1500ms : 150ms);
-            }
-            for (const std::string& n : nodes)
-                if (runs(n) && c[n].role() == raft_role::leader)
-                    for (const std::int64_t command : c.state(n)) answered.insert(command);
-        }
-        for (const std::string& node : nodes) {
-            if (!runs(node)) c.start(node);
-            c.set_writing(node, true);
-        }
-        c.run(20s);
-        all_answered += answered.size();
-        if (!c.faults().empty()) return true;
-        return std::any_of(nodes.begin(), nodes.end(), [&](const std::string& node) {
-            const auto state = c.state(node);
-            const std::set<std::int64_t> there(state.begin(), state.end());
-            return there.size() != state.size() ||
-                   !std::includes(there.begin(), there.end(), answered.begin(), answered.end());
-        });
-    };
     const std::uint64_t seed = test::seed();
     for (std::uint64_t i = 0; i < 30; ++i) {
         CAPTURE(i);
-        CHECK(!goes_wrong(seed + i));
+        CHECK(!goes_wrong_under_crashes(seed + i, all_answered));
     }
     CHECK(all_answered > 200);
+}
+
+TEST_CASE("repeated crashes reveal an append that is not durable", "[slow]") {
+    std::size_t all_answered = 0;
+    const std::uint64_t seed = test::seed();
     for (const mutant m : {"append_not_durable", "own_append_not_durable"}) {
         std::uint64_t tries = 0;
-        while (tries < 1000 && !with_mutant(m, [&] { return goes_wrong(seed + tries); })) ++tries;
+        const auto goes_wrong = [&] {
+            return goes_wrong_under_crashes(seed + tries, all_answered);
+        };
+        while (tries < 1000 && !with_mutant(m, goes_wrong)) ++tries;
         CHECK(tries < 1000);
     }
 }
