@@ -11,6 +11,9 @@ import re
 
 from program_units import INCLUDE
 
+# Folders with fewer files share the unit of their parent, since the library's headers would take most of their time.
+SMALLEST_UNIT = 8
+
 STAYS_ALONE = re.compile(r"""
       ^\#define\b                                # A macro would reach the other files.
     | ^\#if.*\n(?:(?!\#endif).*\n)*?\#include    # The include would lose its condition.
@@ -28,12 +31,22 @@ def stays_alone(text: str) -> bool:
     return bool(STAYS_ALONE.search(text) or has_main(text) and ADDS_TO_A_NAMESPACE.search(text))
 
 
+def folder_of(file: str, depth: int) -> str:
+    return "/".join(file.split("/")[:-1][:depth])
+
+
 def grouped(root: pathlib.Path, files: list[str]) -> list[list[str]]:
     """The files of each unit, largest unit first. A module of the tests is a unit, and so is an example."""
+    folder_sizes = collections.Counter(folder_of(file, 2) for file in files)
     units = collections.defaultdict(list)
     for file in files:
-        is_alone = file.endswith(".cpp") and stays_alone((root / file).read_text())
-        units[file if is_alone else "/".join(file.split("/")[:-1][:2])].append(file)
+        if file.endswith(".cpp") and stays_alone((root / file).read_text()):
+            unit = file
+        elif folder_sizes[folder_of(file, 2)] < SMALLEST_UNIT:
+            unit = folder_of(file, 1)
+        else:
+            unit = folder_of(file, 2)
+        units[unit].append(file)
     return sorted(units.values(), key=len, reverse=True)
 
 

@@ -11,6 +11,7 @@ import library  # noqa: F401 (it puts tools/ on the path)
 
 import headers
 import lint
+import lint_units
 from new_files import new_files
 
 CLANG_TIDY = shutil.which("clang-tidy-22") or ""
@@ -97,6 +98,12 @@ class Lint(unittest.TestCase):
         shutil.copy(headers.ROOT / ".clang-tidy", self.root / ".clang-tidy")
         self.write("old.hpp", "inline int* null() { return 0; }\n")
         self.assertEqual(self.failed({"new.cpp": '#include "old.hpp"\nint* same() { return null(); }\n'}), {})
+
+    def test_small_folders_share_the_unit_of_their_parent(self):
+        large = [f"tests/large/{number}.hpp" for number in range(lint_units.SMALLEST_UNIT)]
+        small = ["tests/a/one.hpp", "tests/b/deep/two.hpp"]
+        elsewhere = ["examples/a/three.hpp"]
+        self.assertEqual(lint_units.grouped(self.root, elsewhere + small + large), [large, small, elsewhere])
 
     @unittest.skipUnless(CLANG_TIDY, "clang-tidy is not installed")
     def test_a_unit_reports_a_planted_finding_at_its_place(self):
