@@ -111,7 +111,7 @@ target_link_libraries(
     headers_linked_twice PRIVATE coterie::asio coterie::etcd coterie::fmt coterie::sodium coterie::sqlite coterie::xxhash
                                  coterie::zookeeper
 )
-coterie_add_test(headers.linked_twice "check;sources" headers_linked_twice)
+coterie_add_test(headers.linked_twice check headers_linked_twice)
 
 set(plain_headers ${current})
 list(FILTER plain_headers EXCLUDE REGEX ${throwing})
@@ -131,8 +131,8 @@ mark_as_advanced(LINT_CLANG_TIDY RUN_CLANG_TIDY)
 set(tidy_options -quiet -p ${PROJECT_BINARY_DIR} -config-file ${PROJECT_SOURCE_DIR}/.clang-tidy)
 add_custom_target(
     tidy
-    COMMAND ${LINT_CLANG_TIDY} ${tidy_options} -checks=-misc-include-cleaner -header-filter=/include/coterie/
-            ${PROJECT_BINARY_DIR}/generated/every_header.cpp
+    COMMAND ${LINT_CLANG_TIDY} ${tidy_options} -checks=-misc-include-cleaner,misc-definitions-in-headers
+            -header-filter=/include/coterie/ ${PROJECT_BINARY_DIR}/generated/every_header.cpp
     VERBATIM
 )
 
