@@ -1,15 +1,26 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Samples of the messages of the example kv that date from 0.2.0.
+// Samples of the messages and files of the example kv that date from 0.2.0.
 
 #include <algorithm>
+#include <cstddef>
+#include <filesystem>
+#include <fstream>
+#include <span>
+#include <string>
 #include <vector>
 
+#include "common/file.hpp"
+#include "compat/library_values.hpp"
 #include "compat/sample.hpp"
 #include "kv/engines/dynamo/entry.hpp"
 #include "kv/engines/dynamo/key_listing.hpp"
 #include "kv/engines/raft/founding_guard.hpp"
+#include "kv/engines/raft/founding_state.hpp"
+#include "kv/server/node.hpp"
+#include "kv/server/store_folder.hpp"
+#include "support/temporary_folder.hpp"
 
 namespace coterie::test::library {
 
@@ -42,6 +53,33 @@ inline std::vector<sample> kv_samples() {
                 page, is_same_note),
         encoded("listing_note/refusal", "02 02 09", refusal, is_same_note),
     };
+}
+
+/// The file `founding` of a node in one state.
+inline sample founding_sample(const std::string& word, kv::founding_state state) {
+    const auto is_read_from = [state](std::span<const std::byte> stored) {
+        const temporary_folder folder;
+        std::ofstream(folder.path() / "founding")
+            << std::string(reinterpret_cast<const char*>(stored.data()), stored.size());
+        // Without a log the node would decide its state again.
+        std::filesystem::create_directory(folder.path() / "keys");
+        kv::node_options options;
+        options.store = folder.path();
+        return kv::load_founding(options, false) == state;
+    };
+    const temporary_folder folder;
+    kv::save_founding(folder.path(), state).value();
+    return {.name = word,
+            .begins_with = hex_of(bytes_of(word + '\n')),
+            .bytes = bytes_of(examples::read_file(folder.path() / "founding").value()),
+            .is_read_from = is_read_from};
+}
+
+inline std::vector<sample> founding_samples() {
+    using enum kv::founding_state;
+    return {founding_sample("settled", settled), founding_sample("undecided", undecided),
+            founding_sample("joins", joins), founding_sample("mistaken", mistaken),
+            founding_sample("alone", alone)};
 }
 
 }  // namespace coterie::test::library

@@ -6,11 +6,17 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
+#include <span>
 #include <string>
 #include <vector>
 
+#include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/row_stream.hpp>
+#include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/session_command.hpp>
+#include <coterie/consensus/simulated_state.hpp>
+#include <coterie/consensus/state_store.hpp>
 #include <coterie/coordination/keyspace.hpp>
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
@@ -64,6 +70,49 @@ inline std::vector<sample> raft_samples() {
     };
     visit_raft_messages(add);
     return all;
+}
+
+/// The values that have a meaning of their own in both versions of Raft's formats.
+inline std::vector<sample> raft_value_samples() {
+    using message = consensus::raft_message<std::string>;
+    constexpr auto response = consensus::raft_kind::heartbeat_answer;
+    // These are the kind, the cluster, the disk and the term. The index, the number and the clock follow.
+    const std::string head = "0e 0000000000000000 0000000000000000 01";
+    return {
+        encoded("reads_version_2", head + "00 00 80808080808080808001",
+                message{.kind = response, .term = 1, .clock = consensus::detail::version_2_bit}),
+        encoded("empty_log", head + "808080808080808040 00 00",
+                message{.kind = response, .term = 1, .index = consensus::max_index}),
+        encoded("disk_being_replaced", "010161 00 00 00  01 0161 0000000000000000  00 00 00",
+                consensus::configuration{.voters = {"a"}, .disks = {{.node = "a", .number = 0}}}),
+    };
+}
+
+/// The frames of a state transfer in which the leader deletes a row that it has already sent.
+inline std::vector<sample> transfer_samples() {
+    consensus::simulated_state::disk disk;
+    disk.rows = {{"a", "1"}, {"b", "2"}};
+    const std::vector<consensus::row_change> deletion{{.key = "a", .value = {}}};
+    consensus::detail::row_sender sender;
+    (void)sender.scan(consensus::simulated_state(disk, 1), 1);
+    sender.add_changes(deletion);
+
+    constexpr std::size_t max_bytes = 100;
+    const auto is_read_from = [](std::span<const std::byte> stored) {
+        consensus::detail::row_receiver receiver;
+        receiver.add(0, stored);
+        std::string changes;
+        for (int frame = 0; frame < 2; ++frame)
+            for (const consensus::row_change& c : receiver.next(max_bytes).rows)
+                changes += c.key + '=' + c.value.value_or("deleted") + ' ';
+        return changes == "a=1 a=deleted ";
+    };
+    const auto frames = sender.part(0, max_bytes);
+    return {{.name = "deleted_row",
+             .begins_with = "01 0500000000000000 f638cea8 0161 01 0131"
+                            "01 0300000000000000 758c1b56 0161 00",
+             .bytes = {frames.begin(), frames.end()},
+             .is_read_from = is_read_from}};
 }
 
 inline std::vector<sample> shipping_samples() {

@@ -29,6 +29,11 @@ TEST_CASE("version 2 of the protocols has the bytes of each release") {
     check_samples("store.txt", store_samples());
 }
 
+TEST_CASE("Raft's special values and a deletion in a transfer have the bytes of each release") {
+    check_samples("raft_values.txt", raft_value_samples());
+    check_samples("transfer.txt", transfer_samples());
+}
+
 TEST_CASE("a coordination store takes the change of limits of each release") {
     check_samples("coordination.txt", coordination_samples());
     for (const auto& file : since_0_2("samples/coordination.txt")) {

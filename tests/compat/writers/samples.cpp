@@ -4,7 +4,8 @@
 // release's commit in R:
 //
 //   mkdir -p build/$R && git archive $R include examples | tar -x -C build/$R
-//   g++ -std=c++23 -Ibuild/$R/include -Ibuild/$R/examples -Itests tests/compat/writers/samples.cpp -o build/$R/samples
+//   kv=$(echo build/$R/examples/{common/file,kv/server/folder_format,kv/server/store_folder}.cpp)
+//   g++ -std=c++23 -Ibuild/$R/{include,examples} -Itests tests/compat/writers/samples.cpp $kv -lfmt -o build/$R/samples
 //   build/$R/samples tests/data/releases/$R/samples
 
 #include <cstdio>
@@ -27,10 +28,13 @@ int main(int argc, char** argv) try {
     write_samples("fields.txt", field_samples());
     write_samples("crdt.txt", crdt_samples());
     write_samples("raft.txt", raft_samples());
+    write_samples("raft_values.txt", raft_value_samples());
+    write_samples("transfer.txt", transfer_samples());
     write_samples("shipping.txt", shipping_samples());
     write_samples("store.txt", store_samples());
     write_samples("coordination.txt", coordination_samples());
     write_samples("kv.txt", kv_samples());
+    write_samples("founding.txt", founding_samples());
 } catch (const std::exception& e) {
     std::fprintf(stderr, "samples: %s\n", e.what());
     return 1;
