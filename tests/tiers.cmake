@@ -21,6 +21,7 @@ set(slow_files
     adapt/zookeeper_locks
     adapt/zookeeper_options
     adapt/zookeeper_questions
+    adapt/zookeeper_release
     adapt/zookeeper_session
     causality/hybrid_clocks
     causality/sessions

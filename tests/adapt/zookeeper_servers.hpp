@@ -29,6 +29,7 @@ struct zookeeper_setup {
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::string config{};              ///< lines of zoo.cfg, which override the usual ones
     std::vector<std::string> flags{};  ///< flags of the JVM, which override the usual ones
+    std::filesystem::path data{};      ///< a data directory; a single server starts from a copy
     // NOLINTEND(readability-redundant-member-init)
 };
 
@@ -57,6 +58,7 @@ public:
         for (std::size_t i = 0; i < n; ++i) {
             const std::filesystem::path home = folder(i);
             std::filesystem::create_directories(home / "data");
+            if (!setup.data.empty()) copy(setup.data, home / "data");
             std::ofstream(home / "data" / "myid") << i + 1 << '\n';
             std::ofstream config(home / "zoo.cfg");
             config << "tickTime=200\ninitLimit=50\nsyncLimit=10\nminSessionTimeout=500\n"
@@ -106,9 +108,13 @@ public:
         FAIL("No server leads");
         return 0;
     }
+    /// Copies the data directory of a server, while it runs.
+    void copy_data(std::size_t i, const std::filesystem::path& to) const {
+        copy(folder(i) / "data", to);
+    }
     /// Copies the data of each server.
     void back_up() const {
-        for (std::size_t i = 0; i < size(); ++i) copy(folder(i) / "data", folder(i) / "backup");
+        for (std::size_t i = 0; i < size(); ++i) copy_data(i, folder(i) / "backup");
     }
     /// Starts all servers again from their copies. An epoch other than 0 is written as docs/coordination-servers.md says.
     void restore(int epoch = 0) {
