@@ -2,7 +2,8 @@
 """Finds the declarations of a release that no declaration of today replaces.
 
 A function keeps its result, its parameters and its qualifiers, and may gain parameters that have defaults. A variable,
-a data member and an alias keep their types. An aggregate stays one, and gains members only at its end.
+a data member and an alias keep their types, and an enumeration its underlying type. An aggregate stays one, and gains
+members only at its end.
 
 Constraints, noexcept and the values of defaults are not compared. Neither is a type that only an instantiation
 resolves. The programs of a release cover those that they use.

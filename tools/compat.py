@@ -159,12 +159,17 @@ def broken_programs(units: list[list[Program]], compiler: str, flags: list[str],
 
 
 def rewritten_files(root: pathlib.Path) -> Problems:
-    counts = ["-z", "--numstat", "--no-renames", "--diff-filter=MDT"]
-    for change in (*git(root, "log", "--format=", *counts, "--", str(RELEASES)),
-                   *git(root, "diff", *counts, "HEAD", "--", str(RELEASES))):
-        _, deleted, path = change.split("\t", 2)
-        if deleted != "0":  # For a binary file it is "-".
-            yield f"{path} was changed or removed; what a release wrote is only ever added to"
+    options = ["-z", "--no-renames", "--diff-filter=MDT"]
+    paths = ["--", str(RELEASES)]
+    # A later revert does not help, so the message names the commit.
+    sources = {f"by the commit {commit}, which must be amended": ["show", "--format=", commit]
+               for commit in git(root, "log", "--format=%h", *options, *paths)}
+    sources["in the working tree"] = ["diff", "HEAD"]
+    for where, command in sources.items():
+        for change in git(root, *command, "--numstat", *options, *paths):
+            _, deleted, path = change.split("\t", 2)
+            if deleted != "0":  # For a binary file it is "-".
+                yield f"{path} was changed or removed {where}; what a release wrote is only ever added to"
 
 
 def released_interface(commit: str, flags: list[str]) -> Interface:

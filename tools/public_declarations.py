@@ -143,17 +143,24 @@ class Reader:
             definition = written_definition(named) if shape.form == Form.INTERNAL or name in self.opened else None
             bindings = self.bindings_inside(named, bindings)
         else:
+            named = cursor.type
             is_primary = cursor.kind == Kind.CLASS_TEMPLATE
-            arguments = placeholders if is_primary else self.shapes.of(cursor.type, bindings).parts
+            arguments = placeholders if is_primary else self.shapes.of(named, bindings).parts
             shape = class_shape(cursor)._replace(parts=arguments)
             definition = None if cursor.location.is_in_system_header else cursor
         yield name, Declaration(
             "type", shape,
             template=tuple(TEMPLATE_PARAMETERS[parameter.kind] for parameter in parameters),
             required=min(required_count(parameters), required_count(template_parameters(cursor.canonical))),
+            qualifiers=self.underlying_type(named, bindings),
             elements=None if definition is None else aggregate_elements(definition))
         if definition is not None:
             yield from self.members(definition, Scope(f"{name}::", bindings, chr(ord(scope.letter) + 1), scope.classes))
+
+    def underlying_type(self, named: cindex.Type, bindings: Bindings) -> tuple[str, ...]:
+        """The underlying type of an enumeration, as a qualifier. Another type has none."""
+        cursor = named.get_canonical().get_declaration()
+        return (f"enum : {self.shapes.of(cursor.enum_type, bindings)}",) if cursor.kind == Kind.ENUM_DECL else ()
 
     def bindings_inside(self, named: cindex.Type, outside: Bindings) -> Bindings:
         """What the template parameters stand for in a class that an alias or a base specifier names."""

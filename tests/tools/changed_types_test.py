@@ -57,6 +57,9 @@ BREAKS = [
     ("alias", "struct a {}; struct b {}; using c = a;", "= a", "= b"),
     ("alias template", "template <class T> using r = std::expected<T, int>;", "int", "char"),
     ("using enum", "enum class e { a }; struct s { using enum e; };", "using enum e;", ""),
+    ("underlying type", "enum class e : char { a };", "char", "int"),
+    ("underlying type behind an alias", "namespace detail { enum class d : char { a }; } using e = detail::d;",
+     "char", "int"),
     ("detail alias", "namespace detail { using n = int; } detail::n f();", "int", "char"),
     ("detail type to a number", "namespace detail { struct d {}; } detail::d f();", "detail::d", "int"),
     ("member behind an alias", "namespace detail { template <class T> struct d { T f(); }; } using s = detail::d<int>;",
@@ -76,6 +79,8 @@ BREAKS = [
 ]
 
 HARMLESS = [
+    ("moved enum", "enum class e : char { a };", "enum class e : char { a };",
+     "namespace other { enum class e : char { a, b }; } using e = other::e;"),
     ("renamed parameter", "void f(int old);", "old", "young"),
     ("const on a copy", "void f(int);", "int", "const int"),
     ("noexcept", "void f();", "()", "() noexcept"),

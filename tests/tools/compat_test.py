@@ -135,6 +135,16 @@ class History(Repository):
         (self.root / compat.RELEASES / "store").unlink()
         self.assertEqual(self.rewritten(), ["log", "rows", "store"])
 
+    def test_a_reverted_change_names_its_commits(self):
+        self.commit(rows=b"one\n")
+        self.commit(rows=b"two\n")
+        self.commit(rows=b"one\n")
+        commits = subprocess.check_output(["git", "-C", self.root, "log", "-2", "--format=%h"], text=True).split()
+        problems = list(compat.rewritten_files(self.root))
+        self.assertEqual(len(problems), 2)
+        for commit, problem in zip(commits, problems):
+            self.assertIn(f"by the commit {commit}", problem)
+
 
 class CommandLine(Repository):
     def setUp(self):
