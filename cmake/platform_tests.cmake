@@ -59,6 +59,6 @@ endif()
 coterie_add_platform_tests(runs ${runs})
 coterie_add_platform_tests(
     bytes compat/library_codecs_test.cpp id/uuid_v5_test.cpp id/vectors_test.cpp placement/ketama_test.cpp
-    placement/redis_slot_test.cpp platforms/own_keys_test.cpp
+    placement/redis_slot_test.cpp compat/own_keys_test.cpp
 )
 coterie_add_platform_tests(values compat/values_test.cpp crdt/any_state.cpp crdt/golden_test.cpp)

@@ -22,7 +22,10 @@ if(rapidcheck_FOUND)
     target_sources(coterie_test_support PRIVATE support/properties.cpp)
     target_link_libraries(coterie_test_support PUBLIC rapidcheck)
 endif()
-set_source_files_properties(${support} support/properties.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+# main.cpp configures Catch2 itself. The others include too little to gain from the precompiled header.
+set_source_files_properties(
+    support/main.cpp support/data.cpp support/interleave.cpp support/skip.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON
+)
 set_source_files_properties(
     support/data.cpp PROPERTIES COMPILE_DEFINITIONS COTERIE_TEST_DATA_DIR="${CMAKE_CURRENT_SOURCE_DIR}/data"
 )

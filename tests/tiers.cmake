@@ -10,6 +10,7 @@ set(slow_files
     adapt/coordinator
     adapt/error_code
     adapt/etcd.*
+    adapt/fmt_.*_ranges
     adapt/host_log
     adapt/json
     adapt/print
@@ -31,6 +32,7 @@ set(slow_files
     consensus/large_commands
     consensus/options
     consensus/raft_hostile
+    consensus/raft_mistakes
     consensus/requests
     consensus/snapshot_flow
     consensus/stored_machine
@@ -60,6 +62,7 @@ set(slow_files
     membership/lifeguard
     membership/memberlist
     membership/partitions
+    membership/restart
     membership/swim_mistakes
     membership/unequal_views
     placement/libmemcached
