@@ -52,11 +52,9 @@ public:
 
 private:
     static void take_lock(zookeeper_asker& client, const std::string& lock) {
-        const std::uint64_t lease = client
-                                        .ask({.what = coordination::request::grant,
-                                              .lease = 7,
-                                              .ttl = std::chrono::hours(1)})
-                                        .lease;
+        const coordination::request grant{
+            .what = coordination::request::grant, .lease = 7, .ttl = std::chrono::hours(1)};
+        const std::uint64_t lease = client.ask(grant).lease;
         REQUIRE(lease != 0);
         client.apply(coordination::put(lock + "/~7.1", "holder", lease));
     }
