@@ -20,7 +20,7 @@ import snippets  # noqa: E402
 
 BUILD = pathlib.Path(os.environ["COTERIE_BUILD"])
 VERSION = ".".join(headers.version())
-PROGRAM = next(snippet for snippet in snippets.read_page(ROOT / "README.md") if "or_set" in snippet.code)
+SNIPPET = next(snippet for snippet in snippets.read_page(ROOT / "README.md") if "or_set" in snippet.program.code)
 FIND = "find_package(coterie CONFIG REQUIRED)"
 
 
@@ -49,7 +49,7 @@ class Packages(unittest.TestCase):
 
     def check_program(self, get_coterie, *options):
         (self.folder / "app").mkdir(exist_ok=True)
-        (self.folder / "app/main.cpp").write_text(PROGRAM.code)
+        (self.folder / "app/main.cpp").write_text(SNIPPET.program.code)
         (self.folder / "app/CMakeLists.txt").write_text(f"""
             cmake_minimum_required(VERSION 3.25)
             project(app LANGUAGES CXX)
@@ -59,7 +59,7 @@ class Packages(unittest.TestCase):
             install(TARGETS app)""")
         self.call("cmake", "-S", "app", "-B", "built", "-G", "Ninja", *options)
         self.call("cmake", "--build", "built")
-        self.assertEqual(self.call("built/app"), PROGRAM.expected)
+        self.assertEqual(self.call("built/app"), SNIPPET.expected)
 
     def check_found_in(self, prefix, *options):
         self.check_program(FIND, *options)
