@@ -41,9 +41,9 @@ public:
         return a.revision;
     }
     /// Grants a lease. Nothing renews it, so it is long.
-    std::uint64_t lease(std::uint64_t number = 7) {
-        const reply a =
-            ask({.what = request::grant, .lease = number, .ttl = std::chrono::minutes(1)});
+    std::uint64_t lease(std::uint64_t number = 7,
+                        std::chrono::nanoseconds ttl = std::chrono::minutes(1)) {
+        const reply a = ask({.what = request::grant, .lease = number, .ttl = ttl});
         REQUIRE(a.error == coordination::store_errc::none);
         REQUIRE(a.ttl > a.ttl.zero());
         return a.lease;

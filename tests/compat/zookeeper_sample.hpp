@@ -9,13 +9,11 @@
 #include <string>
 
 #include <coterie/adapt/zookeeper.hpp>
-#include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
 #include "adapt/zookeeper_asker.hpp"
 #include "adapt/zookeeper_nodes.hpp"
 #include "adapt/zookeeper_servers.hpp"
-#include "support/catch.hpp"
 
 namespace coterie::test::library {
 
@@ -52,10 +50,7 @@ public:
 
 private:
     static void take_lock(zookeeper_asker& client, const std::string& lock) {
-        const coordination::request grant{
-            .what = coordination::request::grant, .lease = 7, .ttl = std::chrono::hours(1)};
-        const std::uint64_t lease = client.ask(grant).lease;
-        REQUIRE(lease != 0);
+        const std::uint64_t lease = client.lease(7, std::chrono::hours(1));
         client.apply(coordination::put(lock + "/~7.1", "holder", lease));
     }
 
