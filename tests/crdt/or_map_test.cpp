@@ -152,17 +152,29 @@ TEST_CASE("a counter that is read from a map does not wrap") {
     CHECK(counter.decrement(b, 1).has_value());
 }
 
-TEST_CASE("counts whose remove has not arrived are counted beside those after it") {
+TEST_CASE("only the latest total of a replica counts, whichever deltas are missing") {
     using amounts = crdt::or_map<std::string, crdt::g_counter<>>;
+    const auto add = [](amounts& m, replica_id r, int n) {
+        return m.update(r, "k", [&](auto& c) { return c.increment(r, n); }).value();
+    };
     amounts x, y;
-    const auto three = x.update(a, "k", [](auto& c) { return c.increment(a, 3); }).value();
-    const auto removed = x.remove(a, "k");
-    const auto two = x.update(a, "k", [](auto& c) { return c.increment(a, 2); }).value();
-    y.merge(three);
-    y.merge(two);
+    y.merge(add(x, a, 3));
+    const auto late = add(x, a, 1);
+    y.merge(add(x, a, 1));
     CHECK(y.find("k")->value() == 5);
     CHECK(y.find("k")->value_of(a) == 5);
+
+    // The lagging replica counts what it adds, and nothing of the total that is out of date.
+    x.merge(add(y, b, 10));
+    CHECK(x.find("k")->value() == 15);
+    CHECK(y.find("k")->value() == 15);
+
+    // A total that begins anew shows that the earlier ones were removed.
+    const auto removed = x.remove(a, "k");
+    y.merge(add(x, a, 2));
+    CHECK(y.find("k")->value_of(a) == 2);
     y.merge(removed);
+    y.merge(late);
     CHECK(y.find("k")->value() == 2);
     CHECK(x == y);
 }

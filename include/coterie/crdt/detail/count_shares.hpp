@@ -6,6 +6,9 @@
 // counts afterwards is a new share under a new dot: no old count hides it. So there is one share a replica, however
 // often it counts. For the library's own headers.
 //
+// A share is a running total, and its delta removes only the share before it. While a delta is missing, an older share
+// of the same replica therefore stays alive. Its writer has already replaced it, so only the latest share counts.
+//
 // 6e15778 kept the whole counter under the dot of each update, and joined these counters. They cannot become shares:
 // if B and C both saw A count 3, each of their counters has that 3, and a sum would have it twice. So a share can
 // carry such a counter. The value is the join of the carried counters plus the sum of the shares. An old entry is
@@ -89,25 +92,26 @@ template <shareable Value, replica_name Replica>
     return all;
 }
 
-/// The counter of some shares. A replica may have two: an old one of which the remove has not arrived yet.
+/// The counter of some shares.
 template <shareable Value, replica_name Replica>
 [[nodiscard, gnu::flatten]] Value counter_of_shares(const count_shares<Value, Replica>& shares) {
     Value counter = carried_by<Value, Replica>(shares);
     const auto tables = counter_access::tables(counter);
     const auto& entries = shares.entries();
-    for (auto e = entries.begin(); e != entries.end();) {
+    for (auto e = entries.begin(); e != entries.end(); ++e) {
         const Replica& r = e->at.replica;
-        std::array<exact_sum, counts_of<Value>> sums;
-        for (; e != entries.end() && e->at.replica == r; ++e) {
-            for (std::size_t i = 0; i < sums.size(); ++i) sums[i].add(e->value.counts[i]);
-        }
-        for (std::size_t i = 0; i < sums.size(); ++i) {
-            if (sums[i].saturated() == 0) continue;
+        const bool is_latest = e + 1 == entries.end() || !((e + 1)->at.replica == r);
+        if (!is_latest) continue;
+        for (std::size_t i = 0; i < tables.size(); ++i) {
+            const std::uint64_t count = e->value.counts[i];
+            if (count == 0) continue;
             if (tables[i]->empty() || tables[i]->replicas().back() < r) {
-                tables[i]->append(r, sums[i].saturated());
+                tables[i]->append(r, count);
             } else {
-                sums[i].add(tables[i]->at(r));
-                tables[i]->raise(r, sums[i].saturated());
+                exact_sum with_carried;
+                with_carried.add(count);
+                with_carried.add(tables[i]->at(r));
+                tables[i]->raise(r, with_carried.saturated());
             }
         }
     }
@@ -143,14 +147,16 @@ template <shareable Value, replica_name Replica>
         for (std::size_t k = 0; k < tables[i]->size(); ++k) {
             const Replica& name = tables[i]->replicas()[k];
             const std::uint64_t is = tables[i]->counters()[k];
-            exact_sum was;
-            if (carries) was.add(old_tables[i]->at(name));
+            std::uint64_t latest = 0;
             for (; e != shares.entries().end() && !(name < e->at.replica); ++e) {
-                if (e->at.replica == name) was.add(e->value.counts[i]);
+                if (e->at.replica == name) latest = e->value.counts[i];
             }
+            exact_sum was;
+            was.add(latest);
+            if (carries) was.add(old_tables[i]->at(name));
             if (is > was.saturated()) own.add(is - was.saturated());
         }
-        for (const auto& old : replaced.entries()) own.add(old.value.counts[i]);
+        if (!replaced.is_empty()) own.add(replaced.entries().back().value.counts[i]);
         share.counts[i] = own.saturated();
         if (const std::uint64_t old = carries ? old_tables[i]->at(r) : 0) {
             own.add(old);
