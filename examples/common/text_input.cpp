@@ -5,10 +5,8 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdio>
-#include <functional>
 #include <istream>
 #include <iterator>
-#include <sstream>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -147,15 +145,32 @@ std::string read_text(const std::string& path) {
     }
 }
 
-void for_each_text_line(std::istream& in, const std::function<void(std::string_view)>& use) {
-    for (std::string bytes; std::getline(in, bytes);) {
-        if (!in.eof()) bytes += '\n';
-        if (bytes.contains('\0') || bytes.starts_with(utf16le_bom) ||
-            bytes.starts_with(utf16be_bom))
-            bytes.append(std::istreambuf_iterator<char>(in), {});
-        std::istringstream lines(decode_text(bytes));
-        for (std::string line; std::getline(lines, line);) use(line);
+std::string read_text_lines(std::istream& in) {
+    std::string bytes;
+    if (!std::getline(in, bytes)) return {};
+    if (!in.eof()) bytes += '\n';
+    if (bytes.contains('\0') || bytes.starts_with(utf16le_bom) || bytes.starts_with(utf16be_bom))
+        bytes.append(std::istreambuf_iterator<char>(in), {});
+    return decode_text(std::move(bytes));
+}
+
+std::string_view trimmed(std::string_view text) {
+    for (std::size_t size = 0; size != text.size();) {
+        size = text.size();
+        for (const std::string_view blank :
+             std::array<std::string_view, 5>{" ", "\t", "\u00A0", "\u202F", "\u2009"}) {
+            if (text.starts_with(blank)) text.remove_prefix(blank.size());
+            if (text.ends_with(blank)) text.remove_suffix(blank.size());
+        }
     }
+    return text;
+}
+
+std::string lower_case(std::string_view text) {
+    std::string lower(text);
+    for (char& c : lower)
+        if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+    return lower;
 }
 
 std::string with_plain_spaces(std::string_view text) {

@@ -3,7 +3,6 @@
 
 // Reads text as editors, shells and spreadsheets save it, and makes a user's text safe to print.
 
-#include <functional>
 #include <istream>
 #include <stdexcept>
 #include <string>
@@ -28,9 +27,15 @@ struct text_error : std::runtime_error {
 /// Throws: text_error with the path and the reason: "a.txt: cannot be read: Is a directory".
 [[nodiscard]] std::string read_text(const std::string& path);
 
-/// Calls `use` for each line of a stream, decoded as by decode_text(). It passes a line on as soon as that has arrived;
-/// only UTF-16 is read to its end first. Throws: text_error.
-void for_each_text_line(std::istream& in, const std::function<void(std::string_view)>& use);
+/// Returns the next lines of a stream, decoded as by decode_text(), or "" at its end. It returns a line as soon as that
+/// has arrived; only UTF-16 is read to its end first. Throws: text_error.
+[[nodiscard]] std::string read_text_lines(std::istream& in);
+
+/// Removes spaces, tabs and no-break spaces at both ends.
+[[nodiscard]] std::string_view trimmed(std::string_view text);
+
+/// Converts the ASCII letters to lower case.
+[[nodiscard]] std::string lower_case(std::string_view text);
 
 /// Replaces no-break spaces and the other spaces of Unicode by " ", and drops those without width. Text that was copied
 /// from a web page or a spreadsheet has them.

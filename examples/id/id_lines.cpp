@@ -3,16 +3,17 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cstddef>
+#include <istream>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include <nlohmann/json.hpp>
-#include <nlohmann/json_fwd.hpp>
-
+#include "common/pandas_labels.hpp"
+#include "common/table_row.hpp"
 #include "common/text_input.hpp"
 
 namespace id_tool {
@@ -37,19 +38,19 @@ std::string unwrapped(std::string_view cell) {
     return std::string(cell);
 }
 
-/// Splits a text at the separators outside double quotes.
-std::vector<std::string> cells_of(std::string_view text, std::string_view separators) {
-    std::vector<std::string> cells(1);
+/// Splits a list at the separators outside double quotes. Unlike a table, a list may mix its separators.
+std::vector<std::string> items_of(std::string_view list) {
+    std::vector<std::string> items(1);
     bool is_quoted = false;
-    for (const char c : examples::with_plain_spaces(text)) {
+    for (const char c : examples::with_plain_spaces(list)) {
         if (c == '"') is_quoted = !is_quoted;
-        if (!is_quoted && separators.contains(c))
-            cells.emplace_back();
+        if (!is_quoted && any_separator.contains(c))
+            items.emplace_back();
         else
-            cells.back() += c;
+            items.back() += c;
     }
-    for (std::string& cell : cells) cell = unwrapped(cell);
-    return cells;
+    for (std::string& item : items) item = unwrapped(item);
+    return items;
 }
 
 /// Returns true for 1,541,815 and for 1,54182E+18, as spreadsheets show large numbers.
@@ -65,62 +66,72 @@ bool is_formatted_number(std::string_view text) {
 
 constexpr auto is_decimal = [](char c) { return c >= '0' && c <= '9'; };
 
-std::string lowered(std::string text) {
-    for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-    return text;
-}
-
 bool names_ids(std::string name) {
     // A NanoID has 21 characters, and may end in "Id" by chance.
     if (name.size() == 21 || std::ranges::any_of(name, is_decimal)) return false;
     if (name.ends_with('s')) name.pop_back();
     const bool is_camel_case = name.size() > 2 && name[name.size() - 3] >= 'a';
     if (is_camel_case && (name.ends_with("Id") || name.ends_with("ID"))) return true;
-    const std::string word = lowered(name.substr(name.find_last_of("_-. ") + 1));
+    const std::string word = examples::lower_case(name.substr(name.find_last_of("_-. ") + 1));
     return word == "id" || word == "uuid" || word == "guid" || word == "ulid" ||
            word == "snowflake";
 }
 
-/// A line with a number or an id in it is no header, and neither is JSON.
-bool is_header(std::string_view line, const std::vector<std::string>& cells) {
+/// A line with a number or an id in it is no header, unless the numbers are the labels of pandas. Neither is JSON.
+bool is_header(const examples::table_row& row, bool may_have_labels) {
     const auto is_data = [](const std::string& cell) {
         return (!cell.empty() && is_decimal(cell.front())) ||
                std::ranges::count_if(cell, is_decimal) > 4;
     };
-    return !line.starts_with('{') && !line.starts_with('[') &&
-           std::ranges::any_of(cells, names_ids) && std::ranges::none_of(cells, is_data);
+    if (row.text.starts_with('{') || row.text.starts_with('[')) return false;
+    const auto labels =
+        may_have_labels ? examples::numeric_header_of(row) : examples::numeric_header::no;
+    if (labels == examples::numeric_header::certain) return true;
+    return std::ranges::any_of(row.cells, names_ids) &&
+           (labels == examples::numeric_header::possible ||
+            std::ranges::none_of(row.cells, is_data));
+}
+
+/// Returns whether a list begins with a short number and goes on with an id, as "4,01ARZ3NDEKTSV4RRFFQ69G5FAV" does.
+bool may_begin_with_index(const std::vector<std::string>& items) {
+    constexpr std::size_t longest_index = 9;
+    const auto is_long = [](const std::string& item) { return item.size() > longest_index; };
+    return !is_long(items.front()) && std::ranges::all_of(items.front(), is_decimal) &&
+           std::ranges::any_of(items, is_long);
+}
+
+/// Returns whether a cell of an index may be an id, and is no row number, date or short name.
+bool may_be_id(std::string_view cell) {
+    constexpr std::size_t shortest = 13;  // a TSID
+    return cell.size() >= shortest && cell.find_first_of(" :.") == cell.npos &&
+           std::ranges::any_of(cell, is_decimal);
 }
 
 /// A line such as "not-an-id" or "invalid_id" ends as the name of a column does.
 bool may_be_bad_id(const std::string& name) {
     constexpr auto words = std::to_array<std::string_view>(
         {"no", "not", "bad", "invalid", "missing", "unknown", "null"});
-    const std::string lower = lowered(name);
+    const std::string lower = examples::lower_case(name);
     return name.contains('-') || std::ranges::any_of(words, [&](std::string_view word) {
                return lower.starts_with(word) &&
                       (name[word.size()] < 'a' || name[word.size()] > 'z');
            });
 }
 
-/// Returns the members of a JSON object that are named like ids. A line without any is returned whole, to be refused.
-std::vector<std::string> ids_of_object(std::string_view line) {
-    const auto object = nlohmann::json::parse(line, nullptr, false);
-    std::vector<std::string> ids;
-    for (const auto& member : object.items()) {
-        if (!names_ids(member.key())) continue;
-        const nlohmann::json& value = member.value();
-        if (value.is_structured()) return {std::string(line)};
-        ids.push_back(value.is_string() ? value.get<std::string>() : value.dump());
-    }
-    if (ids.empty()) ids.emplace_back(line);
-    return ids;
+/// Takes the members of a JSON object that are named like ids, in the order of their names.
+void read_object(const examples::table_row& row, line_content& found) {
+    std::multimap<std::string_view, std::string_view> members;
+    for (std::size_t i = 0; i < row.names.size(); ++i)
+        if (names_ids(row.names[i])) members.emplace(row.names[i], row[i]);
+    for (const auto& member : members) found.ids.emplace_back(member.second);
+    if (members.empty()) found.error = "expected a member named like id, uuid or order_id";
 }
 
 }  // namespace
 
 std::vector<std::string> ids_in(std::string_view text) {
     std::vector<std::string> ids;
-    for (std::string& part : cells_of(text, any_separator))
+    for (std::string& part : items_of(text))
         if (!part.empty()) ids.push_back(std::move(part));
     std::string joined;
     for (const std::string& id : ids) (joined += joined.empty() ? "" : ",") += id;
@@ -128,50 +139,96 @@ std::vector<std::string> ids_in(std::string_view text) {
     return ids;
 }
 
-line_content id_lines::read(std::string_view line) {
-    // Excel names its separator in a first line, and Markdown puts fences around a list.
-    if (line.starts_with("sep=") || line.starts_with("```") || examples::is_table_frame(line))
-        return {};
-    if (header_.empty() && line.starts_with("{\"")) return {ids_of_object(line)};
-    std::vector<std::string> ids = ids_in(line);
-    if (ids.empty() || ids == header_) return {};  // Joined tables repeat their header.
-    if (!header_.empty()) {
-        if (!has_data_ && line.contains("--") && line.find_first_not_of("-+|: ") == line.npos)
-            return {};
-        has_data_ = true;
-        return columns_.empty() ? line_content{std::move(ids)} : read_row(line);
-    }
-    std::size_t at = line.find_first_of(any_separator);
-    if (at == line.npos) at = line.find('|');
-    const std::string separator(at == line.npos ? "" : line.substr(at, 1));
-    const std::vector<std::string> names = cells_of(line, separator);
-    const bool is_one_name = ids.size() == 1 && separator != "|";
-    if (!is_header(line, names) || (is_one_name && (has_data_ || may_be_bad_id(ids.front())))) {
-        has_data_ = has_data_ || std::ranges::any_of(line, is_decimal);
-        return {std::move(ids)};
-    }
-    header_ = ids;
-    has_data_ = false;
-    separator_ = separator;
-    width_ = names.size();
-    for (std::size_t i = 0; width_ > 1 && i < width_; ++i)
-        if (names_ids(names[i])) columns_.push_back(i);
-    return {
-        .ids = {},
-        .is_doubtful_header = is_one_name && ids.front().size() > std::string_view("uuids").size()};
+// A row such as "#general,<id>" is data, so the input has no comments.
+id_lines::id_lines(std::istream& in)
+    : reader_([&in] { return examples::with_plain_spaces(examples::read_text_lines(in)); },
+              /*has_comments=*/false) {}
+
+std::optional<line_content> id_lines::next() {
+    const std::optional<examples::table_row> row = reader_.next();
+    if (!row.has_value()) return std::nullopt;
+    line_content found;
+    found.text = row->text;
+    found.error = row->error;
+    if (row->kind == examples::row_kind::json_object) read_object(*row, found);
+    if (row->kind != examples::row_kind::cells) return found;
+    if (header_.empty())
+        read_list_or_header((*row)[0], found);
+    else
+        read_row(*row, found);
+    return found;
 }
 
-line_content id_lines::read_row(std::string_view line) const {
-    const auto cells = cells_of(line, separator_);
-    line_content row;
-    for (const std::size_t column : columns_) {
-        // The cells of such a row may have moved, and any number would pass for a Snowflake.
-        if (column >= cells.size() ||
-            (cells.size() != width_ && std::ranges::all_of(cells[column], is_decimal)))
-            return {.ids = {}, .is_bad_row = true};
-        if (!cells[column].empty()) row.ids.push_back(cells[column]);
+void id_lines::read_list_or_header(std::string_view line, line_content& found) {
+    found.ids = ids_in(line);
+    if (found.ids.empty()) return;
+    std::size_t at = line.find_first_of(any_separator);
+    if (at == line.npos) at = line.find('|');
+    const char separator = at == line.npos ? examples::no_separator : line[at];
+    examples::table_row names;
+    names.text = found.text;
+    for (const std::string& cell : examples::split_first_row(line, {separator}).cells)
+        names.cells.push_back(unwrapped(cell));
+
+    const bool has_labels =
+        !has_data_ && examples::numeric_header_of(names) != examples::numeric_header::no;
+    const bool is_one_name = found.ids.size() == 1 && separator != '|' && !has_labels;
+    if (!is_header(names, has_labels) ||
+        (is_one_name && (has_data_ || may_be_bad_id(found.ids.front())))) {
+        if (has_labels || may_begin_with_index(found.ids)) warn_of_index(found);
+        has_data_ = has_data_ || std::ranges::any_of(line, is_decimal);
+        return;
     }
-    return row;
+    header_ = std::exchange(found.ids, {});
+    has_data_ = false;
+    width_ = names.cells.size();
+    if (is_one_name && header_.front().size() > std::string_view("uuids").size())
+        found.warning = "skipped as a header";
+    if (width_ == 1) return;
+
+    reader_.set_separator(separator);
+    for (std::size_t i = 0; i < width_; ++i)
+        if (names_ids(names.cells[i])) columns_.push_back(i);
+    if (!columns_.empty()) return;
+    index_width_ = examples::index_width(names);
+    for (std::size_t i = index_width_; i < names.width(); ++i) columns_.push_back(i);
+    if (columns_.size() > 1)
+        found.warning = "no column is named like id, so all but the index are read as ids";
+}
+
+void id_lines::read_row(const examples::table_row& row, line_content& found) {
+    std::vector<std::string> items = ids_in(row.text);
+    if (items == header_) return;  // Joined tables repeat their header.
+    // The ruler is as wide as the name, so that of "id" has only two characters.
+    if (!has_data_ && (examples::is_ruler(row.text) || row.text == "--")) return;
+    const auto is_blank = [](const std::string& cell) { return unwrapped(cell).empty(); };
+    if (items.empty() && std::ranges::all_of(row.cells, is_blank)) return;
+    has_data_ = true;
+    if (columns_.empty()) found.ids = std::move(items);
+    // The index holds the ids if pandas has counted them or has grouped by them.
+    for (std::size_t i = 0; i < index_width_; ++i) {
+        if (!may_be_id(row[i])) continue;
+        found.ids.push_back(unwrapped(row[i]));
+        warn_of_index(found);
+    }
+    for (const std::size_t column : columns_) {
+        std::string cell = unwrapped(row[column]);
+        // The cells of such a row may have moved, and any number would pass for a Snowflake.
+        if (column >= row.cells.size() ||
+            (row.cells.size() != width_ && std::ranges::all_of(cell, is_decimal))) {
+            found.ids.clear();
+            found.error = "expected as many cells as the header has";
+            return;
+        }
+        if (!cell.empty()) found.ids.push_back(std::move(cell));
+    }
+}
+
+void id_lines::warn_of_index(line_content& found) {
+    if (std::exchange(has_warned_of_index_, true)) return;
+    found.warning =
+        "read as ids, but a cell may be a header or an index; give the column of the ids the "
+        "header id";
 }
 
 }  // namespace id_tool

@@ -4,9 +4,14 @@
 // Finds the ids in what people paste or export: quoted ids, lists, JSON and tables.
 
 #include <cstddef>
+#include <istream>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "common/table_reader.hpp"
+#include "common/table_row.hpp"
 
 namespace id_tool {
 
@@ -14,28 +19,35 @@ namespace id_tool {
 /// breaks separate items. A number with thousands separators stays one item, so that no part of it passes for an id.
 [[nodiscard]] std::vector<std::string> ids_in(std::string_view text);
 
-/// What one line of the input has.
+/// What one row of the input has.
 struct line_content {
+    std::string text;
     std::vector<std::string> ids;
-    bool is_bad_row = false;  ///< A cell too few or too many hides which cell is the id.
-    bool is_doubtful_header =
-        false;  ///< The line is one name, such as `order_id`, which may also be a bad id.
+    std::string error;    ///< why the ids of the row cannot be found
+    std::string warning;  ///< how an ambiguous row was read
 };
 
-/// Reads the lines of one input. After a header with columns such as `id` or `order_id`, it takes only
+/// Reads the rows of one input. After a header with columns such as `id` or `order_id`, it takes only
 /// those columns.
 class id_lines {
 public:
-    [[nodiscard]] line_content read(std::string_view line);
+    explicit id_lines(std::istream& in);
+
+    /// Returns the next row as soon as it has arrived, or nothing at the end. Throws: examples::text_error.
+    [[nodiscard]] std::optional<line_content> next();
 
 private:
-    [[nodiscard]] line_content read_row(std::string_view line) const;
+    void read_list_or_header(std::string_view line, line_content& found);
+    void read_row(const examples::table_row& row, line_content& found);
+    void warn_of_index(line_content& found);
 
+    examples::table_reader reader_;
     bool has_data_ = false;
+    bool has_warned_of_index_ = false;
     std::vector<std::string> header_;
-    std::string separator_;             // of a table with several columns
-    std::size_t width_ = 0;             // the number of its columns
-    std::vector<std::size_t> columns_;  // those of its columns that hold ids
+    std::size_t width_ = 0;             // the number of columns of a table
+    std::size_t index_width_ = 0;       // of a table of pandas in which no column is named like ids
+    std::vector<std::size_t> columns_;  // those that hold ids, if there are several columns
 };
 
 }  // namespace id_tool

@@ -162,20 +162,18 @@ int explain(const std::vector<std::string>& arguments, const question& q, bool j
         any = any || !some.empty();
     };
     answer_all(texts);
-    id_tool::id_lines lines;
-    const auto answer_line = [&](std::string_view line) {
-        const id_tool::line_content found = lines.read(line);
-        answer_all(found.ids);
-        if (found.is_doubtful_header)
-            fmt::print(stderr, "id: {}: skipped as a header\n", visible(line));
-        if (!found.is_bad_row) return;
-        const id_tool::refusal why{"row of the table", "expected as many cells as the header has",
-                                   line.size()};
-        print_verdict(line, {.candidates = {}, .refused = why}, how);
+    id_tool::id_lines lines(std::cin);
+    while (const auto found = arguments.empty() ? lines.next() : std::nullopt) {
+        answer_all(found->ids);
+        if (!found->warning.empty())
+            fmt::print(stderr, "id: {}: {}\n", visible(coterie::clipped(found->text, 64)),
+                       found->warning);
+        if (found->error.empty()) continue;
+        const id_tool::refusal why{"row of the table", found->error, found->text.size()};
+        print_verdict(found->text, {.candidates = {}, .refused = why}, how);
         all_good = false;
         any = true;
-    };
-    if (arguments.empty()) examples::for_each_text_line(std::cin, answer_line);
+    }
     if (!any) {
         fmt::print(
             stderr,
@@ -263,7 +261,7 @@ int run(int argc, char** argv) {
     std::string now;
     bool json = false, draw = false;
     explain_command->add_option("ids", texts,
-                                "the ids; default standard input: one a line, CSV or a JSON array");
+                                "the ids; default standard input: one a line, CSV or JSON");
     explain_command
         ->add_option("-k,--kind,--layout", q.kind, "read them as this kind only; default any")
         ->check(examples::one_of(id_tool::kinds()));

@@ -77,6 +77,59 @@ class IdInput(ToolTest):
         for line in ('{"n": 3}', '{"id": null}', '{"id": {"n": 3}}'):
             self.assert_refused("not a", "explain", stdin=line.encode())
 
+    def warnings(self, text):
+        return subprocess.run([PROGRAMS / "id", "explain"], input=text, capture_output=True, encoding="utf-8",
+                              timeout=60, check=True).stderr
+
+    def test_the_labels_and_the_index_of_pandas_are_no_ids(self):
+        for header, row in ((",0", "{},{}"), ("\t0", "{}\t{}"), ('"";"0"', '"{}";"{}"'), ("Unnamed: 0,0", "{},{}"),
+                            (",,0", "2026-01-31,{},{}"), (",0,id", "{},7,{}"), ("|  | 0 |\n|--:|:--|", "| {} | {} |")):
+            with self.subTest(header):
+                table = "\n".join([header, *(row.format(*pair) for pair in enumerate(IDS))])
+                self.assertEqual(self.explained(stdin=table.encode()), IDS)
+                self.assertEqual(self.warnings(table), "")
+
+    def test_a_number_that_may_be_a_label_or_an_index_is_explained_with_a_warning(self):
+        for table in (f"0\n{ULID}\n", f"0,1\n{ULID},{UUID}\n", f"4,{ULID}\n7,{UUID}\n"):
+            with self.subTest(table):
+                self.assertEqual(self.warnings(table).count("may be a header or an index"), 1)
+        counted = f",0\n{ULID},5\n{UUID},3\n"
+        self.assertIn("may be a header or an index", self.warnings(counted))
+        self.assertEqual(self.run_tool("explain", stdin=counted.encode()).count("2016-07-30"), 1)
+        self.assertIn("no column is named like id", self.warnings(f",0,1\n0,{ULID},{UUID}\n"))
+        self.assertEqual(self.warnings(f"12,13\n{SNOWFLAKE},{ULID}\n0\n"), "")
+
+    def test_quoted_cells(self):
+        for cell in ('"two\nlines, 7"', '"a ""b"", c"', '5" disk', '="1,5"', 'f("a,b")', "#general", "a # b"):
+            with self.subTest(cell):
+                table = "note,id\n" + "".join(f"{cell},{one}\n" for one in IDS)
+                self.assertEqual(self.explained(stdin=table.encode()), IDS)
+        self.assertEqual(self.explained(stdin=f'note,id\n"open,{ULID}\nb,{UUID}\n'.encode()), [ULID, UUID])
+
+    def test_json_objects(self):
+        records = [{"note": '"}, 7', "id": one, "user": {"id": 7}, "amount": 5} for one in (ULID, UUID, int(SNOWFLAKE))]
+        for text in (json.dumps(records), json.dumps(records, indent=2),
+                     json.dumps(records[:1]) + json.dumps(records[1:]),
+                     "\n".join(json.dumps(record, indent=2) for record in records)):
+            with self.subTest(text):
+                self.assertEqual(self.explained(stdin=text.encode()), IDS)
+        self.assertEqual(self.explained(stdin=f"[{{{UUID}}}]".encode()), ["{%s}" % UUID])
+        good = json.dumps({"id": ULID})
+        for said, text in (("named like id", f'[{good}, {{"n": 3}}]'), ("no closing ]", f"[{good},"),
+                           ("expected an object", f"[{good}, 5]"), ("invalid JSON", f'{{"id": 5\n{good}')):
+            with self.subTest(text):
+                printed = self.run_tool("explain", stdin=text.encode(), status=2)
+                self.assertIn(said, printed)
+                self.assertIn("2016-07-30", printed)
+
+    def test_a_json_object_is_answered_before_the_input_ends(self):
+        with subprocess.Popen([PROGRAMS / "id", "explain"], stdin=subprocess.PIPE, stderr=subprocess.PIPE) as tool:
+            for text in (b'{"id": "hello"}\n', b'[\n{\n"id": "hello"\n},\n'):
+                tool.stdin.write(text)
+                tool.stdin.flush()
+                self.assertIn(b"id: hello", tool.stderr.readline())
+                self.assertIn(b"^", tool.stderr.readline())
+
     def test_a_number_that_a_spreadsheet_has_formatted_is_refused_whole(self):
         for text in ("1,541,815,603,606,036,480", '"1,541,815"', "1,54182E+18", "1.54182E+18", "1\xa0541\xa0815"):
             with self.subTest(text):
