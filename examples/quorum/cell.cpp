@@ -282,25 +282,6 @@ bool names_other_unit(std::string_view note) {
     return false;
 }
 
-std::string_view trimmed(std::string_view text) {
-    for (std::size_t size = 0; size != text.size();) {
-        size = text.size();
-        for (const std::string_view blank :
-             std::array<std::string_view, 5>{" ", "\t", no_break_space, narrow_space, thin_space}) {
-            if (text.starts_with(blank)) text.remove_prefix(blank.size());
-            if (text.ends_with(blank)) text.remove_suffix(blank.size());
-        }
-    }
-    return text;
-}
-
-std::string lower_case(std::string_view text) {
-    std::string lower(text);
-    for (char& c : lower)
-        if (is_upper(c)) c = static_cast<char>(c - 'A' + 'a');
-    return lower;
-}
-
 std::string in_quotes(std::string_view cell) { return '"' + coterie::clipped(cell, 40) + '"'; }
 
 }  // namespace quorum_tool

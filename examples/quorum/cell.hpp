@@ -7,7 +7,12 @@
 #include <string>
 #include <string_view>
 
+#include "common/text_input.hpp"
+
 namespace quorum_tool {
+
+using examples::lower_case;
+using examples::trimmed;
 
 /// A unit of time. A number in this unit is `number * times / over` milliseconds, so that 800 us is the double 0.8.
 struct time_unit {
@@ -48,12 +53,6 @@ struct column_meaning {
 
 /// Returns whether a title or a comment says that numbers are in another unit than milliseconds.
 [[nodiscard]] bool names_other_unit(std::string_view note);
-
-/// Removes spaces, tabs and no-break spaces at both ends.
-[[nodiscard]] std::string_view trimmed(std::string_view text);
-
-/// Converts the ASCII letters to lower case.
-[[nodiscard]] std::string lower_case(std::string_view text);
 
 /// Puts a cell in quotes for a message, and cuts a long one.
 [[nodiscard]] std::string in_quotes(std::string_view cell);

@@ -12,6 +12,7 @@
 
 #include <fmt/format.h>
 
+#include "common/pandas_labels.hpp"
 #include "quorum/cell.hpp"
 #include "quorum/table.hpp"
 
@@ -40,11 +41,28 @@ std::string list_columns(const text_table& table) {
     return count > most_listed ? fmt::format("{}, up to {}", list, count) : list;
 }
 
-std::size_t find_column(const text_table& table, const char* option, const std::string& wanted) {
+/// A number is a position, although pandas also uses numbers as names. Adds a warning if the two differ.
+void check_position(const text_table& table, const char* option, std::size_t number,
+                    std::vector<std::string>& warnings) {
+    const std::vector<std::string>& names = table.header.cells;
+    const auto named = std::ranges::find(names, std::to_string(number));
+    if (named == names.end() || table.header[number - 1] == *named) return;
+    const bool is_index = number <= examples::index_width(table.header);
+    const std::string message = fmt::format(
+        "{0} {1}: a position, which selects {2}; column {3} is named \"{1}\"", option, number,
+        is_index ? "the index" : in_quotes(table.header[number - 1]), named - names.begin() + 1);
+    if (is_index) throw std::runtime_error(message + "; pass its position");
+    warnings.push_back(message);
+}
+
+std::size_t find_column(const text_table& table, const char* option, const std::string& wanted,
+                        std::vector<std::string>& warnings) {
     const std::size_t count = column_count(table);
     if (wanted.size() < 10 && std::ranges::all_of(wanted, is_digit)) {
-        if (const std::size_t number = std::stoul(wanted); number >= 1 && number <= count)
+        if (const std::size_t number = std::stoul(wanted); number >= 1 && number <= count) {
+            check_position(table, option, number, warnings);
             return number - 1;
+        }
     }
     std::vector<std::size_t> named;
     for (std::size_t i = 0; i < count; ++i)
@@ -65,18 +83,30 @@ bool has_fraction_or_unit(std::string_view cell) {
     return read_quantity(cell).has_value() && !std::ranges::all_of(cell, is_digit);
 }
 
-/// Returns whether the first column numbers the rows from 0 or 1.
-bool has_row_numbers(const text_table& table) {
-    std::size_t next = table.rows.front()[0] == "0" ? 0 : 1;
-    for (const table_row& row : table.rows)
-        if (row[0] != std::to_string(next++)) return false;
+/// Returns whether a column numbers the rows from 0 or 1. An index begins again in each of joined tables.
+bool has_row_numbers(const text_table& table, std::size_t column) {
+    const std::size_t start = table.rows.front()[column] == "0" ? 0 : 1;
+    const bool may_restart = column < examples::index_width(table.header);
+    std::size_t next = start;
+    for (const table_row& row : table.rows) {
+        if (may_restart && next > start + 1 && row[column] == std::to_string(start)) next = start;
+        if (row[column] != std::to_string(next++)) return false;
+    }
     return table.rows.size() > 1;
+}
+
+/// Returns whether a column is an unnamed index. Other numbers than row numbers may be the delays of a histogram.
+bool is_index(const text_table& table, std::size_t column) {
+    const std::size_t width = examples::index_width(table.header);
+    return column < width && !meaning_of(table.header[width]).is_count &&
+           (has_row_numbers(table, column) || !any_cell(table, column, looks_like_value));
 }
 
 /// Returns the column of the delays if no other column can have them.
 std::optional<std::size_t> infer_column(const text_table& table) {
     std::vector<std::size_t> filled, numeric, named;
     for (std::size_t i = 0, count = column_count(table); i < count; ++i) {
+        if (is_index(table, i)) continue;
         if (any_cell(table, i, [](auto cell) { return !cell.empty(); })) filled.push_back(i);
         if (any_cell(table, i, looks_like_value)) numeric.push_back(i);
         if (meaning_of(table.header[i]).may_be_delay) named.push_back(i);
@@ -86,7 +116,7 @@ std::optional<std::size_t> infer_column(const text_table& table) {
         const column_meaning meaning = meaning_of(table.header[named.front()]);
         const bool is_beside_row_numbers = meaning.unit != nullptr && !meaning.is_unit_unclear &&
                                            numeric == std::vector<std::size_t>{0, named.front()} &&
-                                           has_row_numbers(table);
+                                           has_row_numbers(table, 0);
         if (numeric == named || is_beside_row_numbers ||
             (meaning.is_delay && (table.separator != ' ' || meaning.unit != nullptr)))
             return named.front();
@@ -138,7 +168,8 @@ void require_no_summary(const text_table& table, std::size_t column) {
         static_cast<std::size_t>(std::ranges::count_if(table.rows, has_id)) + 1 == count;
     for (std::size_t i = 0; i < count; ++i) {
         const table_row& row = table.rows[i];
-        const auto label = std::ranges::find_if(row.cells, [](auto c) { return !c.empty(); });
+        const auto label =
+            std::ranges::find_if(row.cells, [](std::string_view c) { return !c.empty(); });
         if (is_summary_label(*label) ||
             (one_lacks_id && !has_id(row) && (i == 0 || i + 1 == count)))
             refuse_row(row, row.text,
@@ -151,8 +182,9 @@ void require_no_summary(const text_table& table, std::size_t column) {
 
 chosen_columns choose_columns(const text_table& table, const std::string& column,
                               const std::string& counts) {
+    std::vector<std::string> warnings;
     const auto found =
-        column.empty() ? infer_column(table) : find_column(table, "--column", column);
+        column.empty() ? infer_column(table) : find_column(table, "--column", column, warnings);
     require_no_summary(table, found.value_or(0));
     require_equal_widths(table);
     if (!found.has_value()) {
@@ -161,12 +193,12 @@ chosen_columns choose_columns(const text_table& table, const std::string& column
             "cell; add --counts for a histogram",
             list_columns(table)));
     }
-    if (counts == "none") return {*found, std::nullopt};
+    if (counts == "none") return {*found, std::nullopt, warnings};
     if (!counts.empty()) {
-        const std::size_t counted = find_column(table, "--counts", counts);
+        const std::size_t counted = find_column(table, "--counts", counts, warnings);
         if (counted == *found)
             throw std::runtime_error("--counts: expected another column than that of the delays");
-        return {*found, counted};
+        return {*found, counted, warnings};
     }
     for (std::size_t i = 0; i < table.header.width(); ++i) {
         if (i == *found || !(meaning_of(table.header[i]).is_count ||
@@ -179,7 +211,7 @@ chosen_columns choose_columns(const text_table& table, const std::string& column
                         "often each delay occurred, or --counts none if each row is one delay",
                         i + 1));
     }
-    return {*found, std::nullopt};
+    return {*found, std::nullopt, warnings};
 }
 
 void require_uniform_commas(const text_table& table, const table_options& given) {

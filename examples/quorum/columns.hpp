@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "quorum/table.hpp"
 
@@ -17,6 +18,7 @@ namespace quorum_tool {
 struct chosen_columns {
     std::size_t delays = 0;
     std::optional<std::size_t> counts;
+    std::vector<std::string> warnings;
 };
 
 /// Takes the values of --column and --counts, which may be empty. Requires: the table has a row.

@@ -17,9 +17,11 @@
 #include <coterie/quorum/delay.hpp>
 #include <coterie/quorum/measured.hpp>
 
+#include "common/table_row.hpp"
 #include "common/text_input.hpp"
 #include "quorum/cell.hpp"
 #include "quorum/columns.hpp"
+#include "quorum/json_table.hpp"
 #include "quorum/table.hpp"
 
 namespace quorum_tool {
@@ -163,7 +165,8 @@ std::vector<std::size_t> read_counts(const text_table& table, std::optional<std:
     return counts;
 }
 
-measured_delays summarize(std::vector<delay> delays, const std::string& how) {
+measured_delays summarize(std::vector<delay> delays, const std::string& how,
+                          std::vector<std::string> warnings) {
     auto samples = coterie::quorum::empirical::from(std::move(delays));
     if (!samples.has_value())
         throw std::runtime_error("expected delays, one a line or in a column; there are none");
@@ -171,15 +174,21 @@ measured_delays summarize(std::vector<delay> delays, const std::string& how) {
     std::string summary = fmt::format("{} {} from {:g} to {:g} ms{}", sorted.size(),
                                       sorted.size() == 1 ? "delay" : "delays",
                                       sorted.front().count(), sorted.back().count(), how);
-    return {*std::move(samples), std::move(summary)};
+    return {*std::move(samples), std::move(summary), std::move(warnings)};
 }
 
 /// Turns every cell into a row of its own.
 void flatten(text_table& table) {
     std::vector<table_row> rows;
-    for (const table_row& row : table.rows)
-        for (const std::string_view cell : row.cells)
-            if (!cell.empty()) rows.push_back({row.line, cell, {cell}});
+    for (const table_row& row : table.rows) {
+        for (const std::string& cell : row.cells) {
+            if (cell.empty()) continue;
+            table_row& alone = rows.emplace_back();
+            alone.line = row.line;
+            alone.text = cell;
+            alone.cells = {cell};
+        }
+    }
     table.rows = std::move(rows);
     if (table.header.line != 0) table.notes.push_back(table.header);
     if (table.units.line != 0) table.notes.push_back(table.units);
@@ -187,7 +196,7 @@ void flatten(text_table& table) {
 }
 
 measured_delays delays_of_table(text_table table, const table_options& given) {
-    if (table.rows.empty()) return summarize({}, "");
+    if (table.rows.empty()) return summarize({}, "", {});
     require_uniform_commas(table, given);
     const bool is_list = table.rows.size() == 1 && table.rows[0].width() > 1 &&
                          table.header.cells.empty() && given.column.empty();
@@ -227,7 +236,19 @@ measured_delays delays_of_table(text_table table, const table_options& given) {
             refuse_row(table.rows[i], table.rows[i][chosen.delays], "too large for a delay");
         delays.insert(delays.end(), counts[i], delay(ms));
     }
-    return summarize(std::move(delays), how);
+    table.warnings.insert(table.warnings.end(), chosen.warnings.begin(), chosen.warnings.end());
+    return summarize(std::move(delays), how, std::move(table.warnings));
+}
+
+/// A header that was taken for data may be the cause of a refusal, so the refusal includes the warning.
+measured_delays delays_of_delimited_text(std::string_view text, const table_options& given) {
+    text_table table = read_table(text, given);
+    const std::string doubt = table.warnings.empty() ? "" : "; " + table.warnings.front();
+    try {
+        return delays_of_table(std::move(table), given);
+    } catch (const std::runtime_error& error) {
+        throw std::runtime_error(error.what() + doubt);
+    }
 }
 
 /// Returns whether one of several lines may be a number with thousands separators, such as "1 250".
@@ -243,40 +264,48 @@ bool may_have_thousands(std::string_view text) {
     return has_groups && lines > 1;
 }
 
-/// Turns a flat JSON array into a list, and keeps the numbers of its lines.
-std::string without_brackets(std::string text) {
+/// Turns a flat JSON array into a list, and keeps the numbers of its lines. Returns whether the text was one.
+bool remove_brackets(std::string& text) {
     const std::size_t first = text.find_first_not_of(" \t\n"),
                       last = text.find_last_not_of(" \t\n");
-    if (first != text.npos && text.rfind('[') == first && text.find(']') == last)
-        text[first] = text[last] = ' ';
-    return text;
+    if (first == text.npos || text.rfind('[') != first || text.find(']') != last) return false;
+    text[first] = text[last] = ' ';
+    return true;
 }
 
-measured_delays delays_of_text(std::string_view text, const table_options& given) {
+measured_delays delays_of_text(std::string text, table_options given) {
+    if (auto objects = read_json_table(text)) return delays_of_table(*std::move(objects), given);
+    if (remove_brackets(text)) given.numeric_header = "no";
     const bool may_be_list = given.column.empty() && given.counts.empty() &&
                              given.separator.empty() && given.decimal != "comma";
     auto list = coterie::quorum::parse_delays(text);
     if (!may_be_list || !list.has_value() || may_have_thousands(text))
-        return delays_of_table(read_table(text, given), given);
-    if (given.unit.empty()) return summarize(*std::move(list), ", unit assumed");
+        return delays_of_delimited_text(text, given);
+    const text_table head = read_head_of_list(text, given);
+    const bool has_numeric_header =
+        !head.header.cells.empty() && head.header.kind == examples::row_kind::cells;
+    if (has_numeric_header) return delays_of_delimited_text(text, given);
+    if (given.unit.empty()) return summarize(*std::move(list), ", unit assumed", head.warnings);
     const time_unit& unit = *find_unit(given.unit);
     for (delay& d : *list) {
         d = d * unit.times / unit.over;
         if (!std::isfinite(d.count()))
             throw std::runtime_error("a number is too large for a delay");
     }
-    return summarize(*std::move(list), fmt::format(", read as {}", unit.name));
+    return summarize(*std::move(list), fmt::format(", read as {}", unit.name), head.warnings);
 }
 
 }  // namespace
 
 measured_delays read_delays(const std::string& path, const table_options& given) {
-    const std::string text = without_brackets(examples::read_text(path));
+    const std::string name = path == "-" ? "standard input" : path;
+    std::string text = examples::read_text(path);
     try {
-        return delays_of_text(text, given);
+        measured_delays read = delays_of_text(std::move(text), given);
+        for (std::string& warning : read.warnings) warning = fmt::format("{}: {}", name, warning);
+        return read;
     } catch (const std::runtime_error& error) {
-        throw std::runtime_error(
-            fmt::format("{}: {}", path == "-" ? "standard input" : path, error.what()));
+        throw std::runtime_error(fmt::format("{}: {}", name, error.what()));
     }
 }
 

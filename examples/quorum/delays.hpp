@@ -4,6 +4,7 @@
 // Reads measured delays from a list of numbers, or from one column of a table.
 
 #include <string>
+#include <vector>
 
 #include <coterie/quorum/delay.hpp>
 
@@ -14,6 +15,8 @@ namespace quorum_tool {
 struct measured_delays {
     coterie::quorum::empirical samples;
     std::string summary;  ///< the count, the range, and how the file was read
+    std::vector<std::string>
+        warnings;  ///< where the file is ambiguous, and the option that decides
 };
 
 /// Reads a file, or standard input for "-".

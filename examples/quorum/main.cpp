@@ -82,6 +82,12 @@ void add_table_options(CLI::App& command, table_options& table, CLI::Option* del
     command.add_option("--decimal", table.decimal, "decimal separator, if the file is ambiguous")
         ->check(examples::one_of({"point", "comma"}))
         ->needs(delays);
+    command
+        .add_option(
+            "--numeric-header", table.numeric_header,
+            "whether the first row with numbers names the columns, if the file is ambiguous")
+        ->check(examples::one_of({"yes", "no"}))
+        ->needs(delays);
 }
 
 void add_staleness(CLI::App& app, staleness_request& q, int& status) {

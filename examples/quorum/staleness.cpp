@@ -55,9 +55,14 @@ delay_files read_files(const staleness_request& q) {
             throw bad_argument(fmt::format("--svg {}: would overwrite the delays", q.svg));
     }
     delay_files files;
+    const auto read = [&](const std::string& path) {
+        measured_delays delays = read_delays(path, q.table);
+        for (const std::string& warning : delays.warnings) warn(warning);
+        return delays;
+    };
     try {
-        if (!q.delays.empty()) files.other = read_delays(q.delays, q.table);
-        if (!q.write_delays.empty()) files.write = read_delays(q.write_delays, q.table);
+        if (!q.delays.empty()) files.other = read(q.delays);
+        if (!q.write_delays.empty()) files.write = read(q.write_delays);
     } catch (const std::runtime_error& error) {
         throw bad_argument(error.what());
     }

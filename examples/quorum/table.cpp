@@ -6,7 +6,8 @@
 #include <array>
 #include <cstddef>
 #include <iterator>
-#include <memory>
+#include <limits>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -15,13 +16,16 @@
 
 #include <fmt/format.h>
 
-#include "common/text_input.hpp"
+#include "common/pandas_labels.hpp"
+#include "common/table_reader.hpp"
+#include "common/table_row.hpp"
 #include "quorum/cell.hpp"
 
 namespace quorum_tool {
 namespace {
 
-constexpr char no_separator = '\n';
+using examples::no_separator;
+using examples::numeric_header;
 
 /// The order is that of preference, since a comma or a space also occurs inside cells.
 constexpr std::array<std::pair<char, std::string_view>, 6> named_separators{
@@ -32,69 +36,29 @@ constexpr std::array<std::pair<char, std::string_view>, 6> named_separators{
      {' ', "space"},
      {no_separator, "none"}}};
 
-/// Takes one cell and leaves the text at the separator or the line end after it.
-std::string_view take_cell(std::string_view& text, char separator) {
-    const std::string ends{separator, '\n', separator == ' ' ? '\t' : '\n'};
-    const std::string_view padding = separator == '\t' ? " " : " \t";
-    text.remove_prefix(std::min(text.find_first_not_of(padding), text.size()));
-    if (text.starts_with('"') || text.starts_with('\'')) {
-        const char quote = text.front();
-        std::size_t close = text.find(quote, 1);
-        while (close < text.size() - 1 && text[close + 1] == quote)
-            close = text.find(quote, close + 2);
-        const std::string_view inside = text.substr(1, close - 1);
-        if (close < text.size() && (quote == '"' || !inside.contains('\n'))) {
-            const std::size_t end =
-                std::min(separator == ' ' ? close + 1 : text.find_first_not_of(padding, close + 1),
-                         text.size());
-            if (end == text.size() || ends.contains(text[end])) {
-                text.remove_prefix(end);
-                return trimmed(inside);
-            }
-        }
+/// Joins "0.8 ms" and "latency (ms)" again, which a space does not separate.
+std::vector<std::string> with_units_joined(std::vector<std::string> words, char separator) {
+    if (separator != ' ') return words;
+    std::vector<std::string> cells;
+    for (std::string& word : words) {
+        if (!cells.empty() &&
+            (find_unit(word) != nullptr ? read_quantity(cells.back()).has_value()
+                                        : word.starts_with('(') && word.ends_with(')')))
+            cells.back() += ' ' + word;
+        else
+            cells.push_back(std::move(word));
     }
-    const std::string_view cell = text.substr(0, text.find_first_of(ends));
-    text.remove_prefix(cell.size());
-    return trimmed(cell);
+    return cells;
 }
 
-/// Takes the cells up to the end of a line. A cell in quotes may span lines.
-std::vector<std::string_view> take_cells(std::string_view& text, char separator) {
-    std::vector<std::string_view> cells;
-    for (;; text.remove_prefix(1)) {
-        std::string_view cell = take_cell(text, separator);
-        const bool is_last = text.empty() || text.front() == '\n';
-        if (separator == ' ' && cell == "#" && !cells.empty()) {
-            text.remove_prefix(std::min(text.find('\n'), text.size()));
-            return cells;
-        }
-        if (is_last) cell = trimmed(cell.substr(0, cell.find(" # ")));
-        // Spaces do not separate "0.8 ms" or "latency (ms)".
-        if (separator == ' ' && !cells.empty() &&
-            (find_unit(cell) != nullptr ? read_quantity(cells.back()).has_value()
-                                        : cell.starts_with('(') && cell.ends_with(')')))
-            cells.back() = {std::to_address(cells.back().begin()), std::to_address(cell.end())};
-        else if (separator != ' ' || !cell.empty())
-            cells.push_back(cell);
-        if (is_last) return cells;
-    }
+std::vector<std::string> cells_of(std::string_view line, char separator) {
+    return with_units_joined(
+        examples::split_first_row(line, {separator, /*has_comments=*/true}).cells, separator);
 }
 
-std::vector<std::string_view> cells_of(std::string_view line, char separator) {
-    return take_cells(line, separator);
-}
-
-/// A spreadsheet's "#N/A" and a row that begins with the id "#7" are no comments.
-bool is_comment(std::string_view line) {
-    if (examples::is_table_frame(line)) return true;
-    if (!line.starts_with('#')) return line.starts_with("//") || line.starts_with("```");
-    if (line.size() > 1 && is_digit(line[1])) return line.find_first_of(",;\t") == line.npos;
-    const std::string_view word = line.substr(0, line.find_first_of(" ,;\t"));
-    return word != "#N/A" && word != "#NV" && !word.ends_with('!') && !word.ends_with('?');
-}
-
-bool has_number(const std::vector<std::string_view>& cells) {
-    return std::ranges::any_of(cells, [](auto cell) { return read_quantity(cell).has_value(); });
+bool has_number(const std::vector<std::string>& cells) {
+    return std::ranges::any_of(
+        cells, [](std::string_view cell) { return read_quantity(cell).has_value(); });
 }
 
 std::vector<bool> places_of_numbers(const table_row& row) {
@@ -114,21 +78,33 @@ bool names_columns(const table_row& row, const table_options& given) {
     });
 }
 
-/// Returns whether a table begins as pandas writes columns without names: ",0,1", and then the row with index 0.
-bool has_numbered_columns(const std::vector<table_row>& rows) {
-    if (rows.size() < 2 || !rows[0][0].empty() || rows[1][0] != "0") return false;
-    for (std::size_t i = 1; i < rows[0].width(); ++i)
-        if (rows[0][i] != std::to_string(i - 1)) return false;
-    return true;
+/// Returns whether rows[first], the first row with a number, is a header.
+numeric_header judge_numeric_header(const std::vector<table_row>& rows, std::size_t first,
+                                    const table_options& given) {
+    if (first == rows.size() || given.numeric_header == "no") return numeric_header::no;
+    if (given.numeric_header == "yes") return numeric_header::certain;
+    if (first + 1 == rows.size()) return numeric_header::no;
+    const numeric_header labels = examples::numeric_header_of(rows[first]);
+    // An index has a value in each row. Without one, the table only has an empty first column.
+    const std::size_t index = examples::index_width(rows[first]);
+    if (labels == numeric_header::no || index == 0 || !rows[first + 1][index - 1].empty())
+        return labels;
+    return rows[first][index] == "0" ? numeric_header::possible : numeric_header::no;
 }
 
 /// Returns the number of rows that are titles or the header.
 std::size_t count_leading_rows(const std::vector<table_row>& rows, char separator,
                                const table_options& given) {
-    if (has_numbered_columns(rows)) return 1;
     const auto index = [&](auto at) { return static_cast<std::size_t>(at - rows.begin()); };
     const auto is_data = [](const table_row& row) { return has_number(row.cells); };
     std::size_t first = index(std::ranges::find_if(rows, is_data));
+    // Below "host,rtt", the row ",0" is a measurement without its host.
+    const bool has_names_above =
+        first > 0 && names_columns(rows[first - 1], given) &&
+        rows[first - 1].width() >= rows[std::min(first, rows.size() - 1)].width();
+    if ((!has_names_above || given.numeric_header == "yes") &&
+        judge_numeric_header(rows, first, given) == numeric_header::certain)
+        return first + 1;
     // A line such as "Samples;1000" is a title if a header follows, and the rows of that header differ from it.
     for (std::size_t i = first; i + 1 < rows.size() && !looks_like_value(rows[i][0]); ++i) {
         if (!names_columns(rows[i], given)) continue;
@@ -148,7 +124,7 @@ std::size_t count_leading_rows(const std::vector<table_row>& rows, char separato
             return i + 1;
     const std::vector<bool> places = places_of_numbers(rows[first]);
     // An unknown message that stands twice is no header.
-    std::string_view repeated = first > 0 ? rows[first - 1].text : "";
+    std::string_view repeated = first > 0 ? rows[first - 1].text : std::string_view();
     if (const column_meaning meaning = meaning_of(repeated);
         meaning.may_be_delay || !meaning.has_unknown_word ||
         std::ranges::count(rows, repeated, &table_row::text) < 2)
@@ -165,10 +141,12 @@ std::size_t count_leading_rows(const std::vector<table_row>& rows, char separato
     return first;
 }
 
-/// Returns whether a line can be the header of a row. Only the first column, an index, may lack a name.
+/// Returns whether a line can be the header of a row. Only the columns of an index may lack a name.
 bool fits_as_header(const table_row& names, const table_row& row, char separator) {
     if (separator == ' ') return names.width() == row.width();
-    for (std::size_t i = row.width() > 1 ? 1 : 0; i < row.width(); ++i)
+    const bool has_labels = examples::numeric_header_of(names) == numeric_header::certain;
+    const std::size_t index = has_labels ? examples::index_width(names) : row.width() > 1 ? 1 : 0;
+    for (std::size_t i = index; i < row.width(); ++i)
         if (names[i].empty() && read_quantity(row[i]).has_value()) return false;
     return names.cells.size() >= row.width();
 }
@@ -180,34 +158,33 @@ bool has_only_units(const table_row& row) {
         return find_unit(is_bracketed ? cell.substr(1, cell.size() - 2) : cell) != nullptr;
     };
     return std::ranges::any_of(row.cells, is_unit) &&
-           std::ranges::all_of(
-               row.cells, [&](auto cell) { return cell.empty() || cell == "-" || is_unit(cell); });
+           std::ranges::all_of(row.cells, [&](std::string_view cell) {
+               return cell.empty() || cell == "-" || is_unit(cell);
+           });
 }
 
-text_table split_table(std::string_view text, char separator, const table_options& given) {
+text_table split_table(std::string_view text, char separator, const table_options& given,
+                       std::size_t most_rows = std::numeric_limits<std::size_t>::max()) {
     text_table table;
     table.separator = separator;
     std::vector<table_row> comments;
-    for (std::size_t line = 1; !text.empty();) {
-        const std::string_view rest = text;
-        table_row row{line, trimmed(text.substr(0, text.find('\n'))), {}};
-        const bool is_ruler = row.text.size() > 2 &&
-                              row.text.find_first_not_of("-=|+: ") == row.text.npos &&
-                              (table.rows.empty() || !has_number(table.rows.back().cells));
-        if (is_comment(row.text) || is_ruler) {
-            text.remove_prefix(std::min(text.find('\n'), text.size()));
-            comments.push_back(row);
-        } else {
-            row.cells = take_cells(text, separator);
-            if (row.width() > 0)
-                table.rows.push_back(std::move(row));
-            else if (row.text ==
-                     "\"\"")  // pandas writes this for a missing value, so it is counted.
-                comments.push_back(row);
+    examples::table_reader reader(text, /*has_comments=*/true);
+    reader.set_separator(separator);
+    while (table.rows.size() < most_rows) {
+        std::optional<table_row> row = reader.next();
+        if (!row.has_value()) break;
+        row->cells = with_units_joined(std::move(row->cells), separator);
+        const bool is_ruler =
+            examples::is_ruler(row->text) &&
+            (table.rows.empty() || !has_number(table.rows.back().cells) ||
+             examples::numeric_header_of(table.rows.back()) == numeric_header::certain);
+        // The text "" is counted as skipped, since pandas writes it for a missing value.
+        if (row->kind == examples::row_kind::comment || is_ruler || row->text == "\"\"") {
+            row->cells.clear();
+            comments.push_back(*std::move(row));
+        } else if (row->width() > 0) {
+            table.rows.push_back(*std::move(row));
         }
-        if (!text.empty()) text.remove_prefix(1);
-        line += static_cast<std::size_t>(
-            std::ranges::count(rest.substr(0, rest.size() - text.size()), '\n'));
     }
     const auto data = table.rows.begin() +
                       static_cast<std::ptrdiff_t>(count_leading_rows(table.rows, separator, given));
@@ -230,8 +207,8 @@ text_table split_table(std::string_view text, char separator, const table_option
     for (const table_row& comment : comments) {
         // NumPy and gnuplot write the header as a comment.
         if (table.header.cells.empty() && comment.line + 1 == first.line) {
-            const table_row names{comment.line, comment.text,
-                                  cells_of(comment.text.substr(1), separator)};
+            table_row names = comment;
+            names.cells = cells_of(comment.text.substr(1), separator);
             if (fits_as_header(names, first, separator) &&
                 (names_columns(names, given) || meaning_of(names[0]).is_delay)) {
                 table.header = names;
@@ -240,6 +217,17 @@ text_table split_table(std::string_view text, char separator, const table_option
         }
         table.notes.push_back(comment);
     }
+    if (table.header.cells.empty() &&
+        judge_numeric_header(table.rows, 0, given) == numeric_header::possible) {
+        table.warnings.push_back(fmt::format(
+            "line {}: {}: read as data, but it may name the columns, as pandas does; pass "
+            "--numeric-header yes or no",
+            first.line, in_quotes(first.text)));
+    }
+    // A row that equals a header such as "0" is a measurement.
+    if (has_number(table.header.cells) &&
+        examples::numeric_header_of(table.header) != numeric_header::certain)
+        return table;
     const auto repeats_header = [&](const table_row& r) { return r.cells == table.header.cells; };
     std::ranges::copy_if(table.rows, std::back_inserter(table.notes), repeats_header);
     std::erase_if(table.rows, repeats_header);
@@ -276,7 +264,8 @@ separator_evidence weigh_separator(const std::vector<table_row>& lines, char sep
         ++seen.lines;
         const bool is_inside =
             is_one_number(row->text) ||
-            (separator == ',' && std::ranges::all_of(cells_of(row->text, ' '), [&](auto word) {
+            (separator == ',' &&
+             std::ranges::all_of(cells_of(row->text, ' '), [&](std::string_view word) {
                  return !word.contains(',') || is_one_number(word);
              }));
         if (!is_inside) {
@@ -326,8 +315,11 @@ std::vector<table_row> first_lines(std::string_view text) {
     for (std::size_t line = 1; !text.empty() && lines.size() < enough; ++line) {
         const std::string_view row = text.substr(0, text.find('\n'));
         text.remove_prefix(std::min(row.size() + 1, text.size()));
-        if (!is_comment(trimmed(row)) && std::ranges::any_of(row, is_digit))
-            lines.push_back({line, row, {}});
+        if (examples::is_comment(trimmed(row), {.has_comments = true}) ||
+            std::ranges::none_of(row, is_digit))
+            continue;
+        lines.emplace_back().line = line;
+        lines.back().text = row;
     }
     return lines;
 }
@@ -341,20 +333,15 @@ std::vector<std::string> separator_names() {
     return names;
 }
 
-std::size_t table_row::width() const {
-    std::size_t count = cells.size();
-    while (count > 0 && cells[count - 1].empty()) --count;
-    return count;
+text_table read_head_of_list(std::string_view text, const table_options& given) {
+    const std::vector<table_row> lines = first_lines(text);
+    const std::string_view first = lines.empty() ? std::string_view() : lines.front().text;
+    const std::size_t at = first.find_first_of(",;\t");
+    return split_table(text, at == first.npos ? no_separator : first[at], given, 2);
 }
 
 text_table read_table(std::string_view text, const table_options& given) {
-    char stated = 0;
-    // Excel names the separator in the first line.
-    if (const std::size_t at = text.starts_with('"') ? 1 : 0;
-        text.size() > at + 4 && lower_case(text.substr(at, 4)) == "sep=") {
-        stated = text[at + 4];
-        text.remove_prefix(std::min(text.find('\n'), text.size()));
-    }
+    char stated = examples::stated_separator(text);
     for (const auto& [separator, name] : named_separators)
         if (name == given.separator) stated = separator;
     if (stated != 0) return split_table(text, stated, given);

@@ -110,6 +110,64 @@ class Delays(QuorumTest):
         self.assert_refuses("expected delays", "[[1, 0.8], [2, 1.2]]")
         self.assert_refuses("--column", "run,ops_per_sec\n1,800.5\n2,900.5\n", "took,timeout_ms\n8,50\n9,50\n")
 
+    def test_the_labels_and_the_index_of_pandas_are_no_delays(self):
+        tables = [",0\n0,0.8\n1,1.2\n2,2.5\n", ",0\na,0.8\nb,1.2\nc,2.5\n", "\t0\n0\t0.8\n1\t1.2\n2\t2.5\n",
+                  ";0\n0;0,8\n1;1,2\n2;2,5\n", '"","0"\n"1",0.8\n"2",1.2\n"3",2.5\n', ",value\n0,0.8\n1,1.2\n2,2.5\n",
+                  "Unnamed: 0,0\n0,0.8\n1,1.2\n2,2.5\n", ",,0\na,x,0.8\na,y,1.2\nb,x,2.5\n",
+                  "Run 3\n,0\n0,0.8\n1,1.2\n2,2.5\n", ",0\n0,0.8\n1,1.2\n,0\n0,2.5\n",
+                  "|    |   0 |\n|---:|----:|\n|  0 | 0.8 |\n|  1 | 1.2 |\n|  2 | 2.5 |\n"]
+        self.assert_reads(SMALL, *tables, (",0\n1,0.8\n4,1.2\n7,2.5\n", "--column 2"),
+                          (",0\n1,0.8\n4,1.2\n7,2.5\n", "--column 0"))
+        self.assert_reads([8, 12], ",0\n0,8\n1,12\n", ",0\na,8\nb,12\n")
+        self.assert_reads([0, 8], ",0\n0,0\n1,8\n")
+        for table in tables:
+            self.assertEqual(self.staleness(table).stderr, "")
+        self.assert_refuses("line 2: ", (",0\n0,\n1,\n", "--column 2"))
+        self.assert_refuses("--column", ",0\n0,\n1,\n")
+        # The index of a histogram holds the delays.
+        self.assert_refuses("--column", ",0\n0.8,3\n1.2,9\n", ",0\n8,3\n12,9\n", (",count\n0,3\n1,9\n", "--unit ms"),
+                            ",0,1\n0,200,0.8\n1,200,1.2\n")
+
+    def test_a_first_row_that_may_be_a_header_is_data_with_a_warning(self):
+        for table, column in (("0\n0.8\n1.2\n2.5\n", ""), ("# run 3\n0\n0.8\n1.2\n2.5\n", ""),
+                              ("host,0\na,0.8\nb,1.2\nc,2.5\n", ""),
+                              ("0,1\n0.8,200\n1.2,200\n2.5,200\n", "--column 1")):
+            with self.subTest(table):
+                self.assertIn("--numeric-header yes", self.staleness(table, column).stderr)
+                self.assertEqual(self.staleness(table, column + " --numeric-header no").stderr, "")
+                self.assert_reads([0, *SMALL], (table, column), (table, column + " --numeric-header no"))
+                self.assert_reads(SMALL, (table, column + " --numeric-header yes"))
+        self.assert_refuses("--numeric-header yes", ",3\n0,0.8\n1,1.2\n", "0,1\n0.8,200\n1.2,200\n")
+        self.assert_reads(SMALL, (",3\n0,0.8\n1,1.2\n2,2.5\n", "--numeric-header yes"))
+        self.assert_reads([0, 8], "host,rtt\n,0\nb,8\n")
+        self.assert_reads([0, 8], ("0\n0\n8\n", "--numeric-header yes"), ",0\n,8\n",
+                          (",0\na,8\n", "--numeric-header no --column 2"))
+        for table in ("rtt\n0\n0.8\n", "0.0\n0.8\n", "0,1,2\n", "[\n0,\n0.8\n]", "5\n0\n"):
+            self.assertEqual(self.staleness(table).stderr, "")
+
+    def test_a_column_number_that_is_also_a_name(self):
+        table = ",0,1,2\n0,0.8,7,7\n1,1.2,8,8\n2,2.5,9,9\n"
+        self.assert_reads(SMALL, (table, "--column 2"))
+        self.assertIn('column 4 is named "2"', self.staleness(table, "--column 2").stderr)
+        self.assertEqual(self.staleness(table, "--column 4").stderr, "")
+        self.assert_refuses('column 3 is named "1"', (table, "--column 1"))
+
+    def test_json_objects(self):
+        records = [{"host": 'a "}", b', "tags": [1, {"rtt": 9}], "latency_ms": d} for d in SMALL]
+        self.assert_reads(SMALL, json.dumps(records), json.dumps(records, indent=2),
+                          "\n".join(map(json.dumps, records)), "\n".join(json.dumps(r, indent=2) for r in records),
+                          json.dumps(records[:1]) + json.dumps(records[1:]), json.dumps(records).encode("utf-16"),
+                          '[{"host": "a", "rtt_us": 800}, {"rtt_us": 12e2, "late": true}, {"rtt_us": "2.5 ms"}]',
+                          (json.dumps([{"a": 7, "b": d} for d in SMALL]), "--column b --unit ms"),
+                          ('{"run": 3}\n0.8\n1.2\n2.5\n', "--unit ms"), '{"a":1}\t0.8\n{"a":2}\t1.2\n{"a":3}\t2.5\n')
+        self.assert_refuses("--column", '[{"read_ms": 1, "write_ms": 2}]', '{"0": 0.8, "1": 1.2}')
+        for bad in ('{"rtt": null}', '{"seq": 2}', "{}", '{"rtt": [1.2]}', '{"rtt": NaN}', '{"rtt": 1, "rtt": 2}',
+                    "1.2", '{"rtt": 1.2'):
+            self.assert_refuses("line 3: ", f'[\n{{"rtt": 0.8}},\n{bad},\n{{"rtt": 2.5}}]',
+                                f'{{"rtt": 0.8}}\n{{"rtt": 0.8}}\n{bad}\n{{"rtt": 2.5}}')
+        self.assert_refuses("no closing ]", '[{"rtt": 0.8},\n{"rtt": 1.2},\n')
+        self.assert_refuses("same members", json.dumps([{"rtt": 1, f"k{i}": 1} for i in range(2000)]))
+
     def test_decimal_commas_and_thousands(self):
         self.assert_reads(SMALL, "latency_ms\n0,8\n1,2\n2,5\n", "8,00E-01\n1,20E+00\n2,50E+00\n",
                           "host rtt_ms\na 0,8\nb 1,2\nc 2,5\n", ("0,8\n1,2\n2,5\n", "--decimal comma"))
@@ -194,7 +252,8 @@ class Options(QuorumTest):
             "search a+b,c": "expected names",
             "search 'a, a' --latency a=1ms": "duplicate node name",
         }
-        for option in ("--column 1", "--unit us", "--counts 2", "--separator tab", "--decimal comma"):
+        for option in ("--column 1", "--unit us", "--counts 2", "--separator tab", "--decimal comma",
+                       "--numeric-header no"):
             lines[f"staleness {option}"] = "expected --delays"
         for command in ("optimize a+b+c", "search a,b,c"):
             for option, unit in (("--latency", "ms"), ("--capacity", "")):
