@@ -19,6 +19,7 @@
 #include <vector>
 
 #include <coterie/adapt/sqlite_rows.hpp>
+#include <coterie/core/fields.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
@@ -102,6 +103,14 @@ void copy_with_log(const std::string& from, const std::string& to) {
 const std::string as_restored_dump =
     "PRAGMA application_id = 0; PRAGMA user_version = 0; PRAGMA journal_mode = DELETE;";
 
+/// 0.2.0 encoded its default as one zero byte, as it does an empty string. `encode` now writes the field.
+struct shard_key {
+    shard_key() noexcept {}  // NOLINT(modernize-use-equals-default): that would be constexpr
+
+    int shard = 3;
+    COTERIE_FIELDS(shard)
+};
+
 }  // namespace
 
 TEST_CASE("an SQLite store does what stores do", "[sqlite_store]") {
@@ -112,6 +121,32 @@ TEST_CASE("an SQLite store does what stores do", "[sqlite_store]") {
         }
         return opened(file_in(folder));
     });
+}
+
+TEST_CASE("an SQLite store finds a struct under the bytes that 0.2.0 wrote", "[sqlite_store]") {
+    using value = replication::last_writer_wins<std::string>;
+    const test::temporary_folder folder;
+    {
+        store old = opened(file_in(folder));
+        REQUIRE(old.put(1, "", test::text_of("old", 1)).has_value());
+        REQUIRE(old.commit().has_value());
+        REQUIRE(old.sync().has_value());
+    }
+    auto s = adapt::sqlite_store<shard_key, value>::open(file_in(folder)).value();
+    replication::stored<value> found;
+    CHECK(s.get(1, shard_key(), found).value());
+
+    REQUIRE(s.put(1, shard_key(), test::text_of("new", 2)).has_value());
+    REQUIRE(s.commit().has_value());
+    std::vector<std::string> all;
+    const auto collect = [&all](std::uint64_t, const shard_key&, const value& v) {
+        all.push_back(*v.value());
+        return true;
+    };
+    REQUIRE(s.scan(0, 9, nullptr, collect).has_value());
+    const shard_key last;
+    REQUIRE(s.scan(1, 9, &last, collect).has_value());
+    CHECK(all == std::vector<std::string>{"new"});
 }
 
 TEST_CASE("an SQLite store has limits", "[sqlite_store]") {

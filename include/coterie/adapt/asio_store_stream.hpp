@@ -244,7 +244,7 @@ private:
         if (payload.empty()) return;
         // A small message may stand for a large value.
         const std::size_t most = is_client_ ? max_answer : max_request;
-        reader r(payload, {.max_bytes = most, .max_elements = most, .max_memory = 8 * most});
+        reader r(payload, coterie::detail::stored_limits(most, 8 * most));
         auto m = r.read<message>();
         if (!m.has_value() || !r.finish() || m->is_answer != is_client_)
             return end(stream_end::lost);

@@ -30,6 +30,7 @@
 
 #include <coterie/adapt/detail/sqlite/decoded_rows.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>
+#include <coterie/core/detail/key_encoding.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
@@ -137,6 +138,7 @@ private:
     }
 
     view encoded(const Key& key) {
+        const coterie::detail::key_encoding scope;
         key_.clear();
         writer w(key_);
         encode_to(w, key);
@@ -146,7 +148,7 @@ private:
         // Some values take a hundred times their encoding.
         const std::size_t most = options.max_row_bytes;
         const std::size_t memory = most > ~std::size_t{0} / 128 ? ~std::size_t{0} : 128 * most;
-        return reader(row, {.max_bytes = most, .max_elements = most, .max_memory = memory});
+        return reader(row, coterie::detail::stored_limits(most, memory));
     }
     bool decode(view row, stored<Value>& into) const {
         if (const stored<Value>* const known = decoded_.find(row)) {
@@ -249,14 +251,13 @@ std::vector<std::uint64_t> sqlite_store<Key, Value>::drop_damaged() {
 template <encodable_with_default Key, replication::replicated_value Value>
 auto sqlite_store<Key, Value>::put(std::uint64_t token, const Key& key, const stored<Value>& what)
     -> std::expected<void, store_errc> {
-    bytes name, row;
-    writer k(name);
-    encode_to(k, key);
+    const view name = encoded(key);
+    bytes row;
     writer w(row);
     w.varint(what.life);
     w.boolean(what.is_held);
     encode_to(w, what.value);
-    change c{.at = {token, std::move(name)}, .row = std::move(row)};
+    change c{.at = {token, bytes(name.begin(), name.end())}, .row = std::move(row)};
     if (size_of(c.at, c.row) > options_.max_row_bytes)
         return std::unexpected(store_errc::too_large);
     decoded_.add(view_of(c.row), what);
@@ -348,8 +349,12 @@ template <class Visit>
 auto sqlite_store<Key, Value>::scan(std::uint64_t first, std::uint64_t last, const Key* after,
                                     Visit&& visit) -> std::expected<void, store_errc> {
     // No key lies between a key and the same with a zero at its end. So the row of `after` is not read again.
-    bytes behind = after != nullptr ? encode(*after) : bytes();
-    if (after != nullptr) behind.push_back(std::byte{0});
+    bytes behind;
+    if (after != nullptr) {
+        const view name = encoded(*after);
+        behind.assign(name.begin(), name.end());
+        behind.push_back(std::byte{0});
+    }
     const place_ref from{first, behind};
     auto fresh = recent_.lower_bound(from);
     rows_.seek(first, behind, last);

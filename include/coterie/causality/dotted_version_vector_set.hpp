@@ -31,6 +31,7 @@
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline v0::causality {
@@ -56,10 +57,16 @@ public:
         const bool is_there = own != servers_.end() && own->replica == r;
         const std::uint64_t last = std::max(is_there ? own->counter : 0, context.at(r));
         if (last >= max_counter) return std::unexpected(causality_errc::counter_exhausted);
+        // The copies that may throw are before all changes.
+        server written{r, last + 1, {}};
+        written.values.push_back(std::move(value));
+        if (is_there) {
+            const std::size_t unseen = count_after(*own, context.at(r));
+            written.values.insert(written.values.end(), own->values.begin(),
+                                  own->values.begin() + static_cast<std::ptrdiff_t>(unseen));
+        }
         see(context);
-        server& s = acquire(r);
-        s.counter = last + 1;
-        s.values.insert(s.values.begin(), std::move(value));
+        acquire(r) = std::move(written);
         return dot<Replica>{r, last + 1};
     }
 
@@ -114,7 +121,11 @@ private:
         std::uint64_t counter = 0;
         std::vector<Value> values;
 
-        friend bool operator==(const server&, const server&) = default;
+        friend bool operator==(const server& a, const server& b) {
+            return a.replica == b.replica && a.counter == b.counter &&
+                   std::equal(a.values.begin(), a.values.end(), b.values.begin(), b.values.end(),
+                              coterie::detail::is_same_value<Value>);
+        }
     };
 
     [[nodiscard]] auto place_of(const Replica& r) const {
@@ -127,12 +138,15 @@ private:
         return *servers_.insert(at, server{r, 0, {}});
     }
 
+    /// Returns how many of a server's values were written after its write `counter`.
+    static std::size_t count_after(const server& s, std::uint64_t counter) noexcept {
+        const std::uint64_t later = s.counter > counter ? s.counter - counter : 0;
+        return later < s.values.size() ? static_cast<std::size_t>(later) : s.values.size();
+    }
     /// Of a server's values those from `counter` + 1 on stay.
     static void drop_up_to(server& s, std::uint64_t counter) {
-        const std::uint64_t alive = s.counter > counter ? s.counter - counter : 0;
-        if (alive < s.values.size()) {
-            s.values.erase(s.values.begin() + static_cast<std::ptrdiff_t>(alive), s.values.end());
-        }
+        const auto alive = static_cast<std::ptrdiff_t>(count_after(s, counter));
+        s.values.erase(s.values.begin() + alive, s.values.end());
     }
 
     /// Adds the servers that are not there yet, all at once: each by itself would move those after it.
@@ -171,6 +185,14 @@ private:
 template <std::regular Value, replica_name Replica>
 void dotted_version_vector_set<Value, Replica>::merge(const dotted_version_vector_set& other) {
     if (&other == this) return;
+    // The copies that may throw are before all changes.
+    std::vector<std::vector<Value>> newer;
+    for (const server& theirs : other.servers_) {
+        const auto own = place_of(theirs.replica);
+        const bool is_there = own != servers_.end() && own->replica == theirs.replica;
+        if (!is_there || own->counter < theirs.counter) newer.push_back(theirs.values);
+    }
+    auto next = newer.begin();
     acquire_all(other.context());
     for (const server& theirs : other.servers_) {
         server& mine = acquire(theirs.replica);
@@ -179,7 +201,7 @@ void dotted_version_vector_set<Value, Replica>::merge(const dotted_version_vecto
         const std::uint64_t their_dead = theirs.counter - theirs.values.size();
         if (mine.counter < theirs.counter) {
             mine.counter = theirs.counter;
-            mine.values = theirs.values;
+            mine.values = std::move(*next++);
         }
         drop_up_to(mine, std::max(my_dead, their_dead));
     }

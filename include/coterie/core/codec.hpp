@@ -8,6 +8,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <expected>
 #include <optional>
 #include <span>
@@ -68,6 +69,19 @@ template <encodable T>
 [[nodiscard]] constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
                                                               const decode_limits& limits = {});
 
+/// Returns the encoding of a value, if `decode` with the same limits accepts it.
+///
+/// `encode` knows no limits. Use this for bytes that must be readable later, while the value still exists.
+/// Errors: those that `decode` would return. Complexity: that of `encode` and `decode`.
+template <encodable T>
+[[nodiscard]] constexpr std::expected<std::vector<std::byte>, decode_error> try_encode(
+    const T& x, const decode_limits& limits = {}) {
+    std::vector<std::byte> bytes = coterie::encode(x);
+    const auto back = coterie::decode<T>(bytes, limits);
+    if (!back.has_value()) return std::unexpected(back.error());
+    return bytes;
+}
+
 // --- details ---------------------------------------------------------------------------------------
 
 template <encodable T>
@@ -80,6 +94,35 @@ constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input
 // --- details: codecs of the standard's types ---------------------------------------------------------
 
 namespace detail {
+
+/// Compares bytes lexicographically, as memcmp does.
+inline int compare_bytes(std::span<const std::byte> a, std::span<const std::byte> b) noexcept {
+    const std::size_t common = a.size() < b.size() ? a.size() : b.size();
+    const int order = common == 0 ? 0 : std::memcmp(a.data(), b.data(), common);
+    if (order != 0 || a.size() == b.size()) return order;
+    return a.size() < b.size() ? -1 : 1;
+}
+
+/// Reaches the private state of a writer and a reader.
+struct wire_access {
+    static std::vector<std::byte>& output(writer& w) noexcept { return *w.out_; }
+    static std::size_t memory_left(const reader& r) noexcept { return r.memory_; }
+};
+
+/// The encoding of a value, for headers that do not include this one.
+template <class T>
+struct encoding {
+    /// Whether the type has this codec of the library, and none of its own.
+    template <class Codec>
+    static constexpr bool is_by = std::is_base_of_v<Codec, codec<T>>;
+
+    [[gnu::noinline]] static std::vector<std::byte> of(const T& x)
+        requires encodable<T>
+    {
+        return coterie::encode(x);
+    }
+    static int compare(const T& a, const T& b) { return compare_bytes(of(a), of(b)); }
+};
 
 /// A type that is a fixed array of bytes, some of which may be invalid.
 template <class T>

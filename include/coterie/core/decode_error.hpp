@@ -92,4 +92,15 @@ struct decode_limits {
     }
 };
 
+namespace detail {
+
+/// Returns the limits of a value that was stored, or sent in parts. It may have grown far beyond a message, also in
+/// depth. Only the stack limits the depth, since a decoder recurses.
+[[nodiscard]] constexpr decode_limits stored_limits(std::size_t bytes = ~std::size_t{0},
+                                                    std::size_t memory = ~std::size_t{0}) noexcept {
+    return {.max_bytes = bytes, .max_elements = bytes, .max_depth = 1024, .max_memory = memory};
+}
+
+}  // namespace detail
+
 }  // namespace coterie::inline v0

@@ -21,14 +21,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <ctime>
-#include <iosfwd>    // IWYU pragma: keep (std::char_traits)
 #include <optional>  // std::hash
 #include <span>
 #include <type_traits>
 #include <utility>
 
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/hash_traits.hpp>
+#include <coterie/core/detail/key_encoding.hpp>
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/hashable.hpp>
 #include <coterie/core/os_entropy.hpp>
@@ -72,7 +74,8 @@ private:
 
 /// Returns the hash of some values, in their order, with a secret key.
 ///
-/// Equal values have equal hashes with the same key. Integers, enums and values of up to 32 fixed bytes (ids, by their
+/// It hashes the content, and never changes, so it serves for tokens and fingerprints. A type whose `==` ignores a
+/// part of its content needs `keyed_hash`. Integers, enums and values of up to 32 fixed bytes (ids, by their
 /// `bytes()`) are multiplied by both halves of the key. Texts and longer bytes go through SipHash-1-3. Pairs, tuples,
 /// optionals, variants and ordered containers are hashed by their parts. Other types are hashed by their member
 /// `hash(key)`, by their COTERIE_FIELDS, or else by std::hash. Only that last way differs between platforms.
@@ -95,6 +98,10 @@ template <class T, bool Portable = false>
 template <class T>
 concept has_portable_hash = has_keyed_hash<T, true>();
 
+/// The result of `keyed_hash`, with all 64 bits.
+template <class T>
+[[nodiscard]] constexpr std::uint64_t hash_by_equality(const hash_key& key, const T& x);
+
 }  // namespace detail
 
 /// A type that `hash_of` can hash.
@@ -103,6 +110,9 @@ concept keyed_hashable = std::equality_comparable<T> && detail::has_keyed_hash<T
 
 /// The hash function for a standard hash table, with a secret key.
 ///
+/// Equal values have equal hashes. It returns `hash_of`, unless a type has a hash of its own that `hash_of` passes over:
+/// a std::hash beside its fields, bytes or elements, or either kind of hash in a field of a struct.
+///
 /// Do not compare two tables with different keys by ==. They also iterate in different orders.
 template <class T>
 class keyed_hash {
@@ -110,10 +120,10 @@ public:
     keyed_hash() noexcept : key_(default_hash_key()) {}
     explicit constexpr keyed_hash(const hash_key& key) noexcept : key_(key) {}
 
-    /// Returns `hash_of(key(), x)`. If it is slow, its type says that it may throw: libstdc++ then stores the results.
+    /// Returns the hash of a value. If it is slow, its type says that it may throw: libstdc++ then stores the results.
     [[nodiscard]] constexpr std::size_t operator()(const T& x) const
         noexcept(detail::hashes_fast<T>) {
-        return static_cast<std::size_t>(hash_of(key_, x));
+        return static_cast<std::size_t>(detail::hash_by_equality(key_, x));
     }
 
     /// Returns the key.
@@ -192,77 +202,10 @@ template <int Compress, int Finish>
     return v0 ^ v1 ^ v2 ^ v3;
 }
 
-template <class T>
-concept hashed_as_word = (std::integral<T> || std::is_enum_v<T>) && sizeof(T) <= 8;
-
-/// Whether == of a T compares element by element, for what is a string: its traits may say otherwise.
-template <class T>
-inline constexpr bool has_plain_traits = true;
-// NOLINTBEGIN(misc-include-cleaner): char_traits is in <iosfwd>
-template <class T>
-    requires requires { typename T::traits_type; }
-inline constexpr bool has_plain_traits<T> =
-    std::is_same_v<typename T::traits_type, std::char_traits<typename T::value_type>>;
-// NOLINTEND(misc-include-cleaner)
-
-/// Single bytes in a row, whose == compares them.
-template <class T>
-concept hashed_as_bytes = has_plain_traits<T> && requires(const T& x) {
-    { x.size() } -> std::convertible_to<std::size_t>;
-    requires std::is_pointer_v<decltype(x.data())>;
-    requires sizeof(*x.data()) == 1;
-    requires std::has_unique_object_representations_v<std::remove_cvref_t<decltype(*x.data())>>;
-};
-
-/// Bytes whose number is part of the type, and a few words.
-template <class T>
-concept hashed_as_words =
-    hashed_as_bytes<T> && std::tuple_size<T>::value % 8 == 0 && std::tuple_size<T>::value <= 32;
-
-template <class T>
-concept hashes_itself = requires(const T& x, const hash_key& key) {
-    { x.hash(key) } -> std::same_as<std::uint64_t>;
-};
-
-/// A struct with COTERIE_FIELDS. core/fields.hpp defines `hashed_fields`, which returns its encoding.
-template <class T>
-concept hashed_by_its_fields =
-    std::same_as<decltype(&T::coterie_check_fields), void (T::*)() const>;
-template <class T>
-struct hashed_fields;
-
-template <class T>
-concept hashed_by_its_bytes = requires(const T& x) {
-    { x.bytes() } -> hashed_as_bytes;
-};
-
-template <class T>
-concept hashed_as_tuple = requires { std::tuple_size<T>::value; };
-
-template <class T>
-concept hashed_as_optional = requires(const T& x) {
-    { x.has_value() } -> std::same_as<bool>;
-    *x;
-} && !requires(const T& x) { x.error(); };
-
-template <class T>
-concept hashed_as_variant = requires(const T& x) {
-    { x.index() } -> std::convertible_to<std::size_t>;
-    { x.valueless_by_exception() } -> std::same_as<bool>;
-};
-
-/// Elements in an order that equal values share: not those of a hash table.
-template <class T>
-concept hashed_as_range = has_plain_traits<T> && requires(const T& x) {
-    typename T::value_type;
-    { x.size() } -> std::convertible_to<std::size_t>;
-    x.begin() != x.end();
-} && !requires(const T& x) { x.hash_function(); };
-
-/// A type of this library, whose std::hash has all 64 bits on every platform as `wide`.
-template <class T>
-concept hashed_wide = requires(const T& x) {
-    { std::hash<T>::wide(x) } -> std::same_as<std::uint64_t>;
+/// What two values must share to have equal hashes.
+enum class hashed_by : std::uint8_t {
+    content,
+    equality
 };
 
 template <class Variant>
@@ -304,21 +247,49 @@ template <class T>
              })
 inline constexpr bool hashes_fast<T> = true;
 
+template <hashed_by Rule, class T>
+constexpr void absorb(word_hash& h, const hash_key& key, const T& x);
+
 template <class T>
-constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
-    if constexpr (hashed_as_word<T> && std::is_enum_v<T>) {
-        absorb(h, key, static_cast<std::underlying_type_t<T>>(x));
-    } else if constexpr (std::same_as<T, char>) {
-        // It has a sign on some processors only. Stored tokens are those of x86-64, where it has one.
-        absorb(h, key, static_cast<signed char>(x));
-    } else if constexpr (hashed_as_word<T>) {
-        h.absorb(static_cast<std::uint64_t>(x));
-    } else if constexpr (hashes_itself<T>) {
-        h.absorb(x.hash(key));
-    } else if constexpr (hashed_by_its_fields<T>) {
-        h.absorb(siphash<1, 3>(key, hashed_fields<T>::bytes(x)));
+void absorb_encoding(word_hash& h, const hash_key& key, const T& x) {
+    const key_encoding scope;
+    h.absorb(siphash<1, 3>(key, encoding<T>::of(x)));
+}
+
+template <class T>
+struct fields_codec;
+
+/// A struct whose encoding may differ between equal values. That of a user's own codec must not.
+template <class T, hashed_by Rule>
+concept hashed_field_by_field =
+    Rule == hashed_by::equality && encoding<T>::template is_by<fields_codec<T>> &&
+    has_own_hash_inside<T>();
+
+template <class Field>
+concept hashed_by_own_hash = has_own_hash_inside<Field>() && has_keyed_hash<Field>();
+
+template <hashed_by Rule, class T>
+void absorb_fields(word_hash& h, const hash_key& key, const T& x) {
+    if constexpr (hashed_field_by_field<T, Rule>) {
+        const auto absorb_field = [&]<class Field>(const Field& field) {
+            if constexpr (hashed_by_own_hash<Field>) {
+                absorb<Rule>(h, key, field);
+            } else {
+                absorb_encoding(h, key, field);
+            }
+        };
+        x.coterie_fields()([&](const auto&... fields) { (absorb_field(fields), ...); });
+    } else {
+        absorb_encoding(h, key, x);
+    }
+}
+
+template <hashed_by Rule, class T>
+constexpr void absorb_parts(word_hash& h, const hash_key& key, const T& x) {
+    if constexpr (hashed_by_its_fields<T>) {
+        absorb_fields<Rule>(h, key, x);
     } else if constexpr (hashed_by_its_bytes<T>) {
-        absorb(h, key, x.bytes());
+        absorb<Rule>(h, key, x.bytes());
     } else if constexpr (hashed_as_words<T>) {
         for (std::size_t i = 0; i < x.size(); i += 8)
             h.absorb(
@@ -327,23 +298,54 @@ constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
         h.absorb(siphash<1, 3>(key, std::as_bytes(std::span(x.data(), x.size()))));
     } else if constexpr (hashed_as_range<T>) {
         h.absorb(x.size());
-        for (const typename T::value_type& element : x) absorb(h, key, element);
+        for (const typename T::value_type& element : x) absorb<Rule>(h, key, element);
     } else if constexpr (hashed_as_tuple<T>) {
         [&]<std::size_t... I>(std::index_sequence<I...>) {
             using std::get;
-            (absorb(h, key, get<I>(x)), ...);
+            (absorb<Rule>(h, key, get<I>(x)), ...);
         }(std::make_index_sequence<std::tuple_size<T>::value>());
     } else if constexpr (hashed_as_optional<T>) {
         h.absorb(x.has_value() ? 1 : 0);
-        if (x.has_value()) absorb(h, key, *x);
+        if (x.has_value()) absorb<Rule>(h, key, *x);
     } else if constexpr (hashed_as_variant<T>) {
         h.absorb(x.index());
-        if (!x.valueless_by_exception()) visit([&](const auto& y) { absorb(h, key, y); }, x);
+        if (!x.valueless_by_exception()) visit([&](const auto& y) { absorb<Rule>(h, key, y); }, x);
     } else if constexpr (hashed_wide<T>) {
         h.absorb(std::hash<T>::wide(x));
     } else {
         h.absorb(std::hash<T>()(x));
     }
+}
+
+template <class T, hashed_by Rule>
+concept hashed_by_own_std_hash = Rule == hashed_by::equality && has_own_std_hash<T>;
+
+template <hashed_by Rule, class T>
+constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
+    if constexpr (hashed_as_word<T> && std::is_enum_v<T>) {
+        absorb<Rule>(h, key, static_cast<std::underlying_type_t<T>>(x));
+    } else if constexpr (std::same_as<T, char>) {
+        // It has a sign on some processors only. Stored tokens are those of x86-64, where it has one.
+        absorb<Rule>(h, key, static_cast<signed char>(x));
+    } else if constexpr (hashed_as_word<T>) {
+        h.absorb(static_cast<std::uint64_t>(x));
+    } else if constexpr (hashes_itself<T>) {
+        h.absorb(x.hash(key));
+    } else if constexpr (Rule == hashed_by::equality && std::floating_point<T>) {
+        // The library's tables take all NaNs for one key.
+        h.absorb(detail::has_nan(x) ? 1 : std::hash<T>()(x));
+    } else if constexpr (hashed_by_own_std_hash<T, Rule>) {
+        h.absorb(std::hash<T>()(x));
+    } else {
+        absorb_parts<Rule>(h, key, x);
+    }
+}
+
+template <class T>
+constexpr std::uint64_t hash_by_equality(const hash_key& key, const T& x) {
+    word_hash h(key);
+    absorb<hashed_by::equality>(h, key, x);
+    return h.finish();
 }
 
 /// The key of the scope that this thread is in; null: of none.
@@ -389,7 +391,7 @@ template <class... T>
     requires(sizeof...(T) > 0)
 constexpr std::uint64_t hash_of(const hash_key& key, const T&... values) {
     detail::word_hash h(key);
-    (detail::absorb(h, key, values), ...);
+    (detail::absorb<detail::hashed_by::content>(h, key, values), ...);
     return h.finish();
 }
 

@@ -81,10 +81,11 @@ private:
 };
 
 /// What this node wrote itself is not held to limits. 6e15778 had no host, so an old layout is that of ec43dc4.
-inline constexpr decode_limits own_limits{.max_bytes = ~std::size_t{0},
-                                          .max_elements = ~std::size_t{0},
-                                          .max_memory = ~std::size_t{0},
-                                          .written_by = wire_release::commit_ec43dc4};
+inline constexpr decode_limits own_limits = [] {
+    decode_limits limits = stored_limits();
+    limits.written_by = wire_release::commit_ec43dc4;
+    return limits;
+}();
 
 /// The base class by which a protocol adds functions to `hosted`: see detail/request_callbacks.hpp.
 template <class P, class Hosted>

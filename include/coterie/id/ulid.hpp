@@ -197,5 +197,8 @@ constexpr std::string ulid::to_string() const { return coterie::to_string(*this)
 
 template <>
 struct std::hash<coterie::id::ulid> {
+    /// Lets `keyed_hash` hash the bytes with its secret key.
+    using compares_all_bytes = void;
+
     constexpr std::size_t operator()(const coterie::id::ulid& x) const noexcept { return x.hash(); }
 };

@@ -300,5 +300,8 @@ constexpr std::string uuid::to_string() const { return coterie::to_string(*this)
 
 template <>
 struct std::hash<coterie::id::uuid> {
+    /// Lets `keyed_hash` hash the bytes with its secret key.
+    using compares_all_bytes = void;
+
     constexpr std::size_t operator()(const coterie::id::uuid& x) const noexcept { return x.hash(); }
 };

@@ -24,6 +24,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/row_index.hpp>
+#include <coterie/core/detail/same_key.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/membership/detail/deadline_heap.hpp>
 #include <coterie/membership/failure_detector.hpp>
@@ -116,7 +117,9 @@ private:
         state is = state::trusted;
     };
 
-    [[nodiscard]] std::uint64_t hash(const Node& node) const { return hash_of(index_.key(), node); }
+    [[nodiscard]] std::uint64_t hash(const Node& node) const {
+        return coterie::detail::hash_in_table(index_.key(), node);
+    }
     [[nodiscard]] std::optional<row> row_of(const Node& node) const;
     void make_room();
     void trust(row r);
@@ -136,7 +139,7 @@ template <keyed_hashable Node, failure_detector Detector>
 auto heartbeat_monitor<Node, Detector>::row_of(const Node& node) const -> std::optional<row> {
     if (!index_.is_built()) return std::nullopt;
     const auto found = index_.find(hash(node), [&](std::uint64_t r) {
-        return nodes_[static_cast<std::size_t>(r)].node == node;
+        return coterie::detail::is_same_key(nodes_[static_cast<std::size_t>(r)].node, node);
     });
     if (!found) return std::nullopt;
     return static_cast<row>(*found);
@@ -155,8 +158,9 @@ bool heartbeat_monitor<Node, Detector>::watch(const Node& node, steady_time now)
     if (row_of(node)) return true;
     if (nodes_.size() >= max_nodes_) return false;
     make_room();
-    index_.insert(hash(node), nodes_.size(), [](std::uint64_t) { return false; });
-    nodes_.push_back({node, detector_});
+    nodes_.push_back(
+        {node, detector_});  // The copy may throw, so the index learns of it afterwards.
+    index_.insert(hash(node), nodes_.size() - 1, [](std::uint64_t) { return false; });
     nodes_.back().detector.restart(now);
     due_.push(nodes_.back().detector.suspect_at().value_or(steady_time::max()));
     return true;

@@ -188,9 +188,7 @@ private:
     }
 
     // What this store wrote itself is not held to limits.
-    static constexpr decode_limits limits{.max_bytes = ~std::size_t{0},
-                                          .max_elements = ~std::size_t{0},
-                                          .max_memory = ~std::size_t{0}};
+    static constexpr decode_limits limits = coterie::detail::stored_limits();
 
     record_log<Files> log_;
     memory_store<Key, Value> all_;

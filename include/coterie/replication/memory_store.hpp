@@ -9,6 +9,7 @@
 #include <map>
 #include <utility>
 
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/replication/store_operation.hpp>
 
 namespace coterie::inline v0::replication {
@@ -30,8 +31,8 @@ public:
     std::expected<void, store_errc> put(std::uint64_t token, const Key& key,
                                         const stored<Value>& what) {
         const auto at = all_.lower_bound(place_ref{token, &key});
-        if (at != all_.end() && at->first.first == token && at->first.second == key)
-            at->second = what;
+        if (at != all_.end() && !order()(place_ref{token, &key}, at->first))
+            at->second = stored<Value>(what);  // A copy that throws leaves the old value whole.
         else
             all_.emplace_hint(at, place(token, key), what);
         return {};
@@ -69,16 +70,19 @@ private:
         std::uint64_t token;
         const Key* key;
     };
+    static bool is_less(const Key& a, const Key& b) { return coterie::detail::is_less_value(a, b); }
     struct order {
         using is_transparent = void;
         bool operator()(const place& a, const place& b) const {
-            return a.first != b.first ? a.first < b.first : a.second < b.second;
+            return a.first != b.first ? a.first < b.first : is_less(a.second, b.second);
         }
         bool operator()(const place& a, const place_ref& b) const {
-            return a.first != b.token ? a.first < b.token : b.key != nullptr && a.second < *b.key;
+            return a.first != b.token ? a.first < b.token
+                                      : b.key != nullptr && is_less(a.second, *b.key);
         }
         bool operator()(const place_ref& a, const place& b) const {
-            return a.token != b.first ? a.token < b.first : a.key == nullptr || *a.key < b.second;
+            return a.token != b.first ? a.token < b.first
+                                      : a.key == nullptr || is_less(*a.key, b.second);
         }
     };
 

@@ -17,6 +17,7 @@
 #include <coterie/causality/dotted_version_vector_set.hpp>
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/value.hpp>
@@ -47,8 +48,10 @@ public:
     /// if a write was made by two replicas because the first one was slow.
     [[nodiscard]] std::vector<T> values() const {
         std::vector<T> once;
-        for (T& x : set_.values())
-            if (std::ranges::find(once, x) == once.end()) once.push_back(std::move(x));
+        for (T& x : set_.values()) {
+            const auto is_same = [&x](const T& y) { return coterie::detail::is_same_value(x, y); };
+            if (std::ranges::none_of(once, is_same)) once.push_back(std::move(x));
+        }
         return once;
     }
     /// Returns the context that a client hands back with its next write.

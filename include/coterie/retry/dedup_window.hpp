@@ -22,6 +22,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/same_key.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/retry/dedup_snapshot.hpp>
 
@@ -54,7 +55,7 @@ template <keyed_hashable Key>
 class dedup_window {
 public:
     explicit dedup_window(const dedup_options& o = {}, const hash_key& k = default_hash_key())
-        : options_(o), seen_(0, keyed_hash<Key>(k)) {
+        : options_(o), seen_(0, {k}) {
         COTERIE_DETAIL_REQUIRE_VALID(o);
         order_.reserve(o.capacity);
         seen_.reserve(o.capacity);
@@ -119,7 +120,8 @@ public:
     [[nodiscard]] steady_time forgotten_until() const noexcept { return forgotten_until_; }
 
 private:
-    using table = std::unordered_map<Key, steady_time, keyed_hash<Key>>;
+    using table = std::unordered_map<Key, steady_time, coterie::detail::key_hasher<Key>,
+                                     coterie::detail::key_equality<Key>>;
     using entry = table::value_type;
 
     void advance(steady_time now) {

@@ -32,6 +32,8 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/boxed.hpp>
+#include <coterie/core/detail/same_key.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/retry/call_record.hpp>
 
@@ -108,7 +110,7 @@ template <keyed_hashable Key, class Result>
 class memory_call_store {
 public:
     memory_call_store() : memory_call_store(default_hash_key()) {}
-    explicit memory_call_store(const hash_key& k) : nodes_(0, keyed_hash<Key>(k)) {}
+    explicit memory_call_store(const hash_key& k) : nodes_(0, {k}) {}
     // The queues point to the nodes, which a move leaves where they are.
     memory_call_store(memory_call_store&& other) noexcept
         : nodes_(std::move(other.nodes_)),
@@ -119,12 +121,16 @@ public:
     /// See `call_store`.
     const call_record<Result>* find(const Key& key) const {
         const auto at = nodes_.find(key);
-        return at == nodes_.end() ? nullptr : &at->second.record;
+        return at == nodes_.end() ? nullptr : &at->second.record();
     }
     void put(const Key& key, call_record<Result> record) {
-        const auto [at, is_new] = nodes_.try_emplace(key);
-        if (!is_new) unlink(at->second);
-        at->second.record = std::move(record);
+        held_record own = std::move(record);  // The copy that may throw is before all changes.
+        const auto [at, is_new] = nodes_.try_emplace(key, std::move(own));
+        if (!is_new) {
+            unlink(at->second);
+            // NOLINTNEXTLINE(bugprone-use-after-move): try_emplace moves only into a new node
+            at->second.held = std::move(own);
+        }
         at->second.key = &at->first;
         link(at->second);
     }
@@ -138,14 +144,21 @@ public:
     stored_call<Key, Result> front(bool is_over) const noexcept {
         const node* const first = queues_[is_over ? 1 : 0].first;
         if (first == nullptr) return {};
-        return {first->key, &first->record};
+        return {first->key, &first->record()};
     }
     [[nodiscard]] const call_ledger& ledger() const noexcept { return ledger_; }
     void set_ledger(const call_ledger& l) noexcept { ledger_ = l; }
 
 private:
+    using held_record = coterie::detail::held<call_record<Result>>;
+
     struct node {
-        call_record<Result> record;
+        explicit node(held_record&& x) noexcept : held(std::move(x)) {}
+        const call_record<Result>& record() const noexcept {
+            return coterie::detail::value_in(held);
+        }
+
+        held_record held;
         const Key* key = nullptr;
         node* previous = nullptr;
         node* next = nullptr;
@@ -155,7 +168,7 @@ private:
         node* last = nullptr;
     };
 
-    queue& queue_of(const node& n) noexcept { return queues_[n.record.is_over() ? 1 : 0]; }
+    queue& queue_of(const node& n) noexcept { return queues_[n.record().is_over() ? 1 : 0]; }
     void link(node& n) noexcept {
         queue& q = queue_of(n);
         n.previous = q.last;
@@ -169,7 +182,9 @@ private:
         (n.next == nullptr ? q.last : n.next->previous) = n.previous;
     }
 
-    std::unordered_map<Key, node, keyed_hash<Key>> nodes_;
+    std::unordered_map<Key, node, coterie::detail::key_hasher<Key>,
+                       coterie::detail::key_equality<Key>>
+        nodes_;
     queue queues_[2];
     call_ledger ledger_;
 };

@@ -21,6 +21,8 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/same_key.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -116,7 +118,7 @@ public:
     /// Begins an epoch. It must be larger than all earlier ones of this producer: take it from a coordinator, or from
     /// a counter on disk.
     explicit producer_sequencer(std::uint64_t epoch, const hash_key& k = default_hash_key())
-        : epoch_(epoch), next_(0, keyed_hash<Partition>(k)) {}
+        : epoch_(epoch), next_(0, {k}) {}
 
     /// Returns the next number. A message that is sent again keeps its number. Errors: exhausted.
     [[nodiscard]] std::expected<sequence_number, sequence_errc> next(const Partition& p) {
@@ -154,7 +156,9 @@ private:
     friend codec<producer_sequencer>;
 
     std::uint64_t epoch_;
-    std::unordered_map<Partition, std::uint64_t, keyed_hash<Partition>> next_;
+    std::unordered_map<Partition, std::uint64_t, coterie::detail::key_hasher<Partition>,
+                       coterie::detail::key_equality<Partition>>
+        next_;
 };
 
 }  // namespace coterie::inline v0::retry
@@ -191,7 +195,7 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
         std::vector<Partition> partitions;
         partitions.reserve(x.next_.size());
         for (const auto& [p, next] : x.next_) partitions.push_back(p);
-        std::sort(partitions.begin(), partitions.end());
+        std::sort(partitions.begin(), partitions.end(), detail::is_less_value<Partition>);
         w.version(0);
         w.varint(x.epoch_);
         w.varint(partitions.size());
@@ -211,7 +215,8 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
             (void)r.count_memory(i == 0 ? 4 : 1, sizeof(entry) + 6 * sizeof(void*));
             auto p = r.value<Partition>();
             const std::uint64_t next = r.varint();
-            if (r.ok() && (next == 0 || (before != nullptr && !(*before < p)))) {
+            if (r.ok() &&
+                (next == 0 || (before != nullptr && !detail::is_less_value(*before, p)))) {
                 (void)r.fail(decode_errc::invalid_value);
             }
             if (r.ok()) before = &x.next_.emplace(std::move(p), next).first->first;

@@ -66,9 +66,7 @@ private:
     static constexpr std::size_t slice_bytes = std::size_t{64} << 10;
     static constexpr std::size_t commit_bytes = std::size_t{256} << 10;
     static constexpr std::chrono::milliseconds poll_interval{1};
-    static constexpr decode_limits no_limits{.max_bytes = ~std::size_t{0},
-                                             .max_elements = ~std::size_t{0},
-                                             .max_memory = ~std::size_t{0}};
+    static constexpr decode_limits no_limits = coterie::detail::stored_limits();
 
     /// A stream of rows to a follower.
     struct outgoing {

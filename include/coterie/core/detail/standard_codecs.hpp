@@ -4,14 +4,14 @@
 // The codecs that core/fields.hpp adds for enums, floating-point numbers, times, containers, tuples and variants.
 //
 // Class templates are recognised by their members, so that their headers need not be included. A class that derives
-// from one does not match, because its own members would be lost.
+// from one does not match, because its own members would be lost. A codec that has the bytes of another type names it
+// as `encoded_as`, for the signature of a CRDT.
 
 #include <bit>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
-#include <cstring>
 #include <expected>
 #include <span>
 #include <type_traits>
@@ -32,6 +32,8 @@ struct default_codec {};
 /// Encodes a T as the number that it converts to.
 template <class T, class Number>
 struct number_codec {
+    using encoded_as = Number;
+
     static constexpr void encode(writer& w, T x) {
         codec<Number>::encode(w, static_cast<Number>(x));
     }
@@ -95,6 +97,7 @@ template <template <class, class> class Time, class Clock, class Duration>
     } && encodable<Duration>
 struct default_codec<Time<Clock, Duration>> {
     using type = Time<Clock, Duration>;
+    using encoded_as = Duration;
 
     static constexpr void encode(writer& w, const type& x) {
         codec<Duration>::encode(w, x.time_since_epoch());
@@ -105,14 +108,6 @@ struct default_codec<Time<Clock, Duration>> {
 };
 
 // --- containers ------------------------------------------------------------------------------------
-
-/// Compares bytes lexicographically, as memcmp does.
-inline int compare_bytes(std::span<const std::byte> a, std::span<const std::byte> b) noexcept {
-    const std::size_t common = a.size() < b.size() ? a.size() : b.size();
-    const int order = common == 0 ? 0 : std::memcmp(a.data(), b.data(), common);
-    if (order != 0 || a.size() == b.size()) return order;
-    return a.size() < b.size() ? -1 : 1;
-}
 
 /// Writes the parts of `bytes` in ascending order. `ends` holds the offset at which each part ends.
 inline void write_sorted(writer& w, std::span<const std::byte> bytes,
@@ -154,6 +149,8 @@ concept forward_container = requires(C& x, typename C::value_type element) {
 /// Encodes a container in the layout of a std::vector of `Element`.
 template <class C, class Element>
 struct container_codec {
+    using encoded_as = std::vector<Element>;
+
     static void encode(writer& w, const C& x) {
         std::size_t size = 0;
         if constexpr (forward_container<C>) {
@@ -211,9 +208,14 @@ private:
     static bool count_memory(reader& r, std::size_t size) {
         if constexpr (sequence_container<C> && requires(C& x) { x[0]; }) {
             if constexpr (requires(C& x) { x.pop_front(); }) {
-                // A deque allocates blocks. In libstdc++ an empty one has a block too, also after a move.
-                r.count_memory(2, 1024 + sizeof(Element));
+#ifdef __GLIBCXX__
+                // A deque has a block of 512 bytes and a table of blocks, also if it is empty or was moved from.
+                r.count_memory(2, 640 + sizeof(Element));
+#else
+                // In libc++, the block of a deque has 4,096 bytes or 16 elements.
+                r.count_memory(1, 128);
                 if (size > 0) r.count_memory(16, 256 + sizeof(Element));
+#endif
             }
             // An array that doubles holds three times its elements.
             return r.count_memory(size, 3 * sizeof(Element));

@@ -135,8 +135,7 @@ template <replicable_machine S, class M>
 template <class State>
 auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
     -> std::expected<std::pair<session_table<answer>, State>, decode_error> {
-    constexpr std::size_t any = ~std::size_t{0};
-    reader r(state, {.max_bytes = any, .max_elements = any, .max_memory = any});
+    reader r(state, coterie::detail::stored_limits());
     auto sessions = r.read<session_table<answer>>();
     auto machine = r.read<State>();
     if (!r.finish() || !sessions.has_value() || !machine.has_value())

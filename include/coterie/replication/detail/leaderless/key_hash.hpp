@@ -10,6 +10,7 @@
 #include <version>
 
 #include <coterie/core/detail/deprecated.hpp>
+#include <coterie/core/detail/key_encoding.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -42,6 +43,13 @@ template <class Key>
                       "fields); }, or set token_of.");
         return token_by_std_hash(key);
     }
+}
+
+/// Returns the token of a key. A user's `token_of` may hash the result of `encode`.
+template <class Identity, class Key>
+[[nodiscard]] std::uint64_t token_for(const Identity& identity, const Key& key) {
+    const coterie::detail::key_encoding scope;
+    return identity.token_of(key);
 }
 
 /// Returns the hash of a key together with the fingerprint of its value.

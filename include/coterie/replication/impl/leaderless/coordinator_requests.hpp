@@ -62,7 +62,7 @@ auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::
     q.id = (sequence_ + 1) << 16 | free_.back();
     free_.pop_back();
     q.key = key;
-    q.token = identity_.token_of(key);
+    q.token = detail::token_for(identity_, key);
     q.began = now;
     q.due = q.deadline = saturating_add(now, timeout.count() > 0 ? timeout : options_.timeout);
     q.has_state = q.has_seen = q.by_fingerprint = false;

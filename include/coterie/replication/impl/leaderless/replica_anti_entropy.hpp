@@ -303,12 +303,13 @@ void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
     auto entry = f.entries.begin();
     for (auto t = begin; t != end_of_done; ++t) {
         const auto first = entry;
-        while (entry != f.entries.end() && identity_.token_of(entry->first) == *t) ++entry;
+        while (entry != f.entries.end() && detail::token_for(identity_, entry->first) == *t)
+            ++entry;
         c->is_void = c->is_void || entry == first;
     }
     c->tokens.erase(begin, end_of_done);
     for (const auto& [key, value] : f.entries) {
-        const std::uint64_t token = identity_.token_of(key);
+        const std::uint64_t token = detail::token_for(identity_, key);
         // Some clock is wrong. If it is this node's, it lacks the value.
         if (!clock_.receive(value.changed()).has_value()) {
             block(*c, token, now);

@@ -98,8 +98,8 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
     if (m.ring < own || m.ring > own + 1) return refusal::wrong_ring;
     const auto* const update = std::get_if<update_request<Key, Value>>(&m.what);
     if ((!is_read && update == nullptr) || !compares()) return std::nullopt;
-    const std::uint64_t token =
-        identity_.token_of(is_read ? std::get<read_request<Key>>(m.what).key : update->key);
+    const std::uint64_t token = detail::token_for(
+        identity_, is_read ? std::get<read_request<Key>>(m.what).key : update->key);
     if ((ranges_.is_complete(token) && !blocked_.is_missing(token, token)) || !is_ours(token))
         return std::nullopt;
     // While the ring changes, the old replicas answer as well. The new ones tell what is written to them alone.
@@ -151,13 +151,13 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
     } else if (const auto* read = std::get_if<read_request<Key>>(&m.what)) {
         ++counts_.reads;
         ask({.action = store_action::read,
-             .token = identity_.token_of(read->key),
+             .token = detail::token_for(identity_, read->key),
              .key = read->key,
              .forgotten = surely_forgotten_before(now)},
             {.what = read->only_fingerprint ? purpose::fingerprint : purpose::value,
              .request = m.request,
              .from = from,
-             .key = {identity_.token_of(read->key), Key()},
+             .key = {detail::token_for(identity_, read->key), Key()},
              .age = read->wants_age ? age_of(read->key, now) : std::nullopt},
             out);
     } else if (const auto* write = std::get_if<write_request<Key, Value>>(&m.what)) {
@@ -171,7 +171,7 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
             refuse(from, m.request, refusal::overloaded, out);
             return {};
         }
-        const std::uint64_t token = identity_.token_of(write->key);
+        const std::uint64_t token = detail::token_for(identity_, write->key);
         ask({.action = store_action::merge,
              .token = token,
              .key = write->key,
@@ -202,17 +202,17 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
         constexpr std::uint64_t low = 0xFFFF'FFFF;
         const std::uint64_t life = (life_ & ~low) | (++lives_ & low);
         ask({.action = store_action::update,
-             .token = identity_.token_of(update->key),
+             .token = detail::token_for(identity_, update->key),
              .key = update->key,
              .update = update->update,
              .stamp = {.time = *time,
                        .writer = {.id = number_of(identity_.name), .incarnation = life}},
              .forgotten = forgotten_before(now),
-             .is_held = !is_ours(identity_.token_of(update->key))},
+             .is_held = !is_ours(detail::token_for(identity_, update->key))},
             {.what = purpose::update,
              .request = m.request,
              .from = from,
-             .key = {identity_.token_of(update->key), update->key}},
+             .key = {detail::token_for(identity_, update->key), update->key}},
             out);
     }
     return {};
@@ -224,7 +224,7 @@ std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::age_of(const K
                                                                          steady_time now) const {
     // While the ring changes, some writes may go by the next one already.
     if (!compares() || view_.next() != nullptr) return std::nullopt;
-    const std::uint64_t token = identity_.token_of(key);
+    const std::uint64_t token = detail::token_for(identity_, key);
     const auto time = ranges_.current_as_of(token, now);
     if (!time.has_value() || blocked_.contains(token)) return std::nullopt;
     return static_cast<std::uint64_t>((now - *time).count());

@@ -14,6 +14,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
@@ -74,7 +75,7 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
                 return refuse(t.from, t.request, refusal::overloaded, out);
             // What that node is getting now is older.
             std::erase_if(handovers_, [&](const handover& h) {
-                return h.to == t.hinted_for && h.key == t.key;
+                return h.to == t.hinted_for && coterie::detail::is_same_value(h.key, t.key);
             });
             if (t.answers.applied) answer(t.from, t.request, write_answer{false}, out);
             if (t.answers.durable) hold(t, {.what = write_answer{true}}, out);
