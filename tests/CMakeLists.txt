@@ -50,6 +50,10 @@ set_source_files_properties(
     adapt/error_code_test.cpp adapt/fmt_after_ranges_test.cpp adapt/fmt_before_ranges_test.cpp adapt/print_test.cpp
     fuzz/kv_session_fuzz.cpp compat/old_calls_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
 )
+# Each of these instantiates dozens of CRDTs. As one unit they would take 4 GB to compile.
+set_source_files_properties(
+    crdt/awkward_elements_test.cpp crdt/awkward_maps_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
+)
 
 # The clusters of a thousand nodes spend their time in this file, which runs twice as fast with -O2. It is linked first, so
 # the linker takes its copies of inline functions.

@@ -43,10 +43,12 @@ set(slow_files
     coordination/session
     core/crashing_world
     core/fields_in_raft
+    core/round_trip
     core/sharing
     crdt/all_or_nothing
     crdt/anti_entropy_traffic
     crdt/any_update
+    crdt/awkward_.*
     crdt/dot_store
     crdt/replicated_.*
     crdt/sharing
@@ -71,6 +73,7 @@ set(slow_files
     quorum/quorum_mistakes
     quorum/replicated_register
     quorum/split_brain
+    replication/awkward_types
     replication/copying_holes
     replication/holes
     replication/leader_follower_mistakes

@@ -242,6 +242,59 @@ TEST_CASE("an or_map of flags") {
     (void)x.update(a, "on", [](auto& f) { return f.disable(a); });
     // A flag without marks is a value without dots: the key is gone.
     CHECK_FALSE(x.contains("on"));
+    CHECK_FALSE(x.find_or_default("on").is_enabled());
+}
+
+TEST_CASE("the default value of an absent key has the context of the map") {
+    crdt::or_map<std::string, set> x;
+    REQUIRE(x.update(a, "k", [](set& s) { return s.add(a, "ann"); }).has_value());
+    const set before_remove = x.find_or_default("k");
+    CHECK(before_remove.contains("ann"));
+    x.remove(a, "k");
+
+    set absent = x.find_or_default("k");
+    absent.merge(before_remove);
+    CHECK(absent.empty());
+    REQUIRE(absent.add(a, "bob").has_value());
+    REQUIRE(x.update(a, "k", [&](set&) { return absent; }).has_value());
+    CHECK(x.find_or_default("k").contains("bob"));
+}
+
+TEST_CASE("an update fails if its function copies or encodes the map without the lent value") {
+    using sets = crdt::or_map<std::string, set>;
+    sets x;
+    REQUIRE(x.update(a, "k", [](set& s) { return s.add(a, "ann"); }).has_value());
+    const sets before = x;
+    const int use = GENERATE(0, 1, 2);
+    const auto result = x.update(a, "k", [&](set& s) {
+        if (use == 0) (void)encode(x);
+        if (use == 1) (void)sets(x);
+        if (use == 2) (void)x.delta_since(before);
+        return s.add(a, "bob");
+    });
+    CHECK(result == std::unexpected(crdt_errc::update_in_progress));
+    CHECK(x == before);
+}
+
+TEST_CASE("a value and its map share their context, and change it independently") {
+    crdt::or_map<std::string, set> x;
+    const auto add = [&x](std::uint64_t r) {
+        REQUIRE(x.update({r, 1}, "k", [r](set& s) { return s.add({r, 1}, "ann"); }).has_value());
+    };
+    for (std::uint64_t r = 1; r <= 20; ++r) add(r);
+    auto merged = decltype(x)();
+    merged.merge(x);
+    for (const auto& map : {x, merged, decode<decltype(x)>(encode(x)).value()})
+        CHECK(&map.find("k")->context().contiguous() == &map.context().contiguous());
+
+    const set first = x.find("k").value();
+    set second = x.find("k").value();
+    REQUIRE(second.add({21, 1}, "bob").has_value());
+    add(22);
+    CHECK(first.context() == merged.context());
+    CHECK(second.context().contains({{21, 1}, 1}));
+    CHECK_FALSE(second.context().contains({{22, 1}, 1}));
+    CHECK_FALSE(x.context().contains({{21, 1}, 1}));
 }
 
 TEST_CASE("hostile bytes of or_maps") {

@@ -27,6 +27,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/copy_on_write.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline v0::causality {
@@ -40,6 +41,12 @@ struct dot_range {
 
     friend bool operator==(const dot_range&, const dot_range&) = default;
 };
+
+namespace detail {
+
+struct context_access;
+
+}  // namespace detail
 
 /// The set of events that a replica has seen, with gaps.
 ///
@@ -55,10 +62,11 @@ public:
 
     /// Returns true if an event is in the set.
     [[nodiscard]] bool contains(const dot<Replica>& d) const {
-        if (d.counter <= seen_.at(d.replica)) return d.counter != 0;
-        if (cloud_.empty()) return false;
+        const auto& [seen, ranges] = read();
+        if (d.counter <= seen.at(d.replica)) return d.counter != 0;
+        if (ranges.empty()) return false;
         const auto after = first_after(d.replica, d.counter);
-        return after != cloud_.begin() && holds(*(after - 1), d);
+        return after != ranges.begin() && holds(*(after - 1), d);
     }
 
     /// Adds an event. Requires: 1 <= counter <= max_counter.
@@ -82,23 +90,23 @@ public:
     }
 
     /// Returns the events of each replica up to its first gap.
-    [[nodiscard]] const version_vector<Replica>& contiguous() const noexcept { return seen_; }
+    [[nodiscard]] const version_vector<Replica>& contiguous() const noexcept { return read().seen; }
     /// Returns the events after gaps, ordered by replica, then by counter.
-    [[nodiscard]] const std::vector<range>& cloud() const noexcept { return cloud_; }
+    [[nodiscard]] const std::vector<range>& cloud() const noexcept { return read().cloud; }
 
     /// Returns the events of one replica after gaps.
     [[nodiscard]] std::span<const range> cloud_of(const Replica& r) const {
-        if (cloud_.empty()) return {};
+        if (cloud().empty()) return {};
         return {first_after(r, 0), first_after(r, max_counter)};
     }
 
     /// Returns true if the set has exactly the first `last` events of a replica.
     [[nodiscard]] bool has_just(const Replica& r, std::uint64_t last) const {
-        return seen_.at(r) == last && cloud_of(r).empty();
+        return contiguous().at(r) == last && cloud_of(r).empty();
     }
 
     /// Returns true if the set is empty.
-    [[nodiscard]] bool empty() const noexcept { return seen_.empty() && cloud_.empty(); }
+    [[nodiscard]] bool empty() const noexcept { return contiguous().empty() && cloud().empty(); }
 
     /// Calls `f(range)` for all events, in order and in ranges as long as possible.
     template <class F>
@@ -112,8 +120,9 @@ public:
 
     /// Removes all events of a replica. Use it for replicas that are retired everywhere.
     void forget(const Replica& r) {
-        seen_.forget(r);
-        std::erase_if(cloud_, [&r](const range& x) { return x.replica == r; });
+        auto& [seen, ranges] = edit();
+        seen.forget(r);
+        std::erase_if(ranges, [&r](const range& x) { return x.replica == r; });
     }
 
     friend std::partial_ordering operator<=>(const causal_context& a, const causal_context& b) {
@@ -121,10 +130,24 @@ public:
         if (less) return greater ? std::partial_ordering::equivalent : std::partial_ordering::less;
         return greater ? std::partial_ordering::greater : std::partial_ordering::unordered;
     }
-    friend bool operator==(const causal_context&, const causal_context&) = default;
+    friend bool operator==(const causal_context& a, const causal_context& b) {
+        return a.contiguous() == b.contiguous() && a.cloud() == b.cloud();
+    }
 
 private:
     friend struct codec<causal_context>;
+    friend struct detail::context_access;
+
+    struct parts {
+        version_vector<Replica> seen;
+        std::vector<range> cloud;  // no two meet, and none continues `seen`
+    };
+
+    [[nodiscard]] const parts& read() const noexcept {
+        return shared_.has_value() ? shared_.read() : own_;
+    }
+    [[nodiscard]] parts& edit() { return shared_.has_value() ? edit_shared() : own_; }
+    [[nodiscard, gnu::noinline]] parts& edit_shared() { return shared_.edit(); }
 
     static bool holds(const range& x, const dot<Replica>& d) {
         return x.replica == d.replica && x.first <= d.counter && d.counter <= x.last;
@@ -132,62 +155,92 @@ private:
 
     /// The first range of the cloud that begins after an event.
     [[nodiscard]] auto first_after(const Replica& r, std::uint64_t counter) const {
-        return std::upper_bound(cloud_.begin(), cloud_.end(), counter,
+        return std::upper_bound(cloud().begin(), cloud().end(), counter,
                                 [&r](std::uint64_t c, const range& x) {
                                     return r == x.replica ? c < x.first : r < x.replica;
                                 });
     }
 
     [[nodiscard]] std::uint64_t last_of(const Replica& r) const {
-        if (cloud_.empty()) return seen_.at(r);
+        const auto& [seen, ranges] = read();
+        if (ranges.empty()) return seen.at(r);
         const auto after = first_after(r, max_counter);
-        if (after != cloud_.begin() && (after - 1)->replica == r) return (after - 1)->last;
-        return seen_.at(r);
+        if (after != ranges.begin() && (after - 1)->replica == r) return (after - 1)->last;
+        return seen.at(r);
     }
 
     /// Adds events that go beyond the `seen` contiguous ones of their replica.
     [[gnu::noinline]] void join_cloud(const range& r, std::uint64_t seen);
 
-    version_vector<Replica> seen_;
-    std::vector<range> cloud_;  // no two meet, and none continues seen_
+    parts own_;
+    coterie::detail::copy_on_write<parts> shared_;  // stands for own_, where it has a value
 };
 
 // --- details ---------------------------------------------------------------------------------------
 
+/// Lets a map share its context with the values that `find` returns.
+struct detail::context_access {
+    /// Moves a large context to the heap. `share` cannot do that, because several threads may call it at once.
+    template <class Replica>
+    static void prepare_to_share(causal_context<Replica>& context) {
+        constexpr std::size_t most_copied = 4;
+        if (context.own_.seen.size() + context.own_.cloud.size() > most_copied) [[unlikely]]
+            move_to_heap(context);
+    }
+
+    /// Returns an equal context, which shares the events of one that was prepared, until either changes.
+    template <class Replica>
+    [[nodiscard]] static causal_context<Replica> share(const causal_context<Replica>& context) {
+        if (!context.shared_.has_value()) return context;
+        causal_context<Replica> same;
+        same.shared_ = context.shared_.share();
+        return same;
+    }
+
+private:
+    template <class Replica>
+    [[gnu::noinline]] static void move_to_heap(causal_context<Replica>& context) {
+        context.shared_ = decltype(context.shared_)(std::exchange(context.own_, {}));
+    }
+};
+
 template <replica_name Replica>
 void causal_context<Replica>::insert_range(const range& r) {
     COTERIE_ASSERT(r.first >= 1 && r.first <= r.last && r.last <= max_counter);
-    const std::uint64_t seen = seen_.at(r.replica);
+    parts& events = edit();
+    const std::uint64_t seen = events.seen.at(r.replica);
     if (r.last <= seen) return;
-    if (!cloud_.empty()) return join_cloud(r, seen);
-    if (r.first <= seen + 1) return seen_.raise(r.replica, r.last);
-    cloud_.reserve(2);  // Most deltas name one event, and the one that it replaces.
-    cloud_.push_back(r);
+    if (!events.cloud.empty()) return join_cloud(r, seen);
+    if (r.first <= seen + 1) return events.seen.raise(r.replica, r.last);
+    events.cloud.reserve(2);  // Most deltas name one event, and the one that it replaces.
+    events.cloud.push_back(r);
 }
 
 template <replica_name Replica>
 void causal_context<Replica>::join_cloud(const range& r, std::uint64_t seen) {
+    parts& events = edit();
     range grown{r.replica, std::max(r.first, seen + 1), r.last};
 
     // Ranges that overlap it or lie next to it become part of it.
     auto begin = first_after(grown.replica, grown.first);
-    if (begin != cloud_.begin() && (begin - 1)->replica == grown.replica &&
+    if (begin != events.cloud.begin() && (begin - 1)->replica == grown.replica &&
         (begin - 1)->last + 1 >= grown.first) {
         --begin;
         grown.first = begin->first;
     }
     auto end = begin;
-    while (end != cloud_.end() && end->replica == grown.replica && end->first <= grown.last + 1) {
+    while (end != events.cloud.end() && end->replica == grown.replica &&
+           end->first <= grown.last + 1) {
         grown.last = std::max(grown.last, end->last);
         ++end;
     }
     if (grown.first == seen + 1) {
-        seen_.raise(grown.replica, grown.last);
-        cloud_.erase(begin, end);
+        events.seen.raise(grown.replica, grown.last);
+        events.cloud.erase(begin, end);
     } else if (begin == end) {
-        cloud_.insert(begin, grown);
+        events.cloud.insert(begin, grown);
     } else {
-        const auto at = cloud_.erase(begin + 1, end) - 1;
+        const auto at = events.cloud.erase(begin + 1, end) - 1;
         *at = grown;
     }
 }
@@ -195,14 +248,15 @@ void causal_context<Replica>::join_cloud(const range& r, std::uint64_t seen) {
 template <replica_name Replica>
 template <class F>
 void causal_context<Replica>::for_each_range(F&& f) const {
-    auto beyond = cloud_.begin();
-    for (std::size_t i = 0; i < seen_.size(); ++i) {
-        const Replica& r = seen_.replicas()[i];
-        while (beyond != cloud_.end() && beyond->replica < r) f(*beyond++);
-        f(range{r, 1, seen_.counters()[i]});
+    const parts& events = read();
+    auto beyond = events.cloud.begin();
+    for (std::size_t i = 0; i < events.seen.size(); ++i) {
+        const Replica& r = events.seen.replicas()[i];
+        while (beyond != events.cloud.end() && beyond->replica < r) f(*beyond++);
+        f(range{r, 1, events.seen.counters()[i]});
     }
     // Those of a replica come after its contiguous ones, since they sort before the next replica's.
-    while (beyond != cloud_.end()) f(*beyond++);
+    while (beyond != events.cloud.end()) f(*beyond++);
 }
 
 template <replica_name Replica>
@@ -230,30 +284,32 @@ void causal_context<Replica>::insert_all(std::vector<dot<Replica>> events) {
 
 template <replica_name Replica>
 void causal_context<Replica>::merge(const causal_context& other) {
-    if (cloud_.empty() && other.cloud_.empty()) return seen_.merge(other.seen_);
-    if (other.seen_.size() + other.cloud_.size() <= 8) {  // each may move those after it
+    parts& events = edit();
+    if (events.cloud.empty() && other.cloud().empty()) return events.seen.merge(other.contiguous());
+    if (other.contiguous().size() + other.cloud().size() <= 8) {  // each may move those after it
         other.for_each_range([this](const range& r) { insert_range(r); });
         return;
     }
-    seen_.merge(other.seen_);
+    events.seen.merge(other.contiguous());
     // Each range once more, since the vector may have caught up with it.
-    std::vector<range> ranges(cloud_.size() + other.cloud_.size());
-    std::merge(cloud_.begin(), cloud_.end(), other.cloud_.begin(), other.cloud_.end(),
+    std::vector<range> ranges(events.cloud.size() + other.cloud().size());
+    std::merge(events.cloud.begin(), events.cloud.end(), other.cloud().begin(), other.cloud().end(),
                ranges.begin(), [](const range& a, const range& b) {
                    return a.replica == b.replica ? a.first < b.first : a.replica < b.replica;
                });
-    cloud_.clear();
+    events.cloud.clear();
     for (const range& r : ranges) insert_range(r);
 }
 
 template <replica_name Replica>
 bool causal_context<Replica>::includes(const causal_context& other) const {
+    const parts& events = read();
     bool all = true;
     other.for_each_range([&](const range& r) {
-        if (!all || r.last <= seen_.at(r.replica)) return;
-        // One range of the cloud must hold it: if it began within seen_, that would end at a gap.
+        if (!all || r.last <= events.seen.at(r.replica)) return;
+        // One range of the cloud must hold it: if it began within the vector, that would end at a gap.
         const auto after = first_after(r.replica, r.first);
-        all = after != cloud_.begin() && (after - 1)->replica == r.replica &&
+        all = after != events.cloud.begin() && (after - 1)->replica == r.replica &&
               r.last <= (after - 1)->last;
     });
     return all;
@@ -263,10 +319,10 @@ template <replica_name Replica>
 causal_context<Replica> causal_context<Replica>::without(const causal_context& other) const {
     causal_context rest;
     for_each_range([&](const range& r) {
-        std::uint64_t next = std::max(r.first, other.seen_.at(r.replica) + 1);
+        std::uint64_t next = std::max(r.first, other.contiguous().at(r.replica) + 1);
         auto at = other.first_after(r.replica, next);
-        if (at != other.cloud_.begin()) --at;
-        for (; next <= r.last && at != other.cloud_.end() && !(r.replica < at->replica); ++at) {
+        if (at != other.cloud().begin()) --at;
+        for (; next <= r.last && at != other.cloud().end() && !(r.replica < at->replica); ++at) {
             if (at->replica < r.replica || at->last < next) continue;
             if (at->first > r.last) break;
             if (next < at->first) rest.insert_range(range{r.replica, next, at->first - 1});
@@ -287,13 +343,13 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
     using range = context::range;
 
     static void encode(writer& w, const context& c) {
-        encode_to(w, c.seen_);
-        w.varint(c.cloud_.size());
+        encode_to(w, c.contiguous());
+        w.varint(c.cloud().size());
         const range* before = nullptr;
-        for (const range& r : c.cloud_) {
+        for (const range& r : c.cloud()) {
             const bool goes_on = before != nullptr && before->replica == r.replica;
             encode_to(w, r.replica);
-            w.varint(r.first - (goes_on ? before->last : c.seen_.at(r.replica)));
+            w.varint(r.first - (goes_on ? before->last : c.contiguous().at(r.replica)));
             w.varint(r.last - r.first);
             before = &r;
         }
@@ -303,17 +359,17 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
     /// vector; limit_exceeded where a counter is above max_counter.
     static std::expected<context, decode_error> decode(reader& r) {
         std::expected<context, decode_error> result;
-        context& c = *result;
-        c.seen_ = r.value<causality::version_vector<Replica>>();
+        auto& c = result->own_;
+        c.seen = r.value<causality::version_vector<Replica>>();
         const std::size_t size = r.count(2);
-        c.cloud_.reserve(r.reservable(size, sizeof(range)));
+        c.cloud.reserve(r.reservable(size, sizeof(range)));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto replica = r.value<Replica>();
-            const bool goes_on = !c.cloud_.empty() && c.cloud_.back().replica == replica;
-            if (r.ok() && !c.cloud_.empty() && replica < c.cloud_.back().replica) {
+            const bool goes_on = !c.cloud.empty() && c.cloud.back().replica == replica;
+            if (r.ok() && !c.cloud.empty() && replica < c.cloud.back().replica) {
                 r.fail(decode_errc::invalid_value);
             }
-            const std::uint64_t before = goes_on ? c.cloud_.back().last : c.seen_.at(replica);
+            const std::uint64_t before = goes_on ? c.cloud.back().last : c.seen.at(replica);
             const std::uint64_t distance = r.varint();
             if (r.ok() && distance < 2) r.fail(decode_errc::invalid_value);
             if (r.ok() && distance > causality::max_counter - before)
@@ -322,7 +378,7 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
             if (!r.ok()) break;
             if (more > causality::max_counter - before - distance)
                 r.fail(decode_errc::limit_exceeded);
-            c.cloud_.push_back({std::move(replica), before + distance, before + distance + more});
+            c.cloud.push_back({std::move(replica), before + distance, before + distance + more});
         }
         if (!r.ok()) result = std::unexpected(r.error());
         return result;

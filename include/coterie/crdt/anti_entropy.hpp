@@ -29,6 +29,7 @@
 #include <expected>
 #include <iterator>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -44,6 +45,7 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/anti_entropy_message.hpp>  // IWYU pragma: export
 #include <coterie/crdt/detail/apply_change.hpp>
+#include <coterie/crdt/detail/flat_state.hpp>
 #include <coterie/crdt/detail/part_transfer.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lattice.hpp>
@@ -375,6 +377,7 @@ private:
 
     template <class Delta>
     void send(peer& p, Delta&& delta, std::uint64_t since, steady_time now, output& out);
+    [[nodiscard]] static bool is_readable_in_message(std::span<const std::byte> delta);
     [[nodiscard]] bool must_go_in_parts(peer& p, const State& delta, std::uint64_t since,
                                         output& out);
     void send_part(peer& p, anti_entropy_part part, std::uint64_t since, output& out);
@@ -382,6 +385,16 @@ private:
     void send_news(peer& p, steady_time now, output& out);
     void repeat(peer& p, steady_time now, output& out);
     [[nodiscard]] std::optional<State> join_from(std::uint64_t first, const peer& p) const;
+
+    /// Restores the deadline of a tick, unless `was_due` was reset.
+    struct unfinished_tick {
+        std::optional<steady_time>& due;
+        std::optional<steady_time> was_due;
+
+        ~unfinished_tick() {
+            if (was_due.has_value()) due = was_due;
+        }
+    };
 
     /// A change of the state that may fail.
     class attempt;
@@ -541,9 +554,7 @@ std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::on_part(pee
         from.reads_parts = true;
         if (from.incoming.take(m.up_to, *m.part)) {
             // max_state_bytes has limited the input, and a decoder allocates in proportion to its input.
-            constexpr auto any = ~std::size_t{0};
-            auto delta = decode<State>(from.incoming.release(),
-                                       {.max_bytes = any, .max_elements = any, .max_memory = any});
+            auto delta = decode<State>(from.incoming.release(), coterie::detail::stored_limits());
             if (!delta.has_value()) return refuse(error::undecodable_parts);
             if (has_reused_dot(*delta)) return refuse(error::reused_dot);
             on_delta(from, {m.session, m.up_to, std::move(*delta), m.since}, now, out);
@@ -599,13 +610,17 @@ void anti_entropy<State, Address>::on_delta(peer& from, const message& m, steady
 template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::take_in(peer& from, std::uint64_t up_to, const State& delta,
                                            steady_time now, output& out) {
+    if (!(delta <= state_)) {
+        // A merge that throws may have removed elements. A repetition would not find those removes new, so they are
+        // buffered for the other peers first.
+        State news = delta.delta_since(state_);
+        buffer(news, from.at);
+        if (is_anybody_behind()) wake(after_interval(now));
+        state_.merge(news);
+        out.events.push_back({.event = {std::move(news)}});
+    }
+    // This comes last, so that the peer repeats a delta whose merge has thrown.
     if (from.received < up_to) from.received = up_to;
-    if (delta <= state_) return;
-    State news = delta.delta_since(state_);
-    state_.merge(news);
-    out.events.push_back({.event = {news}});
-    buffer(std::move(news), from.at);
-    if (is_anybody_behind()) wake(after_interval(now));
 }
 
 template <delta_lattice State, std::regular Address>
@@ -657,7 +672,8 @@ void anti_entropy<State, Address>::on_answer(peer& p, const message& m, steady_t
 template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::tick(steady_time now, output& out) {
     if (!due_.has_value() || now < *due_) return;
-    due_.reset();
+    // If a copy of an element throws, the next tick is due at once.
+    unfinished_tick work{due_, std::exchange(due_, std::nullopt)};
     for (peer& p : peers_) {
         const bool is_state_due = !p.is_state_sent() && !p.is_answer_due();
         if (!p.outgoing.has_value()) {
@@ -675,6 +691,7 @@ void anti_entropy<State, Address>::tick(steady_time now, output& out) {
         }
         wake(is_repeated_next ? p.repeat_at : p.ask_at);
     }
+    work.was_due.reset();
     forget_acknowledged();
 }
 
@@ -705,13 +722,22 @@ void anti_entropy<State, Address>::send(peer& p, Delta&& delta, std::uint64_t si
                             .via = p.via()});
 }
 
-/// Begins the transfer of a large delta. Returns: false if the caller is to send the delta in one message.
+/// Returns whether the default limits admit a delta in a message. Parts are decoded with the limits of stored values.
+template <delta_lattice State, std::regular Address>
+bool anti_entropy<State, Address>::is_readable_in_message(std::span<const std::byte> delta) {
+    if (detail::is_flat<State>) return true;
+    decode_limits limits;
+    limits.max_depth -= 4;  // The message and the packet of a host enclose the delta.
+    return decode<State>(delta, limits).has_value();
+}
+
+/// Begins the transfer of a large or deeply nested delta. Returns: false if the caller is to send the delta in one message.
 template <delta_lattice State, std::regular Address>
 bool anti_entropy<State, Address>::must_go_in_parts(peer& p, const State& delta,
                                                     std::uint64_t since, output& out) {
     if constexpr (encodable<State>) {
         std::vector<std::byte> bytes = encode(delta);
-        if (bytes.size() <= options_.max_part_bytes) return false;
+        if (bytes.size() <= options_.max_part_bytes && is_readable_in_message(bytes)) return false;
         if (p.reads_parts) {
             p.outgoing.emplace(since, std::move(bytes));
             send_part(p, p.outgoing->next(0, options_.max_part_bytes), since, out);

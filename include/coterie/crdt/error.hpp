@@ -26,8 +26,8 @@ enum class crdt_errc : std::uint8_t {
     /// The function of an or_map's update merged or returned a value that is not from its key of this map. To do:
     /// add the elements one by one, or merge whole maps.
     foreign_value,
-    /// The function of an update changed the map or the replica that had called it. To do: make that change after
-    /// the update.
+    /// The function of an update changed the map or the replica that had called it, or copied or encoded a map whose
+    /// value it had. To do: do that after the update.
     update_in_progress,
 };
 

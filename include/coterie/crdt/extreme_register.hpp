@@ -8,7 +8,8 @@
 //   auto delta = best.assign(17);
 //   if (const int* v = best.value()) ...
 //
-// Guarantees: the largest (smallest) assignment is never lost. Loses: all others. NaN loses against every number.
+// Guarantees: the largest (smallest) assignment is never lost. Loses: all others. A value with a NaN loses against
+// every value without one.
 
 #include <concepts>
 #include <expected>
@@ -16,6 +17,8 @@
 #include <type_traits>
 #include <utility>
 
+#include <coterie/core/detail/boxed.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -33,13 +36,13 @@ public:
     /// Assigns a value, if it is better. Returns: the delta.
     Derived assign(T v) {
         Derived delta;
-        delta.best_ = std::move(v);
+        delta.best_ = best_type(std::in_place, std::move(v));
         merge(delta);
         return delta;
     }
 
     /// The best value, or null before the first assignment.
-    [[nodiscard]] const T* value() const noexcept { return best_ ? &*best_ : nullptr; }
+    [[nodiscard]] const T* value() const noexcept { return best_.has_value() ? &*best_ : nullptr; }
 
     /// The least upper bound: the better of the two.
     void merge(const Derived& other) {
@@ -56,22 +59,29 @@ public:
 
     /// Whether the value of `b` is at least as good.
     friend bool operator<=(const Derived& a, const Derived& b) {
-        if (!a.best_ || !b.best_) return !a.best_;
-        if (detail::has_nan(*b.best_) && !detail::has_nan(*a.best_))
-            return is_worse(*a.best_, *b.best_);
+        if (!a.best_.has_value() || !b.best_.has_value()) return !a.best_.has_value();
         return !is_worse(*b.best_, *a.best_);
     }
     friend bool operator==(const Derived& a, const Derived& b) {
-        return a.best_ == b.best_ ||
-               (detail::has_nan(a.best_) && detail::has_nan(b.best_) && a <= b && b <= a);
+        if (!a.best_.has_value() || !b.best_.has_value())
+            return a.best_.has_value() == b.best_.has_value();
+        return coterie::detail::is_same_value(*a.best_, *b.best_);
     }
 
 private:
     friend struct codec<Derived>;
 
-    static bool is_worse(const T& a, const T& b) { return IsMax ? a < b : b < a; }
+    using element = T;
+    using best_type = coterie::detail::held_or_none<T>;
 
-    std::optional<T> best_;
+    static bool is_worse(const T& a, const T& b) {
+        // A NaN comes first in the order, and it is the worst value of both registers.
+        if (IsMax || coterie::detail::has_nan(a) || coterie::detail::has_nan(b))
+            return coterie::detail::is_less_value(a, b);
+        return b < a;
+    }
+
+    best_type best_;
 };
 
 }  // namespace detail
@@ -106,10 +116,15 @@ template <class Register>
               Register::type_on_wire == crdt::wire_type::min_register) &&
              encodable<std::remove_cvref_t<decltype(*std::declval<const Register&>().value())>>)
 struct codec<Register> {
-    static void encode(writer& w, const Register& x) { encode_to(w, x.best_); }
+    static void encode(writer& w, const Register& x) {
+        w.boolean(x.best_.has_value());
+        if (x.best_.has_value()) encode_to(w, *x.best_);
+    }
     static std::expected<Register, decode_error> decode(reader& r) {
         Register x;
-        x.best_ = r.value<decltype(x.best_)>();
+        auto best = r.value<std::optional<typename Register::element>>();
+        if (best.has_value() && r.count_memory(1, detail::held_bytes<typename Register::element>))
+            x.best_ = typename Register::best_type(std::in_place, *std::move(best));
         return r.result(std::move(x));
     }
 };

@@ -49,7 +49,7 @@ public:
     g_set add(T x) {
         g_set delta;
         if (contains(x)) return delta;
-        delta.elements_.insert(T(x));
+        delta.elements_.insert(detail::held<T>(x));
         this->record(delta);
         elements_.insert(std::move(x));
         return delta;
@@ -144,7 +144,7 @@ public:
     [[nodiscard]] std::vector<T> elements() const {
         std::vector<T> all;
         std::set_difference(added_.begin(), added_.end(), removed_.begin(), removed_.end(),
-                            std::back_inserter(all));
+                            std::back_inserter(all), detail::is_less_value<T>);
         return all;
     }
 
@@ -228,11 +228,9 @@ struct coterie::codec<coterie::crdt::g_set<T>> {
         auto elements = r.value<std::vector<T>>();
         (void)r.count_memory(elements.size(), 3 * sizeof(T));  // while a chunk grows
         if (!r.ok()) return std::unexpected(r.error());
-        crdt::detail::sorted_rows<T> rows;
+        typename crdt::detail::layered_set<T>::layer rows;
         for (T& element : elements) {
-            if (!rows.empty() && !(rows.back() < element))
-                return r.fail(decode_errc::invalid_value);
-            rows.append(std::move(element));
+            if (!rows.append_decoded(std::move(element))) return r.fail(decode_errc::invalid_value);
         }
         crdt::g_set<T> x;
         x.elements_.join(std::move(rows));

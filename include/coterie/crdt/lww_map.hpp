@@ -60,7 +60,12 @@ public:
         Replica writer;
         std::optional<Value> value;
 
-        friend bool operator==(const row&, const row&) = default;
+        friend bool operator==(const row& a, const row& b) {
+            if (a.value.has_value() != b.value.has_value()) return false;
+            return detail::is_same_value(a.key, b.key) &&
+                   detail::is_same_value(a.timestamp, b.timestamp) && a.writer == b.writer &&
+                   (!a.value.has_value() || detail::is_same_value(*a.value, *b.value));
+        }
     };
 
     /// Assigns a value, unless the key has a later assignment. Returns: the delta, in any case.
@@ -75,8 +80,8 @@ public:
 
     /// Returns the value of a key, or null.
     [[nodiscard]] const Value* find(const Key& key) const {
-        const row* const found = rows_.find(key);
-        return found != nullptr && found->value ? &*found->value : nullptr;
+        const held_row* const found = rows_.find(key);
+        return found != nullptr ? value_of(*found) : nullptr;
     }
 
     /// Returns whether a key has a value.
@@ -93,8 +98,8 @@ public:
     /// Calls `f(key, value)` for each key that has a value, in the order of the keys.
     template <class F>
     void for_each(F&& f) const {
-        for (const row& x : rows_) {
-            if (x.value) f(x.key, *x.value);
+        for (const held_row& x : rows_) {
+            if (const Value* const v = value_of(x)) f(key_of()(x), *v);
         }
     }
 
@@ -110,7 +115,10 @@ public:
     /// Requires: every replica has seen them, and all assignments before them. Otherwise an older assignment that
     /// still arrives brings its key back.
     void forget_removes_before(const Timestamp& t) {
-        rows_.erase_if([&t](const row& x) { return !x.value && x.timestamp < t; });
+        rows_.erase_if([&t](const held_row& x) {
+            return value_of(x) == nullptr &&
+                   detail::is_less_value(detail::value_in(x).timestamp, t);
+        });
     }
 
     /// Takes the last assignment of each key from both states.
@@ -119,8 +127,10 @@ public:
     /// Returns the smallest state that brings `other` up to date with this one: the rows that are later here.
     [[nodiscard]] lww_map delta_since(const lww_map& other) const {
         lww_map delta;
-        rows_.for_each_beside(other.rows_, [&delta](const row& x, const row* theirs) {
-            if (is_news(x, theirs)) delta.append(row(x));
+        rows_.for_each_beside(other.rows_, [&delta](const held_row& x, const held_row* theirs) {
+            if (!is_news(x, theirs)) return;
+            delta.rows_.append(held_row(x));
+            delta.alive_ += count_of(x);
         });
         return delta;
     }
@@ -128,7 +138,7 @@ public:
     /// Returns whether `b` has the last assignment of each key of `a`, or a later one.
     friend bool operator<=(const lww_map& a, const lww_map& b) {
         bool is_news_here = false;
-        a.rows_.for_each_beside(b.rows_, [&](const row& x, const row* theirs) {
+        a.rows_.for_each_beside(b.rows_, [&](const held_row& x, const held_row* theirs) {
             is_news_here = is_news_here || is_news(x, theirs);
         });
         return !is_news_here;
@@ -146,60 +156,64 @@ private:
         return same;
     }
 
+    using held_row = detail::held<row>;
+
     struct key_of {
-        const Key& operator()(const row& x) const noexcept { return x.key; }
+        const Key& operator()(const held_row& x) const noexcept { return detail::value_in(x).key; }
     };
 
     struct cursor {
-        detail::sorted_rows<row, key_of>::const_iterator at;
+        detail::sorted_rows<held_row, key_of>::const_iterator at;
 
         [[nodiscard]] std::pair<const Key&, const Value&> get() const {
-            // NOLINTNEXTLINE(bugprone-unchecked-optional-access): rows without a value are skipped
-            return {at->key, *at->value};
+            return {key_of()(*at), *value_of(*at)};
         }
         void next() {
             ++at;
             skip_removed();
         }
         cursor& skip_removed() {
-            while (at != decltype(at)() && !at->value) ++at;
+            while (at != decltype(at)() && value_of(*at) == nullptr) ++at;
             return *this;
         }
         bool operator==(const cursor&) const = default;
     };
 
+    /// Returns the value of a row, or null for a remove.
+    static const Value* value_of(const held_row& x) noexcept {
+        const std::optional<Value>& value = detail::value_in(x).value;
+        return value.has_value() ? &*value : nullptr;
+    }
+    /// Returns what a row adds to the size.
+    static std::size_t count_of(const held_row& x) noexcept {
+        return detail::value_in(x).value.has_value() ? 1 : 0;
+    }
+
     /// Of two assignments to one key: whether x is before y. Removes are before values of the same time.
     static bool is_before(const row& x, const row& y) {
-        if (!(x.timestamp == y.timestamp)) {
-            if (detail::loses_to(x.timestamp, y.timestamp)) return true;
-            if (!detail::has_nan(x.timestamp)) return false;
-        }
+        if (!detail::is_same_value(x.timestamp, y.timestamp))
+            return detail::is_less_value(x.timestamp, y.timestamp);
         if (!(x.writer == y.writer)) return x.writer < y.writer;
-        return detail::loses_tie(x.value, y.value);
+        if (!x.value.has_value() || !y.value.has_value()) return y.value.has_value();
+        return detail::loses_tie(*x.value, *y.value);
     }
 
     /// Whether who has `theirs` for the key, or null, does not know of an assignment.
-    static bool is_news(const row& x, const row* theirs) {
-        return theirs == nullptr || is_before(*theirs, x);
+    static bool is_news(const held_row& x, const held_row* theirs) {
+        return theirs == nullptr || is_before(detail::value_in(*theirs), detail::value_in(x));
     }
 
-    /// Adds a row of the largest key so far.
-    void append(row x) {
-        alive_ += x.value ? 1U : 0U;
-        rows_.append(std::move(x));
-    }
-
-    void put(row x) {
-        const bool is_alive = x.value.has_value();
-        row* const before = rows_.find(x.key);
+    void put(held_row x) {
+        const std::size_t count = count_of(x);
+        held_row* const before = rows_.find(key_of()(x));
         if (!is_news(x, before)) return;
         if (before == nullptr) {
             rows_.insert(std::move(x));
         } else {
-            alive_ -= before->value ? 1U : 0U;
+            alive_ -= count_of(*before);
             *before = std::move(x);
         }
-        alive_ += is_alive ? 1U : 0U;
+        alive_ += count;
     }
 
     lww_map write(row x) {
@@ -210,7 +224,7 @@ private:
         return delta;
     }
 
-    detail::sorted_rows<row, key_of> rows_;
+    detail::sorted_rows<held_row, key_of> rows_;
     coterie::detail::content_count alive_;
 };
 
@@ -223,11 +237,12 @@ void lww_map<Key, Value, Timestamp, Replica>::merge(const lww_map& other) {
     // The copies that may throw are before all changes.
     lww_map news = other.delta_since(*this);
     this->record(news);
-    alive_ += news.alive_;
-    rows_.join(std::move(news.rows_), [this](row& before, row&& x) {
-        alive_ -= before.value ? 1U : 0U;
+    // The join may still throw before its first change, where it copies rows that are shared.
+    rows_.join(std::move(news.rows_), [this](held_row& before, held_row&& x) {
+        alive_ -= count_of(before);
         before = std::move(x);
     });
+    alive_ += news.alive_;
 }
 
 }  // namespace coterie::inline v0::crdt
@@ -240,7 +255,8 @@ struct coterie::codec<coterie::crdt::lww_map<Key, Value, Timestamp, Replica>> {
 
     static void encode(writer& w, const map& m) {
         w.varint(m.rows());
-        for (const auto& x : m.rows_) {
+        for (const auto& held : m.rows_) {
+            const typename map::row& x = detail::value_in(held);
             encode_to(w, x.key);
             encode_to(w, x.timestamp);
             encode_to(w, x.writer);
@@ -254,11 +270,13 @@ struct coterie::codec<coterie::crdt::lww_map<Key, Value, Timestamp, Replica>> {
         (void)r.count_memory(size, 3 * sizeof(typename map::row));  // while a chunk grows
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto key = r.value<Key>();
-            if (r.ok() && i > 0 && !(m.rows_.back().key < key)) r.fail(decode_errc::invalid_value);
             auto timestamp = r.value<Timestamp>();
             auto replica = r.value<Replica>();
             auto value = r.value<std::optional<Value>>();
-            m.append({std::move(key), std::move(timestamp), std::move(replica), std::move(value)});
+            m.alive_ += value.has_value() ? 1U : 0U;
+            typename map::row x{std::move(key), std::move(timestamp), std::move(replica),
+                                std::move(value)};
+            if (!m.rows_.append_decoded(std::move(x))) r.fail(decode_errc::invalid_value);
         }
         return r.result(std::move(m));
     }

@@ -12,10 +12,11 @@
 // against an earlier one of a replica whose clock is ahead. If that matters, take mv_register, which keeps them. The
 // timestamps of a hybrid clock are never behind a value that was read. Any other totally ordered type will do, such
 // as a Lamport timestamp or a sequence number of your own. A partially ordered timestamp, such as a vector_clock, does
-// not compile. NaN loses against every number, as a timestamp and in a tie of values.
+// not compile. What has a NaN loses against all else, as a timestamp and in a tie of values.
 // Source: Shapiro et al., INRIA RR-7506, 2011, section 3.2.1.
 
 #include <concepts>
+#include <cstddef>
 #include <expected>
 #include <optional>
 #include <tuple>
@@ -23,6 +24,8 @@
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/boxed.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -45,22 +48,18 @@ public:
     /// Assigns a value, unless there is a later assignment. Returns: the delta, in any case.
     lww_register assign(const Replica& r, Timestamp timestamp, T v) {
         lww_register delta;
-        delta.last_.emplace(std::move(timestamp), r, std::move(v));
+        delta.last_ = last_type(std::in_place, std::move(timestamp), r, std::move(v));
         merge(delta);
         return delta;
     }
 
     /// Returns the value, or null before the first assignment. The first assignment wins over none, whatever its
     /// timestamp is.
-    [[nodiscard]] const T* value() const noexcept { return last_ ? &std::get<2>(*last_) : nullptr; }
+    [[nodiscard]] const T* value() const noexcept { return part<2>(); }
     /// Returns the timestamp of the assignment, or null.
-    [[nodiscard]] const Timestamp* timestamp() const noexcept {
-        return last_ ? &std::get<0>(*last_) : nullptr;
-    }
+    [[nodiscard]] const Timestamp* timestamp() const noexcept { return part<0>(); }
     /// Returns the replica that made the assignment, or null.
-    [[nodiscard]] const Replica* writer() const noexcept {
-        return last_ ? &std::get<1>(*last_) : nullptr;
-    }
+    [[nodiscard]] const Replica* writer() const noexcept { return part<1>(); }
 
     /// Takes the later assignment of both states.
     void merge(const lww_register& other) {
@@ -75,39 +74,34 @@ public:
     }
 
     /// Returns whether the assignment of `b` is that of `a`, or a later one.
-    friend bool operator<=(const lww_register& a, const lww_register& b) {
-        if constexpr (may_be_unordered) {
-            return !b.is_before(a);
-        } else {
-            return a.last_ <= b.last_;
-        }
-    }
+    friend bool operator<=(const lww_register& a, const lww_register& b) { return !b.is_before(a); }
     friend constexpr bool operator==(const lww_register& a, const lww_register& b) {
-        if constexpr (may_be_unordered) {
-            if (detail::has_nan(a.last_) && detail::has_nan(b.last_)) return a <= b && b <= a;
-        }
-        return a.last_ == b.last_;
+        if (!a.last_.has_value() || !b.last_.has_value())
+            return a.last_.has_value() == b.last_.has_value();
+        return coterie::detail::is_same_value(*a.timestamp(), *b.timestamp()) &&
+               *a.writer() == *b.writer() && coterie::detail::is_same_value(*a.value(), *b.value());
     }
 
 private:
     friend struct codec<lww_register>;
 
-    static constexpr bool may_be_unordered =
-        detail::has_partial_ordering<Timestamp> || detail::has_partial_ordering<T>;
+    using assignment = std::tuple<Timestamp, Replica, T>;
+    using last_type = coterie::detail::held_or_none<assignment>;
 
-    [[nodiscard]] bool is_before(const lww_register& other) const {
-        if constexpr (may_be_unordered) {
-            if (!last_ || !other.last_) return other.last_.has_value();
-            if (detail::loses_to(*timestamp(), *other.timestamp())) return true;
-            if (detail::loses_to(*other.timestamp(), *timestamp())) return false;
-            if (!(*writer() == *other.writer())) return *writer() < *other.writer();
-            return detail::loses_tie(*value(), *other.value());
-        } else {
-            return last_ < other.last_;
-        }
+    template <std::size_t I>
+    [[nodiscard]] constexpr const std::tuple_element_t<I, assignment>* part() const noexcept {
+        return last_.has_value() ? &std::get<I>(*last_) : nullptr;
     }
 
-    std::optional<std::tuple<Timestamp, Replica, T>> last_;
+    [[nodiscard]] bool is_before(const lww_register& other) const {
+        if (!last_.has_value() || !other.last_.has_value()) return other.last_.has_value();
+        if (!coterie::detail::is_same_value(*timestamp(), *other.timestamp()))
+            return coterie::detail::is_less_value(*timestamp(), *other.timestamp());
+        if (!(*writer() == *other.writer())) return *writer() < *other.writer();
+        return detail::loses_tie(*value(), *other.value());
+    }
+
+    last_type last_;
 };
 
 }  // namespace coterie::inline v0::crdt
@@ -120,7 +114,7 @@ struct coterie::codec<coterie::crdt::lww_register<T, Timestamp, Replica>> {
 
     static void encode(writer& w, const value_type& x) {
         w.boolean(x.last_.has_value());
-        if (!x.last_) return;
+        if (!x.last_.has_value()) return;
         encode_to(w, std::get<0>(*x.last_));
         encode_to(w, std::get<1>(*x.last_));
         encode_to(w, std::get<2>(*x.last_));
@@ -131,7 +125,9 @@ struct coterie::codec<coterie::crdt::lww_register<T, Timestamp, Replica>> {
         auto timestamp = r.value<Timestamp>();
         auto replica = r.value<Replica>();
         auto v = r.value<T>();
-        x.last_.emplace(std::move(timestamp), std::move(replica), std::move(v));
+        (void)r.count_memory(1, detail::held_bytes<typename value_type::assignment>);
+        x.last_ = typename value_type::last_type(std::in_place, std::move(timestamp),
+                                                 std::move(replica), std::move(v));
         return r.result(std::move(x));
     }
 };

@@ -47,11 +47,13 @@ public:
         const auto event = this->next_event(r);
         if (!event.has_value()) return std::unexpected(event.error());
         mv_register delta;
-        delta.state_.store().insert(*event, v);  // the copy that may throw is before all changes
+        // The copies that may throw are before all changes.
+        delta.state_.store().insert(*event, v);
+        detail::held<T>&& own = std::move(v);
         delta.state_.context = this->dots_of(this->state_.store());
         delta.state_.context.insert(*event);
         this->take_all();
-        this->state_.store().insert(*event, std::move(v));
+        this->state_.store().insert(*event, std::move(own));
         this->know(*event);
         return delta;
     }
@@ -67,9 +69,9 @@ public:
     /// Returns the values, sorted. Equal ones are there once.
     [[nodiscard]] std::vector<T> values() const {
         std::vector<T> all;
-        for (const auto& e : this->state_.store().entries()) all.push_back(e.value);
-        std::ranges::sort(all);
-        all.erase(std::unique(all.begin(), all.end()), all.end());
+        for (const auto& e : this->state_.store().entries()) all.push_back(e.value());
+        std::sort(all.begin(), all.end(), detail::is_less_value<T>);
+        all.erase(std::unique(all.begin(), all.end(), detail::is_same_value<T>), all.end());
         return all;
     }
 

@@ -33,6 +33,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/causality/causal_context.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
@@ -99,11 +100,12 @@ public:
     ///
     /// The delta has all that f did, and changes no other key. f need not return anything. If it returns an error or
     /// throws, the map does not change. If it returns a value, that is merged. f may read other keys of the map.
-    /// If values are over dots, f must not read its own key in the map, and must not copy or encode the map.
+    /// If values are over dots, f must not read its own key in the map.
     ///
-    /// Requires: moving keys and elements does not throw. Errors: those of f; dots_exhausted; counter_overflow if a
+    /// Errors: those of f; dots_exhausted; counter_overflow if a
     /// replica's share of a counter does not fit 64 bits; foreign_value or reused_dot if f merges, assigns or returns
-    /// a value over dots that is no current copy of this one; update_in_progress if f changes the map itself.
+    /// a value over dots that is no current copy of this one; update_in_progress if f changes the map itself, or
+    /// copies or encodes a map of values over dots.
     template <class F>
     std::expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
         std::expected<or_map, crdt_errc> delta;
@@ -147,8 +149,8 @@ public:
     /// Returns the value of a key as it is now, or nothing. Later changes of either do not affect the other.
     ///
     /// A value over dots has the causal context of the map. So merge it only with values of the same key.
-    /// Complexity: a set or map shares its elements with this map. They are copied only if either of the two changes
-    /// them while both exist. A g_set, two_phase_set or lww_map with concurrent updates is merged on each call.
+    /// Complexity: it shares that context with this map, and a set or map also its elements. They are copied only if
+    /// either of the two changes them while both exist. A g_set, two_phase_set or lww_map with concurrent updates is merged on each call.
     [[nodiscard]] std::optional<Value> find(const Key& key) const {
         const auto* const entry = this->state_.store().find_entry(key);
         if (entry == nullptr) return std::nullopt;
@@ -160,6 +162,21 @@ public:
         }
     }
 
+    /// Returns the value of a key, or a new value if the key is absent.
+    ///
+    /// A key is absent while its value over dots is empty: a set without elements, a cleared register, or a flag in
+    /// its initial state. Complexity: that of `find`.
+    [[nodiscard]] Value find_or_default(const Key& key) const {
+        if (std::optional<Value> found = find(key)) return *std::move(found);
+        Value empty;
+        if constexpr (detail::causal<Value>) {
+            // With the context, a change of this value takes new events, and a merge honours the removes.
+            detail::causal_access::state(empty).context =
+                causality::detail::context_access::share(this->state_.context);
+        }
+        return empty;
+    }
+
     [[nodiscard]] bool contains(const Key& key) const {
         return this->state_.store().find(key) != nullptr;
     }
@@ -167,7 +184,7 @@ public:
     /// Returns the keys, sorted.
     [[nodiscard]] std::vector<Key> keys() const {
         std::vector<Key> all;
-        for (const auto& e : this->state_.store().entries()) all.push_back(e->first);
+        for (const auto& e : this->state_.store().entries()) all.push_back(rows_type::key_in(*e));
         return all;
     }
 
@@ -208,9 +225,9 @@ private:
         [[nodiscard]] std::pair<const Key&, Value> get() const {
             const auto& entry = **at;
             if constexpr (detail::causal<Value>) {
-                return {entry.first, *map->causal_value_of(entry, false)};
+                return {rows_type::key_in(entry), *map->causal_value_of(entry, false)};
             } else {
-                return {entry.first, map->value_of(rows_type::read(entry))};
+                return {rows_type::key_in(entry), map->value_of(rows_type::read(entry))};
             }
         }
         void next() { ++at; }
@@ -228,7 +245,7 @@ private:
             state.store() = store;
         }
         if (with_whole_context) {
-            state.context = this->state_.context;
+            state.context = causality::detail::context_access::share(this->state_.context);
         } else {
             state.context = this->dots_of(store);
         }
@@ -241,10 +258,10 @@ private:
         } else {
             if constexpr (detail::has_journal<Value>) {
                 if (store.entries().size() == 1)
-                    return detail::container_access::share(store.entries().back().value);
+                    return detail::container_access::share(store.entries().back().value());
             }
             Value value;
-            for (const auto& e : store.entries()) value.merge(e.value);
+            for (const auto& e : store.entries()) value.merge(e.value());
             return value;
         }
     }
@@ -288,7 +305,9 @@ private:
     /// While this exists, the map refuses changes.
     class busy {
     public:
-        explicit busy(or_map& map) noexcept : map_(&map) { map.loan().set_away(true); }
+        explicit busy(or_map& map) noexcept : map_(&map) {
+            map.loan().set_away(true, detail::causal<Value>);
+        }
         busy(const busy&) = delete;
         busy& operator=(const busy&) = delete;
         ~busy() { map_->loan().set_away(false); }
@@ -346,6 +365,7 @@ public:
         rows_type::edit(*at_) = std::move(lent.store());
         map_->state_.store().settle(at_);
         map_->state_.context = std::move(lent.context);
+        map_->state_.prepare_to_share_context();
     }
 
     /// Tells the map what was done to the value.
@@ -417,10 +437,12 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
     } else {
         // A value only grows: what f took away comes back.
         for (const auto& e : rows.entries()) {
-            if (!(e.value <= value)) value.merge(e.value);
+            if (!(e.value() <= value)) value.merge(e.value());
         }
         describe(key, rows, *event, value, delta);
-        replace(key, found, rows, *event, std::move(value), delta);
+        detail::held<Value>&& own =
+            std::move(value);  // This may copy, so it is before all changes.
+        replace(key, found, rows, *event, std::move(own), delta);
     }
     return std::nullopt;
 }

@@ -113,10 +113,11 @@ public:
 private:
     // In a large file g++ stops inlining, and the calls would be a third of the cost.
     [[gnu::flatten]] std::expected<or_set, crdt_errc> add_as(const causality::dot<Replica>& event,
-                                                             T&& x) {
+                                                             detail::held<T>&& x) {
         std::expected<or_set, crdt_errc> delta;
         auto& change = delta->state_;
-        change.store().insert_first(event, x);  // the copy that may throw is before all changes
+        change.store().insert_first(event,
+                                    detail::value_in(x));  // This copy is before all changes.
         change.context.insert(event);
         this->state_.store().replace(event, std::move(x), [&](const causality::dot<Replica>& d) {
             change.context.insert(d);

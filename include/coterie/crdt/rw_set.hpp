@@ -87,7 +87,8 @@ public:
         std::vector<causality::dot<Replica>> dots;
         auto event = *first;
         for (const auto& e : entries) {
-            const auto& [x, marks] = *e;
+            const T& x = rows_type::key_in(*e);
+            const marks_type& marks = e->second;
             if (!is_in(marks)) continue;
             prepare(marked, taken, dots, x, event, false);
             event.counter += 1;
@@ -107,7 +108,8 @@ public:
         std::vector<T> forgotten;
         std::vector<causality::dot<Replica>> dots;
         for (const auto& e : this->state_.store().entries()) {
-            const auto& [x, marks] = *e;
+            const T& x = rows_type::key_in(*e);
+            const marks_type& marks = e->second;
             if (is_in(marks) || !are_removes_in(stable, marks)) continue;
             marks.for_each_dot([&](const auto& d) { dots.push_back(d); });
             forgotten.push_back(x);
@@ -129,7 +131,7 @@ public:
     [[nodiscard]] std::vector<T> elements() const {
         std::vector<T> all;
         for (const auto& e : this->state_.store().entries()) {
-            if (is_in(e->second)) all.push_back(e->first);
+            if (is_in(e->second)) all.push_back(rows_type::key_in(*e));
         }
         return all;
     }
@@ -151,7 +153,7 @@ private:
     struct cursor {
         decltype(std::declval<const rows_type&>().entries().begin()) at;
 
-        [[nodiscard]] const T& get() const { return (*at)->first; }
+        [[nodiscard]] const T& get() const { return rows_type::key_in(**at); }
         void next() {
             ++at;
             skip_removed();
@@ -164,13 +166,13 @@ private:
     };
 
     static bool is_in(const marks_type& marks) {
-        return std::ranges::all_of(marks.entries(), [](const auto& e) { return e.value; });
+        return std::ranges::all_of(marks.entries(), [](const auto& e) { return e.value(); });
     }
 
     static bool are_removes_in(const causality::version_vector<Replica>& seen,
                                const marks_type& marks) {
         return std::ranges::all_of(
-            marks.entries(), [&seen](const auto& e) { return e.value || seen.contains(e.at); });
+            marks.entries(), [&seen](const auto& e) { return e.value() || seen.contains(e.at); });
     }
 
     std::expected<rw_set, crdt_errc> write(const Replica& r, const T& x, bool is_added) {

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <expected>
 #include <optional>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -33,12 +32,12 @@ public:
     static constexpr bool is_lendable = true;
 
     causal_value() = default;
-    causal_value(const causal_value& other) : state_(other.state_) {}
+    causal_value(const causal_value& other) : state_(other.whole()) {}
     /// What is lent stays with whom it is lent to: that is copied.
     causal_value(causal_value&& other) noexcept
-        : state_(other.loan_.is_lent() ? state_type(other.state_) : std::move(other.state_)) {}
+        : state_(other.loan_.is_lent() ? state_type(other.whole()) : std::move(other.state_)) {}
     causal_value& operator=(const causal_value& other) {
-        if (this != &other) assign(state_type(other.state_));
+        if (this != &other) assign(state_type(other.whole()));
         return *this;
     }
     causal_value& operator=(causal_value&& other) noexcept {
@@ -93,7 +92,8 @@ public:
         Derived delta;
         // The difference to the value of another key would be a remove of all of that value. The whole state is a
         // valid delta too, and the merge recognises it as foreign.
-        delta.state_ = other.is_foreign(state_.store()) ? state_ : state_.since(other.state_);
+        delta.state_ = other.is_foreign(state_.store()) ? whole() : whole().since(other.state_);
+        delta.state_.prepare_to_share_context();
         return delta;
     }
 
@@ -118,6 +118,12 @@ protected:
 
     using state_type = causal_state<Store, Replica>;
     using log_type = undo_log<Store, Replica>;
+
+    /// Returns the state, to be copied or encoded. If a part of it is lent, the update that has lent it fails.
+    [[nodiscard]] const state_type& whole() const noexcept {
+        loan_.note_read_of_whole();
+        return state_;
+    }
 
     /// Where to note what is done, or null: whoever lent this value may have to undo it.
     [[nodiscard]] log_type* log() const noexcept { return loan_.log(); }
@@ -144,6 +150,7 @@ protected:
     void know(const dot<Replica>& event) {
         if (auto* const log = loan_.log()) log->note(event);
         state_.context.insert(event);
+        state_.prepare_to_share_context();
     }
     /// Takes new events into the context.
     void know(const dot_range<Replica>& events) {
@@ -263,6 +270,10 @@ struct causal_access {
         return value.state_;
     }
     template <class Value>
+    static const auto& whole(const Value& value) noexcept {
+        return value.whole();
+    }
+    template <class Value>
     using log_of = Value::log_type;
     template <class Value>
     static void set_log(Value& value, log_of<Value>* log) noexcept {
@@ -338,7 +349,7 @@ inline constexpr bool is_store_encodable<dot_values<V, Replica, Rows>> =
 template <class Store>
     requires requires { typename Store::inner_type; }
 inline constexpr bool is_store_encodable<Store> =
-    encodable_with_default<std::remove_const_t<typename Store::entry::first_type>> &&
+    encodable_with_default<typename Store::key_type> &&
     is_store_encodable<typename Store::inner_type>;
 
 /// A replicated value over a dot store.
@@ -351,7 +362,7 @@ concept causal = requires(V& v) {
 /// Writes the context, then the store.
 template <causal Value>
 void encode_causal(writer& w, const Value& value) {
-    const auto& state = causal_access::state(value);
+    const auto& state = causal_access::whole(value);
     encode_to(w, state.context);
     state.store().encode(w);
 }
@@ -374,6 +385,7 @@ std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
             state.store().has_dot_twice())
             r.fail(decode_errc::invalid_value);
     }
+    state.prepare_to_share_context();
     if (!r.ok()) value = std::unexpected(r.error());
     return value;
 }

@@ -21,7 +21,7 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/crdt/detail/copy_on_write.hpp>
+#include <coterie/core/detail/copy_on_write.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/exact_sum.hpp>
 #include <coterie/crdt/g_counter.hpp>
@@ -87,7 +87,7 @@ template <shareable Value, replica_name Replica>
 [[nodiscard]] Value carried_by(const count_shares<Value, Replica>& shares) {
     Value all;
     for (const auto& e : shares.entries()) {
-        if (e.value.carried.has_value()) all.merge(e.value.carried.read());
+        if (e.value().carried.has_value()) all.merge(e.value().carried.read());
     }
     return all;
 }
@@ -103,7 +103,7 @@ template <shareable Value, replica_name Replica>
         const bool is_latest = e + 1 == entries.end() || !((e + 1)->at.replica == r);
         if (!is_latest) continue;
         for (std::size_t i = 0; i < tables.size(); ++i) {
-            const std::uint64_t count = e->value.counts[i];
+            const std::uint64_t count = e->value().counts[i];
             if (count == 0) continue;
             if (tables[i]->empty() || tables[i]->replicas().back() < r) {
                 tables[i]->append(r, count);
@@ -125,7 +125,7 @@ template <shareable Value, replica_name Replica>
     const count_shares<Value, Replica>& shares, const Replica& r) {
     count_shares<Value, Replica> own;
     for (const auto& e : shares.entries()) {
-        if (e.at.replica == r && !e.value.carries_others(r)) own.insert(e.at, e.value);
+        if (e.at.replica == r && !e.value().carries_others(r)) own.insert(e.at, e.value());
     }
     return own;
 }
@@ -149,14 +149,14 @@ template <shareable Value, replica_name Replica>
             const std::uint64_t is = tables[i]->counters()[k];
             std::uint64_t latest = 0;
             for (; e != shares.entries().end() && !(name < e->at.replica); ++e) {
-                if (e->at.replica == name) latest = e->value.counts[i];
+                if (e->at.replica == name) latest = e->value().counts[i];
             }
             exact_sum was;
             was.add(latest);
             if (carries) was.add(old_tables[i]->at(name));
             if (is > was.saturated()) own.add(is - was.saturated());
         }
-        if (!replaced.is_empty()) own.add(replaced.entries().back().value.counts[i]);
+        if (!replaced.is_empty()) own.add(replaced.entries().back().value().counts[i]);
         share.counts[i] = own.saturated();
         if (const std::uint64_t old = carries ? old_tables[i]->at(r) : 0) {
             own.add(old);

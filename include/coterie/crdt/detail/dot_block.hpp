@@ -8,16 +8,21 @@
 #include <cstddef>
 #include <utility>
 
+#include <coterie/core/detail/boxed.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/crdt/detail/block_mask.hpp>
 
 namespace coterie::inline v0::crdt::detail {
 
+using coterie::detail::held;
+using coterie::detail::value_in;
+
 /// Values by slot. A regular type: equal where the same slots have equal values.
 template <class T>
 class dot_block {
 public:
-    using value_array = coterie::detail::small_vector<T, 1>;
+    using value_array = coterie::detail::small_vector<held<T>, 1>;
 
     // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
     constexpr dot_block() noexcept {}
@@ -28,25 +33,25 @@ public:
     [[nodiscard]] const value_array& values() const noexcept { return values_; }
 
     /// The value of a slot. Requires: it is alive.
-    [[nodiscard]] const T& at(std::size_t slot) const { return values_[place_of(slot)]; }
-    /// \copydoc at
-    [[nodiscard]] T& at(std::size_t slot) { return values_[place_of(slot)]; }
+    [[nodiscard]] const T& at(std::size_t slot) const { return value_in(values_[place_of(slot)]); }
+    /// The same, to be moved from.
+    [[nodiscard]] held<T>& held_at(std::size_t slot) { return values_[place_of(slot)]; }
 
     /// Calls `f(slot, value)` for each slot that is alive, in order.
     template <class F>
     void for_each(F&& f) const {
         std::size_t i = 0;
-        alive_.for_each([&](std::size_t slot) { f(slot, values_[i++]); });
+        alive_.for_each([&](std::size_t slot) { f(slot, value_in(values_[i++])); });
     }
 
     /// Adds a value. Requires: the slot is not alive.
-    void insert(std::size_t slot, T&& x) {
+    void insert(std::size_t slot, held<T>&& x) {
         if (!alive_.any_from(slot)) return append(slot, std::move(x));
         values_.insert(values_.begin() + place_of(slot), std::move(x));
         alive_.set(slot);
     }
     /// The same. Requires: no later slot is alive either.
-    void append(std::size_t slot, T&& x) {
+    void append(std::size_t slot, held<T>&& x) {
         values_.push_back(std::move(x));
         alive_.set(slot);
     }
@@ -75,7 +80,12 @@ public:
     std::size_t add(const block_mask& added, const dot_block& from);
 
     friend bool operator==(const dot_block& a, const dot_block& b) {
-        return a.alive_ == b.alive_ && a.values_ == b.values_;
+        if (!(a.alive_ == b.alive_)) return false;
+        for (std::size_t i = 0; i < a.values_.size(); ++i) {
+            if (!coterie::detail::is_same_value(value_in(a.values_[i]), value_in(b.values_[i])))
+                return false;
+        }
+        return true;
     }
 
 private:
@@ -124,14 +134,14 @@ std::size_t dot_block<T>::add(const block_mask& added, const dot_block& from) {
     }
     const std::size_t count = added.count();
     if (count < 4) {
-        added.for_each([&](std::size_t slot) { insert(slot, T(from.at(slot))); });
+        added.for_each([&](std::size_t slot) { insert(slot, held<T>(from.at(slot))); });
         return count;
     }
     // What is added is copied before anything is moved.
     value_array news;
     news.reserve(count);
     from.for_each([&](std::size_t slot, const T& x) {
-        if (added.test(slot)) news.push_back(x);
+        if (added.test(slot)) news.emplace_back(x);
     });
     if (!values_.empty()) {
         value_array all;

@@ -22,6 +22,8 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/content_count.hpp>
+#include <coterie/core/detail/same_key.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/crdt/detail/block_mask.hpp>
 #include <coterie/crdt/detail/dot_block.hpp>
@@ -33,6 +35,7 @@ using causality::causal_context;
 using causality::dot;
 using causality::dot_range;
 using causality::replica_name;
+using coterie::detail::is_same_key;
 
 /// Values by dot. A regular type: equal where the same dots have equal values.
 template <class T, replica_name Replica>
@@ -77,12 +80,13 @@ public:
     }
 
     /// Whether a row has a value. Complexity: linear.
-    [[nodiscard]] bool contains(const T& x) const { return contains_before(x, nullptr); }
+    [[nodiscard]] bool contains(const T& x) const { return contains_before(x, nullptr, nullptr); }
     /// The rows that have a value. Complexity: linear.
     [[nodiscard]] std::size_t count(const T& x) const {
         std::size_t n = 0;
         for (const block& b : blocks_) {
-            for (const T& y : b.dots.values()) n += x == y ? 1U : 0U;
+            for (const held<T>& y : b.dots.values())
+                n += detail::is_same_key(x, value_in(y)) ? 1U : 0U;
         }
         return n;
     }
@@ -91,22 +95,22 @@ public:
         std::optional<row> found;
         if (!contains(x)) return found;
         for_each_row_in_memory([&](row r, const T& y) {
-            if (x == y) found = r;
+            if (detail::is_same_key(x, y)) found = r;
         });
         return found;
     }
     /// Whether two rows have equal values. Complexity: quadratic.
     [[nodiscard]] bool has_equal_values() const {
         for (const block& b : blocks_) {
-            for (const T& x : b.dots.values()) {
-                if (contains_before(x, &b)) return true;
+            for (const held<T>& x : b.dots.values()) {
+                if (contains_before(value_in(x), &b, &x)) return true;
             }
         }
         return false;
     }
 
     /// Adds a value. Requires: the dot is not alive. Returns: its row.
-    row insert(const dot<Replica>& d, T&& x) {
+    row insert(const dot<Replica>& d, held<T>&& x) {
         const std::uint64_t number = block_number(d.counter);
         const std::size_t slot = slot_of(d.counter);
         if (const std::uint32_t* const ordinal = find_block(d.replica, number)) {
@@ -120,7 +124,7 @@ public:
     }
     /// Adds a copy of a value. Requires: there has been no row.
     void insert_first(const dot<Replica>& d, const T& x) {
-        T copy = x;
+        held<T> copy = x;
         blocks_.emplace_back(d.replica, block_number(d.counter))
             .dots.append(slot_of(d.counter), std::move(copy));
         order_.push_back(0);
@@ -138,8 +142,8 @@ public:
     }
 
     /// Takes a row out. Requires: there is one.
-    T take(row r) {
-        T x = std::move(blocks_[ordinal_of(r)].dots.at(slot_in(r)));
+    held<T> take(row r) {
+        held<T> x = std::move(blocks_[ordinal_of(r)].dots.held_at(slot_in(r)));
         erase(r);
         return x;
     }
@@ -150,7 +154,7 @@ public:
         for (const std::uint32_t ordinal : order_) {
             block& b = blocks_[ordinal];
             b.dots.alive().for_each(
-                [&](std::size_t slot) { f(b.dot_at(slot), std::move(b.dots.at(slot))); });
+                [&](std::size_t slot) { f(b.dot_at(slot), std::move(b.dots.held_at(slot))); });
         }
     }
 
@@ -291,7 +295,8 @@ public:
             if (own == nullptr) continue;
             const dot_block<T>& mine = blocks_[*own].dots;
             (mine.alive() & theirs.dots.alive()).for_each([&](std::size_t slot) {
-                if (!(mine.at(slot) == theirs.dots.at(slot))) found = theirs.dot_at(slot);
+                if (!coterie::detail::is_same_value(mine.at(slot), theirs.dots.at(slot)))
+                    found = theirs.dot_at(slot);
             });
             if (found.has_value()) break;
         }
@@ -353,15 +358,18 @@ private:
         return b.replica == r ? b.number < number : b.replica < r;
     }
 
-    /// Whether a value is in any row; or, where it is itself a value of the block `own`, in a row before its own.
-    [[nodiscard]] bool contains_before(const T& x, const block* own) const {
+    /// Whether a value is in any row; or, with a block, in a row before the place `at` of that block.
+    [[nodiscard]] bool contains_before(const T& x, const block* last, const held<T>* at) const {
+        // Without a NaN, `==` is enough, and the scan saves a comparison for each row.
+        const bool has_nan = coterie::detail::has_nan(x);
         for (const block& b : blocks_) {
-            const T* const end = &b == own ? &x : b.dots.values().end();
+            const held<T>* const end = &b == last ? at : b.dots.values().end();
 #pragma GCC unroll 2
-            for (const T* y = b.dots.values().begin(); y != end; ++y) {
-                if (*y == x) return true;
+            for (const held<T>* y = b.dots.values().begin(); y != end; ++y) {
+                const T& other = value_in(*y);
+                if (has_nan ? detail::is_same_key(x, other) : other == x) return true;
             }
-            if (&b == own) break;
+            if (&b == last) break;
         }
         return false;
     }
@@ -557,7 +565,7 @@ public:
 
     [[nodiscard]] bool is_at_end() const { return at_ == nullptr; }
     /// Requires: not at the end.
-    [[nodiscard]] const T& value() const { return *at_; }
+    [[nodiscard]] const T& value() const { return value_in(*at_); }
     /// Requires: not at the end.
     void next() {
         if (++at_ != end_) return;
@@ -577,9 +585,9 @@ private:
     }
 
     const dot_columns* columns_ = nullptr;
-    std::size_t place_ = 0;   // in the order of the blocks
-    const T* at_ = nullptr;   // null at the end
-    const T* end_ = nullptr;  // of the block
+    std::size_t place_ = 0;         // in the order of the blocks
+    const held<T>* at_ = nullptr;   // null at the end
+    const held<T>* end_ = nullptr;  // of the block
 };
 
 }  // namespace coterie::inline v0::crdt::detail

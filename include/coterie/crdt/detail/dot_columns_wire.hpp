@@ -41,7 +41,8 @@ void encode_columns(writer& w, const dot_columns<T, Replica>& columns) {
         encode_to(w, columns.block_at(column.front()).replica);
         encode_runs(w, runs);
         for (const std::uint32_t ordinal : column) {
-            for (const T& x : columns.block_at(ordinal).dots.values()) {
+            for (const held<T>& value : columns.block_at(ordinal).dots.values()) {
+                const T& x = value_in(value);
                 if constexpr (coterie::detail::wire_word<T>) {
                     w.fixed(x);
                 } else {

@@ -27,9 +27,9 @@
 #include <coterie/causality/causal_context.hpp>  // IWYU pragma: export
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/copy_on_write.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/detail/copy_on_write.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 
 namespace coterie::inline v0::crdt::detail {
@@ -197,8 +197,12 @@ class dot_values {
 public:
     struct entry {
         dot<Replica> at;
-        V value;
-        friend bool operator==(const entry&, const entry&) = default;
+        held<V> held_value;
+
+        [[nodiscard]] const V& value() const noexcept { return value_in(held_value); }
+        friend bool operator==(const entry& a, const entry& b) {
+            return a.at == b.at && detail::is_same_value(a.value(), b.value());
+        }
     };
 
     // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
@@ -219,14 +223,16 @@ public:
 
     [[nodiscard]] const V* find(const dot<Replica>& d) const {
         const entry* const e = entries_.find(d);
-        return e == nullptr ? nullptr : &e->value;
+        return e == nullptr ? nullptr : &e->value();
     }
     [[nodiscard]] bool is_alive(const dot<Replica>& d) const { return find(d) != nullptr; }
     /// Requires: there is exactly one value.
-    [[nodiscard]] V& only_value() { return entries_.back().value; }
+    [[nodiscard]] held<V>& only_value() { return entries_.back().held_value; }
 
     /// Adds a value. Requires: the dot is not there.
-    void insert(const dot<Replica>& d, V value) { entries_.insert(entry{d, std::move(value)}); }
+    void insert(const dot<Replica>& d, held<V> value) {
+        entries_.insert(entry{d, std::move(value)});
+    }
 
     void clear() noexcept { entries_.clear(); }
 
@@ -349,7 +355,7 @@ public:
     [[nodiscard]] std::optional<dot<Replica>> find_conflict(const dot_values& other) const {
         for (const entry& e : other.entries_) {
             const V* const own = find(e.at);
-            if (own != nullptr && !(*own == e.value)) return e.at;
+            if (own != nullptr && !detail::is_same_value(*own, e.value())) return e.at;
         }
         return std::nullopt;
     }
@@ -363,7 +369,7 @@ public:
         for (const entry& e : entries_) {
             encode_to(w, e.at.replica);
             w.varint(e.at.counter);
-            encode_to(w, e.value);
+            encode_to(w, e.value());
         }
     }
     /// Errors: invalid_value where dots are not in order, or not in the context.
@@ -382,6 +388,7 @@ public:
         if constexpr (requires { values.entries_.capacity(); })
             is_inline = size <= values.entries_.capacity();
         if (!is_inline) values.entries_.reserve(r.reservable(size, sizeof(entry)));
+        (void)r.count_memory(size, coterie::detail::held_bytes<V>);
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto replica = r.value<Replica>();
             const dot<Replica> d{std::move(replica), r.varint()};
@@ -431,6 +438,12 @@ public:
 
     context_type context;
 
+    /// Lets `or_map::find` share the context. A map calls it whenever its context has grown.
+    void prepare_to_share_context() {
+        if constexpr (requires { typename Store::inner_type; })
+            causality::detail::context_access::prepare_to_share(context);
+    }
+
     void merge(const causal_state& other) { merge(other.store(), other.context); }
     /// Where a copy throws, nothing is added, and some of what `other` has removed may be gone.
     void merge(const Store& other, const context_type& theirs) {
@@ -439,6 +452,7 @@ public:
         join(other, theirs);
         work.is_complete = true;
         context.merge(theirs);
+        prepare_to_share_context();
     }
 
     /// Copies of what a merge with `other` would remove.

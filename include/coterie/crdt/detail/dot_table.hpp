@@ -24,7 +24,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/content_count.hpp>
 #include <coterie/core/detail/row_index.hpp>
-#include <coterie/core/hash_key.hpp>
+#include <coterie/core/detail/same_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/dot_columns.hpp>
 #include <coterie/crdt/detail/dot_columns_wire.hpp>
@@ -95,9 +95,9 @@ public:
     }
 
     /// Adds a row. Requires: the dot is not alive.
-    void insert(const dot<Replica>& d, T x) {
-        if (index_.is_built() || columns_.contains(x)) {
-            const std::uint64_t code = hash(x);
+    void insert(const dot<Replica>& d, held<T> x) {
+        if (index_.is_built() || columns_.contains(value_in(x))) {
+            const std::uint64_t code = hash(value_in(x));
             insert_indexed(d, std::move(x), code);
         } else {
             insert_scanned(d, std::move(x));
@@ -109,11 +109,12 @@ public:
     /// Adds a row in the place of all rows of its value: `take_out(dot)` has to remove each. Requires: the dot is not
     /// alive.
     template <class F>
-    void replace(const dot<Replica>& d, T&& x, F&& take_out) {
-        std::uint64_t code = hash(x);
-        while (const std::optional<row> r = first_row(x, code)) {
+    void replace(const dot<Replica>& d, held<T>&& x, F&& take_out) {
+        const T& value = value_in(x);
+        std::uint64_t code = hash(value);
+        while (const std::optional<row> r = first_row(value, code)) {
             take_out(columns_.dot_of(*r));
-            code = hash(x);  // The index may be a new one.
+            code = hash(value);  // The index may be a new one.
         }
         if (index_.is_built()) {
             insert_indexed(d, std::move(x), code);
@@ -133,18 +134,18 @@ public:
     }
 
     /// Takes a row out, if it is there.
-    std::optional<T> take(const dot<Replica>& d) {
+    std::optional<held<T>> take(const dot<Replica>& d) {
         const std::optional<row> r = columns_.find(d);
         if (!r.has_value()) return std::nullopt;
         remove_from_index(*r);
-        std::optional<T> x(columns_.take(*r));
+        std::optional<held<T>> x(columns_.take(*r));
         trim();
         return x;
     }
 
     /// Adds the rows of which the dot is not there, by moving.
     void absorb(dot_table&& more) {
-        more.columns_.drain([this](const dot<Replica>& d, T&& x) {
+        more.columns_.drain([this](const dot<Replica>& d, held<T>&& x) {
             if (!is_alive(d)) insert(d, std::move(x));
         });
         more.clear();
@@ -190,7 +191,7 @@ public:
         void for_each_dot(F&& f) const {
             for (const auto& [d, x] : rows_) f(d);
         }
-        void add(const dot<Replica>& d, T&& x) { rows_.emplace_back(d, std::move(x)); }
+        void add(const dot<Replica>& d, held<T>&& x) { rows_.emplace_back(d, std::move(x)); }
         void absorb(taken_rows&& more) {
             if (rows_.empty()) {
                 rows_ = std::move(more.rows_);
@@ -201,13 +202,14 @@ public:
 
     private:
         friend class dot_table;
-        std::vector<std::pair<dot<Replica>, T>> rows_;
+        std::vector<std::pair<dot<Replica>, held<T>>> rows_;
     };
     using taken_type = taken_rows;
     /// All of a table, as what was taken out.
     static taken_type all_of(dot_table&& table) {
         taken_type all;
-        table.columns_.drain([&all](const dot<Replica>& d, T&& x) { all.add(d, std::move(x)); });
+        table.columns_.drain(
+            [&all](const dot<Replica>& d, held<T>&& x) { all.add(d, std::move(x)); });
         table.clear();
         return all;
     }
@@ -227,8 +229,9 @@ public:
     [[nodiscard]] taken_type lost_to(const dot_table& other,
                                      const causal_context<Replica>& theirs) const {
         taken_type lost;
-        columns_.for_each_lost(other.columns_, theirs,
-                               [&lost](const dot<Replica>& d, const T& x) { lost.add(d, T(x)); });
+        columns_.for_each_lost(other.columns_, theirs, [&lost](const dot<Replica>& d, const T& x) {
+            lost.add(d, held<T>(x));
+        });
         return lost;
     }
 
@@ -237,7 +240,7 @@ public:
                                         const dot_table& other) const {
         taken_type lost;
         for (const dot<Replica>& d : seen) {
-            if (!other.is_alive(d)) lost.add(d, T(*find(d)));
+            if (!other.is_alive(d)) lost.add(d, held<T>(*find(d)));
         }
         return lost;
     }
@@ -349,12 +352,12 @@ private:
 
     /// The hash in the index, or zero without one.
     [[nodiscard]] std::uint64_t hash(const T& x) const {
-        return index_.is_built() ? hash_of(index_.key(), x) : 0;
+        return index_.is_built() ? coterie::detail::hash_in_table(index_.key(), x) : 0;
     }
 
     /// Whether a row has a value.
     [[nodiscard]] auto has(const T& x) const {
-        return [&](row r) { return columns_.value_of(r) == x; };
+        return [&](row r) { return detail::is_same_key(x, columns_.value_of(r)); };
     }
 
     /// The first row of a value with this hash.
@@ -363,11 +366,11 @@ private:
     }
 
     /// Requires: there is no index, and no row with this value.
-    void insert_scanned(const dot<Replica>& d, T&& x) {
+    void insert_scanned(const dot<Replica>& d, held<T>&& x) {
         if (rows() >= most_without_index) return insert_indexed(d, std::move(x), 0);
         columns_.insert(d, std::move(x));
     }
-    void insert_indexed(const dot<Replica>& d, T&& x, std::uint64_t code) {
+    void insert_indexed(const dot<Replica>& d, held<T>&& x, std::uint64_t code) {
         const row r = columns_.insert(d, std::move(x));
         unindexed_row added(columns_, r);
         if (index_.has_room(1)) {
@@ -385,7 +388,7 @@ private:
         const T& x = columns_.value_of(first);
         for (auto d = doubles_.lower_bound(std::pair(code, columns_.dot_of(first)));
              d != doubles_.end() && d->key.first == code; ++d) {
-            if (columns_.value_of(d->at) == x && !f(d->at)) return;
+            if (detail::is_same_key(x, columns_.value_of(d->at)) && !f(d->at)) return;
         }
     }
 
@@ -459,7 +462,7 @@ private:
     /// Adds a row that is here to the index of `to`.
     void add_to_index(dot_table& to, row r, std::uint64_t code) const {
         const auto first = to.index_.insert(code, r, [this, r](row other) {
-            return columns_.value_of(other) == columns_.value_of(r);
+            return detail::is_same_key(columns_.value_of(other), columns_.value_of(r));
         });
         if (first.has_value()) insert_double(code, *first, r, to);
     }
@@ -476,7 +479,7 @@ private:
             size = 0;
         };
         for_each_row([&](row r, const T& x) {
-            codes[size] = hash_of(to.index_.key(), x);
+            codes[size] = coterie::detail::hash_in_table(to.index_.key(), x);
             rows[size] = r;
             to.index_.prefetch(codes[size]);
             if (++size == batch) flush();

@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/copy_on_write.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/detail/copy_on_write.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 
@@ -133,13 +133,15 @@ class keyed_stores {
 public:
     static constexpr bool is_shared_by_maps = true;
 
+    using key_type = Key;
     using inner_type = Store;
-    using entry =
-        std::pair<Key, std::conditional_t<shared_by_maps<Store>, copy_on_write<Store>, Store>>;
+    using entry = std::pair<held<Key>,
+                            std::conditional_t<shared_by_maps<Store>, copy_on_write<Store>, Store>>;
     using row = boxed<entry>;
     /// Stays true while others come and go.
     using place = entry*;
 
+    [[nodiscard]] static const Key& key_in(const entry& e) noexcept { return value_in(e.first); }
     [[nodiscard]] static const Store& read(const entry& e) noexcept {
         if constexpr (shared_by_maps<Store>) {
             return e.second.read();
@@ -195,7 +197,7 @@ public:
     /// The place of a key. One that is not there gets an empty store: to be filled, or given to `settle`.
     template <class K>
     [[nodiscard]] place place_for(K&& key) {
-        if (row* const e = entries_.find(key)) return &**e;
+        if (row* const e = entries_.find(value_in(key))) return &**e;
         row added = make_row(std::forward<K>(key), Store());
         entry* const at = &*added;
         entries_.insert(std::move(added));
@@ -203,7 +205,7 @@ public:
     }
     /// Removes the key at a place, if its store is empty.
     void settle(place at) {
-        if (read(*at).is_empty()) entries_.erase(at->first);
+        if (read(*at).is_empty()) entries_.erase(key_in(*at));
     }
     /// Tells that the store at a place is about to change: of `events`, just `alive` will be in it. Where this
     /// throws, nothing is lost.
@@ -260,7 +262,7 @@ public:
 
     /// Adds a store under a key that is not there. Requires: the store is not empty.
     template <class S>
-    void add(Key key, S&& store) {
+    void add(held<Key> key, S&& store) {
         index_.forget();
         entries_.insert(make_row(std::move(key), Store(std::forward<S>(store))));
     }
@@ -272,7 +274,7 @@ public:
         return store;
     }
     /// As add, of the largest key so far.
-    void append(Key key, Store store) {
+    void append(held<Key> key, Store store) {
         index_.forget();
         entries_.append(make_row(std::move(key), std::move(store)));
     }
@@ -311,11 +313,11 @@ public:
             entries_.for_each_mutable([&](row& e) {
                 const Store* beside = &none;
                 while (at != other.entries_.end()) {
-                    if ((*at)->first == e->first) {
+                    if (detail::is_same_value(key_in(**at), key_in(*e))) {
                         beside = &read(**at++);
                         break;
                     }
-                    if (e->first < (*at)->first) break;
+                    if (detail::is_less_value(key_in(*e), key_in(**at))) break;
                     add_next();
                 }
                 edit(*e).merge(mine, *beside, theirs);
@@ -331,7 +333,7 @@ public:
     bool merge_delta(const keyed_stores& other, const known_events<Replica>& known) {
         if (other.entries_.size() != 1) return false;
         const entry& theirs = *other.entries_.front();
-        const new_place own(*this, theirs.first);
+        const new_place own(*this, key_in(theirs));
         typename dot_index<Replica>::change change(index_);
         const bool is_merged = own.store().merge_delta(read(theirs), known);
         if (is_merged && index_.is_built()) {
@@ -351,7 +353,7 @@ public:
         more.index_.forget();
         typename dot_index<Replica>::change change(index_);
         more.entries_.for_each_mutable([&](row& e) {
-            row* const own = entries_.find(e->first);
+            row* const own = entries_.find(key_in(*e));
             if (index_.is_built()) {
                 const entry* const under = own == nullptr ? &*e : &**own;
                 read(*e).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, under); });
@@ -388,10 +390,10 @@ public:
         };
         for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
             const Store none;
-            const Store* const beside = other.find(e.first);
+            const Store* const beside = other.find(key_in(e));
             edit(e).remove_lost(dots, beside == nullptr ? none : *beside,
                                 dot_function<Replica>(forget));
-            if (read(e).is_empty()) entries_.erase(e.first);
+            if (read(e).is_empty()) entries_.erase(key_in(e));
         });
     }
 
@@ -435,7 +437,7 @@ public:
         const Store none;
         entries_.for_each_beside(other.entries_, [&](const row& e, const row* beside) {
             auto rows = read(*e).lost_to(beside == nullptr ? none : read(**beside), theirs);
-            if (!rows.is_empty()) lost.append(Key(e->first), std::move(rows));
+            if (!rows.is_empty()) lost.append(e->first, std::move(rows));
         });
         return lost;
     }
@@ -445,7 +447,7 @@ public:
         taken_type lost;
         for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
             const Store none;
-            const Store* const beside = other.find(e.first);
+            const Store* const beside = other.find(key_in(e));
             auto rows = edit(e).lost_among(dots, beside == nullptr ? none : *beside);
             if (!rows.is_empty()) lost.add(e.first, std::move(rows));
         });
@@ -463,7 +465,7 @@ public:
         keyed_stores rest;
         for (const row& e : entries_) {
             Store s = read(*e).since(context);
-            if (!s.is_empty()) rest.append(Key(e->first), std::move(s));
+            if (!s.is_empty()) rest.append(e->first, std::move(s));
         }
         return rest;
     }
@@ -473,7 +475,7 @@ public:
         keyed_stores rows;
         const auto add_rows = [&rows](entry& e, const causal_context<Replica>& some) {
             Store s = edit(e).select(some);
-            if (!s.is_empty()) rows.append(Key(e.first), std::move(s));
+            if (!s.is_empty()) rows.append(e.first, std::move(s));
         };
         if (entries_.size() <= 16) {
             entries_.for_each_mutable([&](row& e) { add_rows(*e, events); });
@@ -494,7 +496,7 @@ public:
                                     const causal_context<Replica>& mine) const {
         const Store none;
         return std::ranges::all_of(other.entries_, [&](const row& e) {
-            const Store* const own = find(e->first);
+            const Store* const own = find(key_in(*e));
             return (own == nullptr ? none : *own).keeps_all_of(read(*e), mine);
         });
     }
@@ -511,7 +513,7 @@ public:
         std::optional<dot<Replica>> found;
         const Store none;
         for (const row& e : other.entries_) {
-            const Store* const own = find(e->first);
+            const Store* const own = find(key_in(*e));
             const Store& same = own == nullptr ? none : *own;
             if constexpr (is_nested) {
                 found = same.find_conflict(read(*e), all);
@@ -535,7 +537,11 @@ public:
     }
 
     friend bool operator==(const keyed_stores& a, const keyed_stores& b) {
-        return a.entries_ == b.entries_;
+        const auto is_same = [](const row& x, const row& y) {
+            return detail::is_same_value(key_in(*x), key_in(*y)) && x->second == y->second;
+        };
+        return a.entries_.size() == b.entries_.size() &&
+               std::equal(a.entries_.begin(), a.entries_.end(), b.entries_.begin(), is_same);
     }
 
     void encode(writer& w) const
@@ -543,7 +549,7 @@ public:
     {
         w.varint(entries_.size());
         for (const row& e : entries_) {
-            encode_to(w, e->first);
+            encode_to(w, key_in(*e));
             read(*e).encode(w);
         }
     }
@@ -555,14 +561,13 @@ public:
         keyed_stores stores;
         const std::size_t size = r.count();
         constexpr std::size_t shared = shared_by_maps<Store> ? sizeof(Store) + sizeof(void*) : 0;
-        (void)r.count_memory(size, sizeof(entry) + shared + 4 * sizeof(void*));
+        (void)r.count_memory(
+            size, sizeof(entry) + coterie::detail::held_bytes<Key> + shared + 4 * sizeof(void*));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
-            auto key = r.value<Key>();
-            Store store = Store::decode(r, context, how...);
-            if (r.ok() && (store.is_empty() || (i > 0 && !(stores.entries_.back()->first < key)))) {
+            auto name = r.value<Key>();
+            row next = make_row(std::move(name), Store::decode(r, context, how...));
+            if (read(*next).is_empty() || !stores.entries_.append_decoded(std::move(next)))
                 r.fail(decode_errc::invalid_value);
-            }
-            stores.append(std::move(key), std::move(store));
         }
         return stores;
     }
@@ -571,7 +576,7 @@ private:
     static constexpr bool is_nested = requires { typename Store::inner_type; };
 
     struct key_of {
-        const Key& operator()(const row& x) const noexcept { return x->first; }
+        const Key& operator()(const row& x) const noexcept { return key_in(*x); }
     };
 
     template <class K, class S>
@@ -602,14 +607,15 @@ private:
         rows.reserve(seen.size());
         for (const dot<Replica>& d : seen) rows.push_back({d, index_.find(d)});
         sort_by_key(rows, [](const void* a, const void* b) {
-            return static_cast<const entry*>(a)->first < static_cast<const entry*>(b)->first;
+            return detail::is_less_value(key_in(*static_cast<const entry*>(a)),
+                                         key_in(*static_cast<const entry*>(b)));
         });
         std::vector<dot<Replica>> dots;
         for (auto r = rows.begin(); r != rows.end();) {
             const auto* const under = static_cast<const entry*>(r->under);
             dots.clear();
             for (; r != rows.end() && r->under == under; ++r) dots.push_back(r->at);
-            f(**entries_.find(under->first), std::span<const dot<Replica>>(dots));
+            f(**entries_.find(key_in(*under)), std::span<const dot<Replica>>(dots));
         }
     }
 

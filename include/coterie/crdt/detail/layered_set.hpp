@@ -15,9 +15,8 @@ namespace coterie::inline v0::crdt::detail {
 /// A sorted set that only grows. A regular type. A change invalidates iterators and pointers.
 template <class T>
 class layered_set {
-    using layer = sorted_rows<T>;
-
 public:
+    using layer = sorted_rows<held<T>>;
     class const_iterator;
 
     [[nodiscard]] std::size_t size() const noexcept { return base_.size() + recent_.size(); }
@@ -29,7 +28,7 @@ public:
     [[nodiscard]] const_iterator end() const { return const_iterator(); }
 
     /// Adds an element. Requires: it is not there.
-    void insert(T&& x) { layer_for(1).insert(std::move(x)); }
+    void insert(held<T>&& x) { layer_for(1).insert(std::move(x)); }
     /// Adds elements. Requires: none of them is there.
     void join(layer&& more) {
         if (!more.empty()) layer_for(more.size()).join(std::move(more));
@@ -38,9 +37,9 @@ public:
     /// Returns the elements that `other` lacks.
     [[nodiscard]] layer without(const layered_set& other) const {
         layer rest, recent;
-        for_each_missing(base_, other, [&rest](const T& x) { rest.append(T(x)); });
+        for_each_missing(base_, other, [&rest](const T& x) { rest.append(held<T>(x)); });
         if (recent_.empty()) return rest;
-        for_each_missing(recent_, other, [&recent](const T& x) { recent.append(T(x)); });
+        for_each_missing(recent_, other, [&recent](const T& x) { recent.append(held<T>(x)); });
         rest.join(std::move(recent));
         return rest;
     }
@@ -78,8 +77,8 @@ private:
     template <class F>
     static void for_each_missing(const layer& own, const layered_set& other, F f) {
         if (own.shares_with(other.base_)) return;
-        own.for_each_beside(other.base_, [&](const T& x, const T* theirs) {
-            if (theirs == nullptr && !other.is_recent(x)) f(x);
+        own.for_each_beside(other.base_, [&](const held<T>& x, const held<T>* theirs) {
+            if (theirs == nullptr && !other.is_recent(value_in(x))) f(value_in(x));
         });
     }
 
@@ -118,8 +117,8 @@ public:
         order();
     }
 
-    const T& operator*() const { return *least_; }
-    const T* operator->() const { return least_.operator->(); }
+    const T& operator*() const { return value_in(*least_); }
+    const T* operator->() const { return &**this; }
     const_iterator& operator++() {
         ++least_;
         order();
@@ -136,7 +135,8 @@ public:
 
 private:
     void order() {
-        if (other_ != place() && (least_ == place() || *other_ < *least_))
+        if (other_ == place()) return;
+        if (least_ == place() || detail::is_less_value(value_in(*other_), **this))
             std::swap(least_, other_);
     }
 

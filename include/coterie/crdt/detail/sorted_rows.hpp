@@ -11,42 +11,20 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/boxed.hpp>
+#include <coterie/core/detail/copy_on_write.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/detail/small_vector.hpp>
-#include <coterie/crdt/detail/copy_on_write.hpp>
 #include <coterie/crdt/detail/count_leading.hpp>
 
 namespace coterie::inline v0::crdt::detail {
 
-/// A value that stays where it is while its owner moves, or none. There is none once it was moved from.
-template <class T>
-class boxed {
-public:
-    boxed() = default;
-    template <class... Args>
-    explicit boxed(std::in_place_t /*tag*/, Args&&... args)
-        : at_(new T(std::forward<Args>(args)...)) {}
-    boxed(const boxed& other) : at_(other.has_value() ? new T(*other) : nullptr) {}
-    boxed(boxed&& other) noexcept : at_(std::exchange(other.at_, nullptr)) {}
-    boxed& operator=(const boxed& other) { return *this = boxed(other); }
-    /// One that is moved to itself has none, as a vector.
-    boxed& operator=(boxed&& other) noexcept {
-        delete std::exchange(at_, nullptr);
-        at_ = std::exchange(other.at_, nullptr);
-        return *this;
-    }
-    ~boxed() { delete at_; }
-
-    [[nodiscard]] bool has_value() const noexcept { return at_ != nullptr; }
-    [[nodiscard]] const T& operator*() const noexcept { return *at_; }
-    [[nodiscard]] T& operator*() noexcept { return *at_; }
-    [[nodiscard]] const T* operator->() const noexcept { return at_; }
-    [[nodiscard]] T* operator->() noexcept { return at_; }
-
-    friend bool operator==(const boxed& a, const boxed& b) { return *a == *b; }
-
-private:
-    T* at_ = nullptr;
-};
+using coterie::detail::boxed;
+using coterie::detail::copy_on_write;
+using coterie::detail::held;
+using coterie::detail::is_less_value;
+using coterie::detail::is_same_value;
+using coterie::detail::value_in;
 
 template <class T>
 inline constexpr bool is_boxed = false;
@@ -68,14 +46,14 @@ void erase_rows(Rows& rows, Predicate&& is_out) {
 /// Of rows that are nothing but a key.
 struct itself {
     template <class Row>
-    const Row& operator()(const Row& x) const noexcept {
-        return x;  // NOLINT(bugprone-return-const-ref-from-parameter): rows are never temporary
+    const auto& operator()(const Row& x) const noexcept {
+        return value_in(x);
     }
 };
 
 /// Rows by key, each key once. `KeyOf()(row)` is the key of a row. A regular type.
 ///
-/// Complexity: find, insert and erase logarithmic, plus a chunk. A change invalidates iterators and pointers.
+/// Requires: moving a row does not throw. Complexity: find, insert and erase logarithmic, plus a chunk. A change invalidates iterators and pointers.
 template <class Row, class KeyOf = itself>
 class sorted_rows {
 public:
@@ -140,6 +118,15 @@ public:
         }
         last->push_back(std::move(x));
         rest.size += 1;
+    }
+    /// Adds the next row that a decoder has read. Returns: false if it is out of order.
+    [[nodiscard]] bool append_decoded(Row&& x) {
+        if (empty() || is_before(back(), x)) {
+            append(std::move(x));
+            return true;
+        }
+        // Earlier releases sorted by `<` alone, which can put a key with a NaN after others.
+        return KeyOf()(back()) < KeyOf()(x) && insert(std::move(x));
     }
     /// Makes room for so many rows to be appended, or for the first chunk of them.
     void reserve(std::size_t size) { first_.reserve(size < most_appended ? size : most_appended); }
@@ -230,8 +217,8 @@ public:
         }
         const_iterator at = other.begin();
         for (const Row& x : *this) {
-            while (at != other.end() && KeyOf()(*at) < KeyOf()(x)) ++at;
-            f(x, at != other.end() && KeyOf()(*at) == KeyOf()(x) ? &*at : nullptr);
+            while (at != other.end() && is_before(*at, x)) ++at;
+            f(x, at != other.end() && has_key(*at, KeyOf()(x)) ? &*at : nullptr);
         }
     }
 
@@ -258,7 +245,7 @@ public:
         if (a.size() != b.size()) return false;
         // The same rows may be cut into other chunks.
         for (const_iterator x = a.begin(), y = b.begin(); x != a.end(); ++x, ++y) {
-            if (!(*x == *y)) return false;
+            if (!detail::is_same_value(value_in(*x), value_in(*y))) return false;
         }
         return true;
     }
@@ -299,20 +286,31 @@ private:
         return more_.edit();
     }
 
+    [[nodiscard]] static bool is_before(const Row& a, const Row& b) {
+        return detail::is_less_value(KeyOf()(a), KeyOf()(b));
+    }
+    template <class Key>
+    [[nodiscard]] static bool has_key(const Row& x, const Key& key) {
+        return detail::is_same_value(KeyOf()(x), key);
+    }
+
     /// Where a key is or belongs.
     template <class Key>
     [[nodiscard]] place place_of(const Key& key) const {
+        const auto begins_no_later = [&key](const chunk& c) {
+            return !detail::is_less_value<Key>(key, KeyOf()(c.front()));
+        };
+        const auto is_earlier = [&key](const Row& x) {
+            return detail::is_less_value(KeyOf()(x), key);
+        };
         const std::size_t i =
-            more_.has_value()
-                ? count_leading(more_.read().chunks,
-                                [&key](const chunk& c) { return !(key < KeyOf()(c.front())); })
-                : 0;
-        return {i, count_leading(chunk_at(i), [&key](const Row& x) { return KeyOf()(x) < key; })};
+            more_.has_value() ? count_leading(more_.read().chunks, begins_no_later) : 0;
+        return {i, count_leading(chunk_at(i), is_earlier)};
     }
     template <class Key>
     [[nodiscard]] bool is_at(const place& at, const Key& key) const {
         const chunk& c = chunk_at(at.chunk);
-        return at.row < c.size() && KeyOf()(c[at.row]) == key;
+        return at.row < c.size() && has_key(c[at.row], key);
     }
 
     void insert_at(const place& at, Row&& x) {
@@ -355,8 +353,8 @@ private:
             last = own + chunk_at(i).size();
         };
         more.for_each_mutable([&](Row& x) {
-            while (own != last && KeyOf()(*own) < KeyOf()(x)) take_own();
-            if (own != last && KeyOf()(*own) == KeyOf()(x)) {
+            while (own != last && is_before(*own, x)) take_own();
+            if (own != last && has_key(*own, KeyOf()(x))) {
                 same(*own, std::move(x));
             } else {
                 both.append(std::move(x));

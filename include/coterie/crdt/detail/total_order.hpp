@@ -16,6 +16,7 @@
 #include <utility>
 
 #include <coterie/core/detail/deprecated.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline v0::crdt::detail {
@@ -150,22 +151,6 @@ constexpr bool check_time_order() {
     return true;
 }
 
-/// Returns whether a value is NaN or contains one.
-template <class T>
-constexpr bool has_nan(const T& x) {
-    if constexpr (has_partial_ordering<T>) {
-        return !(x == x);  // NOLINT(misc-redundant-expression)
-    } else {
-        return false;
-    }
-}
-
-/// Returns whether `a` loses against `b`: it is less, or the two are unordered and only `a` has a NaN.
-template <class T>
-constexpr bool loses_to(const T& a, const T& b) {
-    return a < b || (detail::has_nan(a) && !detail::has_nan(b) && !(b < a));
-}
-
 /// Returns whether the value `a` loses against `b` when timestamps and replicas are equal. Any total order will do
 /// for that, so partially ordered values are compared by their encodings.
 template <class T>
@@ -174,7 +159,7 @@ constexpr bool loses_tie(const T& a, const T& b) {
         return coterie::encode(a) < coterie::encode(b);
     } else {
         static_assert(check_order<T>());
-        return detail::loses_to(a, b);
+        return coterie::detail::is_less_value(a, b);
     }
 }
 

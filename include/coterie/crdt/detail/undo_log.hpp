@@ -143,8 +143,10 @@ public:
     void set_log(Log* log) noexcept { log_ = log; }
     [[nodiscard]] Log* log() const noexcept { return log_; }
 
-    void set_away(bool is_away) noexcept {
+    /// `is_incomplete` says that a part has left the state, and not only a copy of that part.
+    void set_away(bool is_away, bool is_incomplete = false) noexcept {
         is_away_ = is_away;
+        is_incomplete_ = is_incomplete;
         has_refused_ = false;
     }
     [[nodiscard]] bool is_away() const noexcept { return is_away_; }
@@ -152,12 +154,17 @@ public:
 
     /// Returns whether a change must be refused because the state is away, and remembers that it was.
     [[nodiscard]] bool refuses_change() noexcept { return has_refused_ = is_away_; }
+    /// A copy or an encoding of an incomplete state is corrupt. Neither can return an error, so the update must.
+    void note_read_of_whole() const noexcept {
+        if (is_incomplete_) has_refused_ = true;
+    }
     [[nodiscard]] bool has_refused() const noexcept { return has_refused_; }
 
 private:
     Log* log_ = nullptr;
     bool is_away_ = false;
-    bool has_refused_ = false;
+    bool is_incomplete_ = false;
+    mutable bool has_refused_ = false;
 };
 
 }  // namespace coterie::inline v0::crdt::detail
