@@ -3,6 +3,7 @@
 // COTERIE_FIELDS and the codecs of core/fields.hpp. The expected bytes follow from docs/wire-format.md, and never change.
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/crc32c.hpp>
 #include <coterie/core/fields.hpp>
 
 #include <array>
@@ -21,19 +22,23 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <type_traits>
 #include <unordered_map>
 #include <unordered_set>
+#include <utility>
 #include <variant>
 #include <vector>
 
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>
+#include <coterie/crdt/detail/type_signature.hpp>
 #include <coterie/crdt/envelope.hpp>
 #include <coterie/crdt/or_set.hpp>
 
 #include "core/bytes.hpp"
 #include "support/allocation_counter.hpp"
+#include "support/awkward_types.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 
@@ -225,6 +230,8 @@ TEST_CASE("fields: the hash is that of the encoding") {
     const order x{.item = "a", .amount = 300};
     CHECK(hash_of({1, 2}, x) == hash_of({1, 2}, from_hex("02 0161 ac02")));
     CHECK(hash_of({1, 2}, x) != hash_of({1, 3}, x));
+    CHECK(coterie::keyed_hash<everything>({1, 2})(sample()) ==
+          static_cast<std::size_t>(hash_of({1, 2}, sample())));
     // Stored keys are placed by this number.
     CHECK(hash_of({}, x) == 0x1C5FE93AA4D353A6);
 }
@@ -237,6 +244,107 @@ TEST_CASE("fields: a struct is an element of a CRDT") {
     REQUIRE(back.has_value());
     CHECK(back->contains(later_order{.amount = 3}));
     CHECK_FALSE(back->contains(later_order{}));
+}
+
+namespace {
+
+template <class T>
+std::string signature_of() {
+    std::vector<std::byte> bytes;
+    coterie::writer w(bytes);
+    coterie::crdt::detail::signature<T>::write(w);
+    return to_hex(bytes);
+}
+
+/// Returns the outcome if a value with the signature of From is opened as a To.
+template <class To, class From>
+std::string opened_as() {
+    std::vector<std::byte> from = from_hex(signature_of<From>());
+    const std::vector<std::byte> to = from_hex("0a" + signature_of<To>());
+    from.insert(from.begin(), to.front());
+    coterie::reader r(from);
+    coterie::crdt::detail::check_signature(r, to);
+    return r.finish() ? "opens" : coterie::to_string(r.error());
+}
+
+struct signed_order {
+    std::string item;
+    int amount = 0;
+    COTERIE_FIELDS(item, amount)
+    bool operator==(const signed_order&) const = default;
+};
+
+}  // namespace
+
+TEST_CASE("fields: signatures have the bytes that the page of formats gives") {
+    CHECK(signature_of<order>() == "75026e6466");
+    CHECK(signature_of<tree>() == "75016e60");
+    CHECK(signature_of<std::variant<std::monostate, int>>() == "7602750067");
+    CHECK(signature_of<std::chrono::milliseconds>() == "7701e80767");
+    CHECK(signature_of<std::chrono::sys_seconds>() == "77010167");
+    CHECK(signature_of<level>() == "67");
+    CHECK(signature_of<char>() == "64");
+    CHECK(signature_of<own_enum>() == "60");
+    CHECK(signature_of<std::tuple<bool, int, float>>() == "7163716769");
+    CHECK(signature_of<std::map<std::string, colour>>() == "6e716e6464");
+    CHECK(signature_of<std::forward_list<double>>() == "6e6a");
+}
+
+TEST_CASE("fields: a sealed value opens only as a type with its encoding") {
+    using std::chrono::milliseconds;
+    using std::chrono::seconds;
+    CHECK(opened_as<signed_order, order>() == "invalid value at byte 5");
+    CHECK(opened_as<std::tuple<std::string, unsigned>, order>() == "invalid value at byte 2");
+    CHECK(opened_as<std::map<int, int>, std::map<int, unsigned>>() == "invalid value at byte 4");
+    CHECK(opened_as<std::string, std::set<int>>() == "invalid value at byte 2");
+    CHECK(opened_as<unsigned, level>() == "invalid value at byte 1");
+    CHECK(opened_as<unsigned, seconds>() == "invalid value at byte 4");
+    CHECK(opened_as<milliseconds, seconds>() == "invalid value at byte 3");
+    CHECK(opened_as<std::variant<bool, int>, std::variant<bool, unsigned>>() ==
+          "invalid value at byte 4");
+
+    CHECK(opened_as<std::int64_t, seconds>() == "opens");
+    CHECK(opened_as<std::vector<int>, std::set<int>>() == "opens");
+    CHECK(opened_as<std::pair<int, bool>, std::tuple<int, bool>>() == "opens");
+    CHECK(opened_as<own_enum, everything>() == "opens");
+    CHECK(opened_as<std::variant<order, int>, std::variant<std::monostate>>() == "opens");
+    // The comparison goes on after the fields that only one side has.
+    CHECK(opened_as<std::pair<later_order, int>, std::pair<order, int>>() == "opens");
+    CHECK(opened_as<std::pair<order, int>, std::pair<later_order, int>>() == "opens");
+    CHECK(opened_as<std::pair<order, int>, std::pair<later_order, bool>>() ==
+          "invalid value at byte 8");
+}
+
+TEST_CASE("fields: an envelope has version 4 only for what version 3 cannot describe") {
+    using coterie::crdt::open;
+    using coterie::crdt::seal;
+    using orders = coterie::crdt::or_set<order, int>;
+    const auto with_checksum = [](std::string_view hex) {
+        auto bytes = from_hex(hex);
+        coterie::writer(bytes).fixed(coterie::crc32c(bytes));
+        return bytes;
+    };
+    CHECK(seal(orders()) == with_checksum("43524454 04 06 75026e6466 67 00 000000"));
+    CHECK(seal(coterie::crdt::or_set<colour, int>()) ==
+          with_checksum("43524454 03 06 64 67 000000"));
+    CHECK(open<coterie::crdt::or_set<signed_order, int>>(seal(orders())).error().code ==
+          decode_errc::invalid_value);
+    // 0.2.0 called a struct opaque.
+    CHECK(open<orders>(with_checksum("43524454 03 06 60 67 000000")) == orders());
+    CHECK(open<orders>(with_checksum("43524454 04 06 75ffffffff0f")).error().code ==
+          decode_errc::limit_exceeded);
+}
+
+TEMPLATE_LIST_TEST_CASE("fields: keyed_hash is equal for equal values, also inside others", "",
+                        coterie::test::awkward_types) {
+    using values = coterie::test::awkward<TestType>;
+    using nested = std::pair<std::vector<TestType>, std::variant<int, std::optional<TestType>>>;
+    const auto hash = [](int n, int form) {
+        const TestType x = values::make(n, form);
+        return coterie::keyed_hash<nested>({1, 2})({{x}, std::optional(x)});
+    };
+    for (int n = 0; n < 8; ++n) CHECK(hash(n, 0) == hash(n, 1));
+    CHECK((hash(5, 0) == hash(6, 0)) == std::is_same_v<TestType, coterie::test::constant_hash>);
 }
 
 TEST_CASE("fields: types that would lose data have no codec") {

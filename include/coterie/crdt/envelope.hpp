@@ -11,11 +11,12 @@
 //   bytes   0-3  "CRDT"     4  version     5  type     6-  signature, then the value     last 4  CRC-32C of the rest
 //
 // The signature says how elements, keys, timestamps and replicas are encoded. Types with one encoding open as each
-// other, such as std::uint32_t and std::uint64_t. A type with a codec of your own matches any type, unless the codec
+// other, such as std::uint32_t and std::uint64_t, and so does a struct with more or fewer trailing fields. A type with a codec of your own matches any type, unless the codec
 // has a `static constexpr std::string_view name_on_wire`. CRDTs of your own have numbers from 128 to 255: see
 // wire_type.hpp.
 //
-// The version is 3. Envelopes of the versions 1 and 2 open too. They have no signature, so only their type is checked.
+// The version is 4 if the signature describes a struct, a variant or a duration, or if the value needs padding.
+// Otherwise it is 3. Envelopes of the versions 1 and 2 open too. They have no signature, so only their type is checked.
 
 #include <array>
 #include <concepts>
@@ -25,8 +26,10 @@
 #include <span>
 #include <vector>
 
+#include <coterie/core/assert.hpp>
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/flat_state.hpp>
 #include <coterie/crdt/detail/type_signature.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -42,9 +45,25 @@ concept sealable = lattice<L> && encodable<L> && requires {
     requires detail::is_assigned(L::type_on_wire);
 };
 
-/// Returns the bytes of a value, with its type and a checksum. Complexity: linear.
+/// Returns the bytes of a value, with its type and a checksum.
+///
+/// A value that takes more memory than `open` allows for its bytes is padded. Requires: it nests at most 1,024 values
+/// deep, which is a tree of about 500 levels. Complexity: linear. A large value is also decoded once, unless it holds
+/// only numbers, ids and strings.
 template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal(const L& value);
+
+/// Returns the result of `seal`, if `open` accepts it.
+///
+/// Errors: those that `open` would return, such as limit_exceeded for a value that nests too deeply, or the error of a
+/// codec that refuses its own value. Complexity: that of `seal` and `open`.
+template <sealable L>
+[[nodiscard]] std::expected<std::vector<std::byte>, decode_error> try_seal(const L& value);
+
+/// Returns the bytes of a value, if `open` with the same limits accepts them.
+template <sealable L>
+[[nodiscard]] std::expected<std::vector<std::byte>, decode_error> try_seal(
+    const L& value, const decode_limits& limits);
 
 /// Returns the bytes of a value in the envelope of version 1 or 2, for a reader that is not yet upgraded.
 ///
@@ -55,7 +74,7 @@ template <sealable L>
 /// Returns the value that `bytes` hold.
 ///
 /// The input may have any size. The value may take 256 MiB of memory, or 128 times the size of the input if that is
-/// more. Pass limits for bytes that you do not trust.
+/// more, and may nest 1,024 values deep. Pass limits for bytes that you do not trust.
 ///
 /// Errors: truncated; damaged if the checksum is wrong; invalid_value for another magic number, another type, or
 /// another type of element, key, timestamp or replica; unsupported_version; those of the value's codec. The checksum
@@ -81,6 +100,8 @@ template <class L>
 concept has_later_envelope = requires { codec<L>::envelope_version; };
 
 inline constexpr std::uint8_t version_with_signature = 3;
+inline constexpr std::uint8_t version_with_padding = 4;
+inline constexpr std::size_t memory_per_byte = 128;
 
 template <class L>
 inline constexpr std::uint8_t version_without_signature = 1;
@@ -88,42 +109,120 @@ template <has_later_envelope L>
 inline constexpr std::uint8_t version_without_signature<L> = codec<L>::envelope_version;
 
 template <class L>
-std::vector<std::byte> seal_as(std::uint8_t version, const L& value) {
+std::vector<std::byte> signature_bytes() {
+    std::vector<std::byte> bytes;
+    writer w(bytes);
+    write_crdt_signature<L>(w);
+    return bytes;
+}
+
+/// `type` is the signature, or the type alone in a version without one.
+template <class L>
+std::vector<std::byte> seal_as(std::uint8_t version, std::span<const std::byte> type,
+                               const L& value, std::size_t padding = 0) {
     std::vector<std::byte> bytes;
     writer w(bytes);
     w.raw(envelope_magic);
     w.version(version);
-    if (version == version_with_signature) {
-        write_crdt_signature<L>(w);
-    } else {
-        w.fixed(static_cast<std::uint8_t>(L::type_on_wire));
-    }
+    w.raw(type);
+    if (version == version_with_padding) w.bytes(std::vector<std::byte>(padding));
     encode_to(w, value);
     w.fixed(crc32c(bytes));
     return bytes;
 }
 
+/// Seals in the oldest version that can hold the value, so that as many releases as possible can open it.
+template <class L>
+std::vector<std::byte> seal_with_signature(const L& value, std::size_t padding = 0) {
+    const std::vector<std::byte> signature = signature_bytes<L>();
+    const bool is_newer = padding != 0 || has_tag_of_version_4(signature);
+    return seal_as(is_newer ? version_with_padding : version_with_signature, signature, value,
+                   padding);
+}
+
 /// Returns the default limits, raised in proportion to an input of `size` bytes.
 constexpr decode_limits limits_for_input(std::size_t size) noexcept {
-    constexpr std::size_t memory_per_byte = 128, most = ~std::size_t{0};
+    constexpr std::size_t most = ~std::size_t{0}, least = decode_limits().max_memory;
     const std::size_t memory = size > most / memory_per_byte ? most : size * memory_per_byte;
-    decode_limits limits;
-    if (size > limits.max_bytes) limits.max_bytes = size;
-    if (size > limits.max_elements) limits.max_elements = size;
-    if (memory > limits.max_memory) limits.max_memory = memory;
-    return limits;
+    const std::size_t bytes = decode_limits().max_bytes;
+    return coterie::detail::stored_limits(size > bytes ? size : bytes,
+                                          memory > least ? memory : least);
+}
+
+/// Reads the bytes of an envelope before its checksum.
+template <class L>
+std::expected<L, decode_error> read_envelope(reader& r) {
+    for (const std::byte wanted : envelope_magic) {
+        if (r.fixed<std::uint8_t>() != std::to_integer<std::uint8_t>(wanted))
+            r.fail(decode_errc::invalid_value);
+    }
+    const std::uint8_t version = r.version(version_with_padding);
+    if (version >= version_with_signature) {
+        check_signature(r, signature_bytes<L>());
+    } else if (version == 0 || version > version_without_signature<L>) {
+        r.fail(decode_errc::unsupported_version);
+    } else if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
+        r.fail(decode_errc::invalid_value);
+    }
+    if (version == version_with_padding) (void)r.bytes();
+    if constexpr (has_later_envelope<L>) {
+        if (r.ok() && codec<L>::has_version(r) != (version > 1))
+            return std::unexpected(decode_error{decode_errc::invalid_value, r.offset()});
+    }
+    return coterie::detail::read_to_end<L>(r);
+}
+
+/// Reads back the envelope of a value, and pads it if `open` would not allow the memory. Errors: those of the decoder.
+template <class L>
+std::expected<void, decode_error> make_openable(std::vector<std::byte>& bytes, const L& value) {
+    const std::span<const std::byte> sealed(bytes.data(), bytes.size() - checksum_size);
+    reader r(sealed, coterie::detail::stored_limits());
+    if (!read_envelope<L>(r).has_value()) return std::unexpected(r.error());
+    const std::size_t memory = r.limits().max_memory - coterie::detail::wire_access::memory_left(r);
+    // The same types may take more memory on the reader's platform, so half of the limit stays free.
+    if (memory > limits_for_input(bytes.size()).max_memory / 2)
+        bytes = seal_with_signature(value, memory / (memory_per_byte / 2) + 1 - bytes.size());
+    return {};
 }
 
 }  // namespace detail
 
 template <sealable L>
 std::vector<std::byte> seal(const L& value) {
-    return detail::seal_as(detail::version_with_signature, value);
+    std::vector<std::byte> bytes = detail::seal_with_signature(value);
+    // A level of a recursive type takes a byte for every few values, so a small value cannot reach a limit.
+    constexpr std::size_t small = 256;
+    if constexpr (!detail::is_flat<L>) {
+        if (bytes.size() <= small) return bytes;
+        const auto read_back = detail::make_openable(bytes, value);
+        const bool is_too_deep_to_open =
+            !read_back.has_value() && read_back.error().code == decode_errc::limit_exceeded;
+        COTERIE_ASSERT(!is_too_deep_to_open);
+    }
+    return bytes;
+}
+
+template <sealable L>
+std::expected<std::vector<std::byte>, decode_error> try_seal(const L& value) {
+    std::vector<std::byte> bytes = detail::seal_with_signature(value);
+    const auto read_back = detail::make_openable(bytes, value);
+    if (!read_back.has_value()) return std::unexpected(read_back.error());
+    return bytes;
+}
+
+template <sealable L>
+std::expected<std::vector<std::byte>, decode_error> try_seal(const L& value,
+                                                             const decode_limits& limits) {
+    std::vector<std::byte> bytes = detail::seal_with_signature(value);
+    const auto read_back = crdt::open<L>(bytes, limits);
+    if (!read_back.has_value()) return std::unexpected(read_back.error());
+    return bytes;
 }
 
 template <sealable L>
 std::vector<std::byte> seal_without_signature(const L& value) {
-    return detail::seal_as(detail::version_without_signature<L>, value);
+    const std::array type{static_cast<std::byte>(L::type_on_wire)};
+    return detail::seal_as(detail::version_without_signature<L>, type, value);
 }
 
 template <sealable L>
@@ -143,26 +242,7 @@ std::expected<L, decode_error> open(std::span<const std::byte> bytes, const deco
         return std::unexpected(decode_error{decode_errc::damaged, sealed.size()});
     }
     reader r(sealed, limits);
-    for (const std::byte wanted : detail::envelope_magic) {
-        if (r.fixed<std::uint8_t>() != std::to_integer<std::uint8_t>(wanted))
-            r.fail(decode_errc::invalid_value);
-    }
-    const std::uint8_t version = r.version(detail::version_with_signature);
-    if (version == detail::version_with_signature) {
-        std::vector<std::byte> signature;
-        writer w(signature);
-        detail::write_crdt_signature<L>(w);
-        detail::check_signature(r, signature);
-    } else if (version == 0 || version > detail::version_without_signature<L>) {
-        r.fail(decode_errc::unsupported_version);
-    } else if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
-        r.fail(decode_errc::invalid_value);
-    }
-    if constexpr (detail::has_later_envelope<L>) {
-        if (r.ok() && codec<L>::has_version(r) != (version > 1))
-            return std::unexpected(decode_error{decode_errc::invalid_value, r.offset()});
-    }
-    return coterie::detail::read_to_end<L>(r);
+    return detail::read_envelope<L>(r);
 }
 
 }  // namespace coterie::inline v0::crdt

@@ -16,6 +16,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -45,6 +46,16 @@ class dotted_version_vector_set;
 
 }  // namespace coterie::inline v0::causality
 
+// The codecs of core/fields.hpp. A program without that header has no type that they encode.
+namespace coterie::inline v0::detail {
+
+template <class T>
+struct default_codec;
+template <class T>
+struct fields_codec;
+
+}  // namespace coterie::inline v0::detail
+
 namespace coterie::inline v0::crdt::detail {
 
 /// The tags that are no CRDT. They are stored, so their numbers never change.
@@ -70,6 +81,10 @@ enum class type_tag : std::uint8_t {
     counter_table = 114,
     causal_context = 115,
     dotted_version_vector_set = 116,
+    // The tags from here on need version 4 of the envelope.
+    fields = 117,
+    variant = 118,
+    duration = 119,
 };
 
 static_assert(!is_assigned(wire_type{std::to_underlying(type_tag::opaque)}));
@@ -101,46 +116,57 @@ constexpr std::size_t child_count(wire_type type) noexcept {
 struct type_node {
     type_tag tag;
     std::uint64_t number = 0;
+    std::uint64_t denominator = 0;  // A duration counts in units of number / denominator seconds.
 
     [[nodiscard]] constexpr bool has_number() const noexcept {
         using enum type_tag;
-        return tag == named || tag == fixed_unsigned || tag == fixed_bytes || tag == array;
+        return tag == named || tag == fixed_unsigned || tag == fixed_bytes || tag == array ||
+               tag == duration;
+    }
+    /// Whether `number` counts the children. A later version of the type may append some.
+    [[nodiscard]] constexpr bool is_extensible() const noexcept {
+        return tag == type_tag::fields || tag == type_tag::variant;
     }
     [[nodiscard]] constexpr bool is_crdt() const noexcept {
         return is_assigned(wire_type{std::to_underlying(tag)});
     }
     [[nodiscard]] constexpr std::size_t children() const noexcept {
         if (is_crdt()) return child_count(wire_type{std::to_underlying(tag)});
+        if (is_extensible()) return static_cast<std::size_t>(number);
         if (tag == type_tag::pair || tag == type_tag::dotted_version_vector_set) return 2;
         return tag >= type_tag::list ? 1 : 0;
     }
 
     void write(writer& w) const {
         w.fixed(std::to_underlying(tag));
-        if (has_number()) w.varint(number);
+        if (has_number() || is_extensible()) w.varint(number);
+        if (tag == type_tag::duration) w.varint(denominator);
     }
     static type_node read(reader& r) noexcept {
         type_node node{type_tag{r.fixed<std::uint8_t>()}};
-        const bool is_known =
-            node.tag >= type_tag::opaque && node.tag <= type_tag::dotted_version_vector_set;
+        const bool is_known = node.tag >= type_tag::opaque && node.tag <= type_tag::duration;
         if (!is_known && !node.is_crdt()) (void)r.fail(decode_errc::invalid_value);
         if (node.has_number()) node.number = r.varint();
+        if (node.is_extensible()) node.number = r.count();
+        if (node.tag == type_tag::duration) node.denominator = r.varint();
         return node;
     }
 
     friend constexpr bool operator==(const type_node&, const type_node&) = default;
 };
 
-/// Writes the signature of a type that is encoded by its codec.
+/// Writes the signature of a type that is encoded by its codec, with `write<Outer...>(w)`. `Outer` are the structs that
+/// contain the type, so that a recursive struct ends the tree.
 template <class T>
 struct signature;
 
 /// A signature of one node and its children.
 template <type_node Node, class... Children>
 struct signature_of {
+    template <class... Outer>
     static void write(writer& w) {
         Node.write(w);
-        (signature<Children>::write(w), ...);
+        (signature<Children>::template write<Outer...>(w), ...);
     }
 };
 
@@ -166,43 +192,106 @@ type_node leaf_of() {
     }
 }
 
+/// A tuple has the bytes of nested pairs.
+template <class... T>
+struct tuple_signature : tagged<type_tag::nothing> {};
+template <class T>
+struct tuple_signature<T> : signature<T> {};
+template <class First, class Second, class... Rest>
+struct tuple_signature<First, Second, Rest...>
+    : tagged<type_tag::pair, First, tuple_signature<Second, Rest...>> {};
+template <class... T>
+struct signature<tuple_signature<T...>> : tuple_signature<T...> {};
+
+/// An alternative without a codec, such as std::monostate, has the bytes of a struct without fields.
+struct no_fields {};
+template <>
+struct signature<no_fields> : tagged<type_tag::fields> {};
+
+/// The signature of a std::variant or a std::tuple.
+template <class T>
+struct product_signature;
+template <template <class...> class Tuple, class... T>
+struct product_signature<Tuple<T...>> : tuple_signature<T...> {};
+template <template <class...> class Variant, class... T>
+    requires requires(const Variant<T...>& x) { x.valueless_by_exception(); }
+struct product_signature<Variant<T...>>
+    : signature_of<type_node{type_tag::variant, sizeof...(T)},
+                   std::conditional_t<encodable<T>, T, no_fields>...> {};
+
+/// Returns the signature of a struct, when it is called with the fields.
+struct fields_signature {
+    template <class... Field>
+    signature_of<type_node{type_tag::fields, sizeof...(Field)}, Field...> operator()(
+        const Field&... /*fields*/) const {
+        return {};
+    }
+};
+
+template <class T, template <class> class Codec>
+concept is_encoded_by = encodable<T> && std::is_base_of_v<Codec<T>, codec<T>>;
+
+/// Writes the signature of what the codec of a type writes.
+template <class T, class... Outer>
+void write_codec_signature(writer& w) {
+    if constexpr ((std::same_as<T, Outer> || ...)) {
+        // The enclosing node has described this struct already.
+        type_node{type_tag::opaque}.write(w);
+    } else if constexpr (is_encoded_by<T, coterie::detail::fields_codec>) {
+        using fields = decltype(std::declval<const T&>().coterie_fields()(fields_signature()));
+        fields::template write<T, Outer...>(w);
+    } else if constexpr (std::floating_point<T> ||
+                         !is_encoded_by<T, coterie::detail::default_codec>) {
+        leaf_of<T>().write(w);
+    } else if constexpr (requires { typename codec<T>::encoded_as; }) {
+        signature<typename codec<T>::encoded_as>::template write<Outer...>(w);
+    } else if constexpr (requires { typename T::period; }) {
+        type_node{type_tag::duration, T::period::num, T::period::den}.write(w);
+        signature<typename T::rep>::write(w);
+    } else {
+        product_signature<T>::template write<Outer...>(w);
+    }
+}
+
 /// Writes the signatures of the template arguments of one of the library's CRDTs.
 template <wire_type Type, class L>
 struct crdt_arguments {};
 template <wire_type Type, template <class...> class Crdt, class First, class... Rest>
     requires(Type < user_wire_type<128> && child_count(Type) == 1 + sizeof...(Rest))
 struct crdt_arguments<Type, Crdt<First, Rest...>> {
+    template <class... Outer>
     static void write(writer& w) {
         // An or_set stores unsigned integers in their full width.
         if constexpr (Type == wire_type::or_set && coterie::detail::wire_integer<First> &&
                       std::unsigned_integral<First> && sizeof(First) > 1) {
             type_node{type_tag::fixed_unsigned, sizeof(First)}.write(w);
         } else {
-            signature<First>::write(w);
+            signature<First>::template write<Outer...>(w);
         }
-        (signature<Rest>::write(w), ...);
+        (signature<Rest>::template write<Outer...>(w), ...);
     }
 };
 
 /// Writes the signature of a CRDT.
-template <class L>
+template <class L, class... Outer>
 void write_crdt_signature(writer& w) {
     constexpr wire_type type = L::type_on_wire;
     w.fixed(std::to_underlying(type));
     if constexpr (requires { crdt_arguments<type, L>::write(w); }) {
-        crdt_arguments<type, L>::write(w);
+        crdt_arguments<type, L>::template write<Outer...>(w);
     } else {
-        for (std::size_t i = 0; i < child_count(type); ++i) leaf_of<L>().write(w);
+        for (std::size_t i = 0; i < child_count(type); ++i) write_codec_signature<L, Outer...>(w);
     }
 }
 
 template <class T>
 struct signature {
+    template <class... Outer>
     static void write(writer& w) {
         if constexpr (requires { requires is_assigned(T::type_on_wire); }) {
-            write_crdt_signature<T>(w);
+            write_crdt_signature<T, Outer...>(w);
         } else {
-            leaf_of<T>().write(w);
+            write_codec_signature<T, Outer...>(w);
         }
     }
 };
@@ -247,21 +336,44 @@ inline void skip_signatures(reader& r, std::size_t trees) noexcept {
     for (; trees > 0 && r.ok(); --trees) trees += type_node::read(r).children();
 }
 
+/// Reads a tree from `r`, and fails at its first node that differs from the next tree of `own`. The depth of the
+/// recursion is that of `own`, which is trusted.
+inline void check_tree(reader& own, reader& r) noexcept {
+    type_node wanted = type_node::read(own);
+    type_node found = type_node::read(r);
+    // A duration has the bytes of its count, so only two units can conflict.
+    if (wanted.tag != found.tag) {
+        if (wanted.tag == type_tag::duration) wanted = type_node::read(own);
+        if (found.tag == type_tag::duration) found = type_node::read(r);
+    }
+    std::size_t compared = 0;
+    if (wanted.tag != type_tag::opaque && found.tag != type_tag::opaque) {
+        const bool is_same = wanted.is_extensible() ? wanted.tag == found.tag : wanted == found;
+        if (!is_same) (void)r.fail(decode_errc::invalid_value);
+        for (; compared < wanted.children() && compared < found.children() && r.ok(); ++compared)
+            check_tree(own, r);
+    }
+    skip_signatures(own, wanted.children() - compared);
+    skip_signatures(r, found.children() - compared);
+}
+
 /// Reads a signature, and fails at its first node that differs from `expected`. An opaque node matches any tree, but
 /// not at the root.
 inline void check_signature(reader& r, std::span<const std::byte> expected) noexcept {
     reader own(expected);
-    if (r.fixed<std::uint8_t>() != own.fixed<std::uint8_t>())
+    const type_node root = type_node::read(own);
+    if (r.fixed<std::uint8_t>() != std::to_underlying(root.tag))
         (void)r.fail(decode_errc::invalid_value);
-    while (own.remaining() > 0 && r.ok()) {
-        const type_node wanted = type_node::read(own), found = type_node::read(r);
-        if (wanted.tag == type_tag::opaque || found.tag == type_tag::opaque) {
-            skip_signatures(own, wanted.children());
-            skip_signatures(r, found.children());
-        } else if (wanted != found) {
-            (void)r.fail(decode_errc::invalid_value);
-        }
+    for (std::size_t i = 0; i < root.children() && r.ok(); ++i) check_tree(own, r);
+}
+
+/// Returns whether a signature has a tag that version 3 of the envelope lacks.
+inline bool has_tag_of_version_4(std::span<const std::byte> signature) noexcept {
+    for (reader r(signature); r.remaining() > 0 && r.ok();) {
+        const type_node node = type_node::read(r);
+        if (!node.is_crdt() && node.tag >= type_tag::fields) return true;
     }
+    return false;
 }
 
 }  // namespace coterie::inline v0::crdt::detail
