@@ -1349,6 +1349,15 @@ struct decode_limits {
     }
 };
 
+namespace detail {
+
+[[nodiscard]] constexpr decode_limits stored_limits(std::size_t bytes = ~std::size_t{0},
+                                                    std::size_t memory = ~std::size_t{0}) noexcept {
+    return {.max_bytes = bytes, .max_elements = bytes, .max_depth = 1024, .max_memory = memory};
+}
+
+}
+
 }
 
 // <coterie/core/detail/wire_word.hpp>
@@ -1920,6 +1929,15 @@ template <encodable T>
                                                               const decode_limits& limits = {});
 
 template <encodable T>
+[[nodiscard]] constexpr std::expected<std::vector<std::byte>, decode_error> try_encode(
+    const T& x, const decode_limits& limits = {}) {
+    std::vector<std::byte> bytes = coterie::encode(x);
+    const auto back = coterie::decode<T>(bytes, limits);
+    if (!back.has_value()) return std::unexpected(back.error());
+    return bytes;
+}
+
+template <encodable T>
 constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
                                                 const decode_limits& limits) {
     reader r(input, limits);
@@ -1927,6 +1945,32 @@ constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input
 }
 
 namespace detail {
+
+inline int compare_bytes(std::span<const std::byte> a, std::span<const std::byte> b) noexcept {
+    const std::size_t common = a.size() < b.size() ? a.size() : b.size();
+    const int order = common == 0 ? 0 : std::memcmp(a.data(), b.data(), common);
+    if (order != 0 || a.size() == b.size()) return order;
+    return a.size() < b.size() ? -1 : 1;
+}
+
+struct wire_access {
+    static std::vector<std::byte>& output(writer& w) noexcept { return *w.out_; }
+    static std::size_t memory_left(const reader& r) noexcept { return r.memory_; }
+};
+
+template <class T>
+struct encoding {
+
+    template <class Codec>
+    static constexpr bool is_by = std::is_base_of_v<Codec, codec<T>>;
+
+    [[gnu::noinline]] static std::vector<std::byte> of(const T& x)
+        requires encodable<T>
+    {
+        return coterie::encode(x);
+    }
+    static int compare(const T& a, const T& b) { return compare_bytes(of(a), of(b)); }
+};
 
 template <class T>
 concept byte_array_value = requires(const T& x) {
@@ -2485,6 +2529,98 @@ struct coterie::codec<coterie::causality::version_vector<Replica>> {
     }
 };
 
+// <coterie/core/detail/copy_on_write.hpp>
+#if !defined(__GNUC__) && !defined(__clang__)
+#include <atomic>
+#endif
+
+namespace coterie::inline v0::detail {
+
+class owner_count {
+public:
+#if defined(__GNUC__) || defined(__clang__)
+    void add() noexcept { __atomic_fetch_add(&n_, 1, __ATOMIC_RELAXED); }
+    [[nodiscard]] bool remove_last() noexcept {
+        return __atomic_sub_fetch(&n_, 1, __ATOMIC_ACQ_REL) == 0;
+    }
+    [[nodiscard]] bool is_one() const noexcept {
+        return __atomic_load_n(&n_, __ATOMIC_ACQUIRE) == 1;
+    }
+
+private:
+    std::size_t n_ = 1;
+#else
+    void add() noexcept { ++n_; }
+    [[nodiscard]] bool remove_last() noexcept { return --n_ == 0; }
+    [[nodiscard]] bool is_one() const noexcept { return n_ == 1; }
+
+private:
+    std::atomic<std::size_t> n_ = 1;
+#endif
+};
+
+template <class T>
+class copy_on_write {
+public:
+    copy_on_write() = default;
+    explicit copy_on_write(T&& x) : node_(new node{std::move(x), {}}) {}
+    copy_on_write(const copy_on_write& other)
+        : node_(other.has_value() ? new node{other.node_->value, {}} : nullptr) {}
+    copy_on_write(copy_on_write&& other) noexcept : node_(std::exchange(other.node_, nullptr)) {}
+    copy_on_write& operator=(const copy_on_write& other) {
+        if (this != &other) *this = copy_on_write(other);
+        return *this;
+    }
+
+    copy_on_write& operator=(copy_on_write&& other) noexcept {
+        release(std::exchange(node_, nullptr));
+        node_ = std::exchange(other.node_, nullptr);
+        return *this;
+    }
+    ~copy_on_write() { release(node_); }
+
+    [[nodiscard]] bool has_value() const noexcept { return node_ != nullptr; }
+
+    [[nodiscard]] copy_on_write share() const noexcept {
+        node_->owners.add();
+        copy_on_write other;
+        other.node_ = node_;
+        return other;
+    }
+
+    [[nodiscard]] bool is_shared() const noexcept { return has_value() && !node_->owners.is_one(); }
+    [[nodiscard]] bool shares_with(const copy_on_write& other) const noexcept {
+        return has_value() && node_ == other.node_;
+    }
+
+    [[nodiscard]] const T& read() const noexcept { return node_->value; }
+
+    [[nodiscard]] T& edit() {
+        if (!node_->owners.is_one()) *this = copy_on_write(*this);
+        return node_->value;
+    }
+
+    friend bool operator==(const copy_on_write& a, const copy_on_write& b) {
+        return a.node_ == b.node_ || (a.has_value() && b.has_value() && a.read() == b.read());
+    }
+
+private:
+    struct node {
+        T value;
+        owner_count owners;
+    };
+
+    static void release(node* n) noexcept {
+        if (n != nullptr && n->owners.remove_last()) destroy(n);
+    }
+
+    [[gnu::noinline]] static void destroy(node* n) noexcept { delete n; }
+
+    node* node_ = nullptr;
+};
+
+}
+
 // <coterie/causality/causal_context.hpp>
 namespace coterie::inline v0::causality {
 
@@ -2497,6 +2633,12 @@ struct dot_range {
     friend bool operator==(const dot_range&, const dot_range&) = default;
 };
 
+namespace detail {
+
+struct context_access;
+
+}
+
 template <replica_name Replica = replica_id>
 class causal_context {
 public:
@@ -2506,10 +2648,11 @@ public:
     using range = dot_range<Replica>;
 
     [[nodiscard]] bool contains(const dot<Replica>& d) const {
-        if (d.counter <= seen_.at(d.replica)) return d.counter != 0;
-        if (cloud_.empty()) return false;
+        const auto& [seen, ranges] = read();
+        if (d.counter <= seen.at(d.replica)) return d.counter != 0;
+        if (ranges.empty()) return false;
         const auto after = first_after(d.replica, d.counter);
-        return after != cloud_.begin() && holds(*(after - 1), d);
+        return after != ranges.begin() && holds(*(after - 1), d);
     }
 
     void insert(const dot<Replica>& d) { insert_range(range{d.replica, d.counter, d.counter}); }
@@ -2526,20 +2669,20 @@ public:
         return dot<Replica>{r, last + 1};
     }
 
-    [[nodiscard]] const version_vector<Replica>& contiguous() const noexcept { return seen_; }
+    [[nodiscard]] const version_vector<Replica>& contiguous() const noexcept { return read().seen; }
 
-    [[nodiscard]] const std::vector<range>& cloud() const noexcept { return cloud_; }
+    [[nodiscard]] const std::vector<range>& cloud() const noexcept { return read().cloud; }
 
     [[nodiscard]] std::span<const range> cloud_of(const Replica& r) const {
-        if (cloud_.empty()) return {};
+        if (cloud().empty()) return {};
         return {first_after(r, 0), first_after(r, max_counter)};
     }
 
     [[nodiscard]] bool has_just(const Replica& r, std::uint64_t last) const {
-        return seen_.at(r) == last && cloud_of(r).empty();
+        return contiguous().at(r) == last && cloud_of(r).empty();
     }
 
-    [[nodiscard]] bool empty() const noexcept { return seen_.empty() && cloud_.empty(); }
+    [[nodiscard]] bool empty() const noexcept { return contiguous().empty() && cloud().empty(); }
 
     template <class F>
     void for_each_range(F&& f) const;
@@ -2549,8 +2692,9 @@ public:
     [[nodiscard]] bool includes(const causal_context& other) const;
 
     void forget(const Replica& r) {
-        seen_.forget(r);
-        std::erase_if(cloud_, [&r](const range& x) { return x.replica == r; });
+        auto& [seen, ranges] = edit();
+        seen.forget(r);
+        std::erase_if(ranges, [&r](const range& x) { return x.replica == r; });
     }
 
     friend std::partial_ordering operator<=>(const causal_context& a, const causal_context& b) {
@@ -2558,68 +2702,110 @@ public:
         if (less) return greater ? std::partial_ordering::equivalent : std::partial_ordering::less;
         return greater ? std::partial_ordering::greater : std::partial_ordering::unordered;
     }
-    friend bool operator==(const causal_context&, const causal_context&) = default;
+    friend bool operator==(const causal_context& a, const causal_context& b) {
+        return a.contiguous() == b.contiguous() && a.cloud() == b.cloud();
+    }
 
 private:
     friend struct codec<causal_context>;
+    friend struct detail::context_access;
+
+    struct parts {
+        version_vector<Replica> seen;
+        std::vector<range> cloud;
+    };
+
+    [[nodiscard]] const parts& read() const noexcept {
+        return shared_.has_value() ? shared_.read() : own_;
+    }
+    [[nodiscard]] parts& edit() { return shared_.has_value() ? edit_shared() : own_; }
+    [[nodiscard, gnu::noinline]] parts& edit_shared() { return shared_.edit(); }
 
     static bool holds(const range& x, const dot<Replica>& d) {
         return x.replica == d.replica && x.first <= d.counter && d.counter <= x.last;
     }
 
     [[nodiscard]] auto first_after(const Replica& r, std::uint64_t counter) const {
-        return std::upper_bound(cloud_.begin(), cloud_.end(), counter,
+        return std::upper_bound(cloud().begin(), cloud().end(), counter,
                                 [&r](std::uint64_t c, const range& x) {
                                     return r == x.replica ? c < x.first : r < x.replica;
                                 });
     }
 
     [[nodiscard]] std::uint64_t last_of(const Replica& r) const {
-        if (cloud_.empty()) return seen_.at(r);
+        const auto& [seen, ranges] = read();
+        if (ranges.empty()) return seen.at(r);
         const auto after = first_after(r, max_counter);
-        if (after != cloud_.begin() && (after - 1)->replica == r) return (after - 1)->last;
-        return seen_.at(r);
+        if (after != ranges.begin() && (after - 1)->replica == r) return (after - 1)->last;
+        return seen.at(r);
     }
 
     [[gnu::noinline]] void join_cloud(const range& r, std::uint64_t seen);
 
-    version_vector<Replica> seen_;
-    std::vector<range> cloud_;
+    parts own_;
+    coterie::detail::copy_on_write<parts> shared_;
+};
+
+struct detail::context_access {
+
+    template <class Replica>
+    static void prepare_to_share(causal_context<Replica>& context) {
+        constexpr std::size_t most_copied = 4;
+        if (context.own_.seen.size() + context.own_.cloud.size() > most_copied) [[unlikely]]
+            move_to_heap(context);
+    }
+
+    template <class Replica>
+    [[nodiscard]] static causal_context<Replica> share(const causal_context<Replica>& context) {
+        if (!context.shared_.has_value()) return context;
+        causal_context<Replica> same;
+        same.shared_ = context.shared_.share();
+        return same;
+    }
+
+private:
+    template <class Replica>
+    [[gnu::noinline]] static void move_to_heap(causal_context<Replica>& context) {
+        context.shared_ = decltype(context.shared_)(std::exchange(context.own_, {}));
+    }
 };
 
 template <replica_name Replica>
 void causal_context<Replica>::insert_range(const range& r) {
     COTERIE_ASSERT(r.first >= 1 && r.first <= r.last && r.last <= max_counter);
-    const std::uint64_t seen = seen_.at(r.replica);
+    parts& events = edit();
+    const std::uint64_t seen = events.seen.at(r.replica);
     if (r.last <= seen) return;
-    if (!cloud_.empty()) return join_cloud(r, seen);
-    if (r.first <= seen + 1) return seen_.raise(r.replica, r.last);
-    cloud_.reserve(2);
-    cloud_.push_back(r);
+    if (!events.cloud.empty()) return join_cloud(r, seen);
+    if (r.first <= seen + 1) return events.seen.raise(r.replica, r.last);
+    events.cloud.reserve(2);
+    events.cloud.push_back(r);
 }
 
 template <replica_name Replica>
 void causal_context<Replica>::join_cloud(const range& r, std::uint64_t seen) {
+    parts& events = edit();
     range grown{r.replica, std::max(r.first, seen + 1), r.last};
 
     auto begin = first_after(grown.replica, grown.first);
-    if (begin != cloud_.begin() && (begin - 1)->replica == grown.replica &&
+    if (begin != events.cloud.begin() && (begin - 1)->replica == grown.replica &&
         (begin - 1)->last + 1 >= grown.first) {
         --begin;
         grown.first = begin->first;
     }
     auto end = begin;
-    while (end != cloud_.end() && end->replica == grown.replica && end->first <= grown.last + 1) {
+    while (end != events.cloud.end() && end->replica == grown.replica &&
+           end->first <= grown.last + 1) {
         grown.last = std::max(grown.last, end->last);
         ++end;
     }
     if (grown.first == seen + 1) {
-        seen_.raise(grown.replica, grown.last);
-        cloud_.erase(begin, end);
+        events.seen.raise(grown.replica, grown.last);
+        events.cloud.erase(begin, end);
     } else if (begin == end) {
-        cloud_.insert(begin, grown);
+        events.cloud.insert(begin, grown);
     } else {
-        const auto at = cloud_.erase(begin + 1, end) - 1;
+        const auto at = events.cloud.erase(begin + 1, end) - 1;
         *at = grown;
     }
 }
@@ -2627,14 +2813,15 @@ void causal_context<Replica>::join_cloud(const range& r, std::uint64_t seen) {
 template <replica_name Replica>
 template <class F>
 void causal_context<Replica>::for_each_range(F&& f) const {
-    auto beyond = cloud_.begin();
-    for (std::size_t i = 0; i < seen_.size(); ++i) {
-        const Replica& r = seen_.replicas()[i];
-        while (beyond != cloud_.end() && beyond->replica < r) f(*beyond++);
-        f(range{r, 1, seen_.counters()[i]});
+    const parts& events = read();
+    auto beyond = events.cloud.begin();
+    for (std::size_t i = 0; i < events.seen.size(); ++i) {
+        const Replica& r = events.seen.replicas()[i];
+        while (beyond != events.cloud.end() && beyond->replica < r) f(*beyond++);
+        f(range{r, 1, events.seen.counters()[i]});
     }
 
-    while (beyond != cloud_.end()) f(*beyond++);
+    while (beyond != events.cloud.end()) f(*beyond++);
 }
 
 template <replica_name Replica>
@@ -2662,30 +2849,32 @@ void causal_context<Replica>::insert_all(std::vector<dot<Replica>> events) {
 
 template <replica_name Replica>
 void causal_context<Replica>::merge(const causal_context& other) {
-    if (cloud_.empty() && other.cloud_.empty()) return seen_.merge(other.seen_);
-    if (other.seen_.size() + other.cloud_.size() <= 8) {
+    parts& events = edit();
+    if (events.cloud.empty() && other.cloud().empty()) return events.seen.merge(other.contiguous());
+    if (other.contiguous().size() + other.cloud().size() <= 8) {
         other.for_each_range([this](const range& r) { insert_range(r); });
         return;
     }
-    seen_.merge(other.seen_);
+    events.seen.merge(other.contiguous());
 
-    std::vector<range> ranges(cloud_.size() + other.cloud_.size());
-    std::merge(cloud_.begin(), cloud_.end(), other.cloud_.begin(), other.cloud_.end(),
+    std::vector<range> ranges(events.cloud.size() + other.cloud().size());
+    std::merge(events.cloud.begin(), events.cloud.end(), other.cloud().begin(), other.cloud().end(),
                ranges.begin(), [](const range& a, const range& b) {
                    return a.replica == b.replica ? a.first < b.first : a.replica < b.replica;
                });
-    cloud_.clear();
+    events.cloud.clear();
     for (const range& r : ranges) insert_range(r);
 }
 
 template <replica_name Replica>
 bool causal_context<Replica>::includes(const causal_context& other) const {
+    const parts& events = read();
     bool all = true;
     other.for_each_range([&](const range& r) {
-        if (!all || r.last <= seen_.at(r.replica)) return;
+        if (!all || r.last <= events.seen.at(r.replica)) return;
 
         const auto after = first_after(r.replica, r.first);
-        all = after != cloud_.begin() && (after - 1)->replica == r.replica &&
+        all = after != events.cloud.begin() && (after - 1)->replica == r.replica &&
               r.last <= (after - 1)->last;
     });
     return all;
@@ -2695,10 +2884,10 @@ template <replica_name Replica>
 causal_context<Replica> causal_context<Replica>::without(const causal_context& other) const {
     causal_context rest;
     for_each_range([&](const range& r) {
-        std::uint64_t next = std::max(r.first, other.seen_.at(r.replica) + 1);
+        std::uint64_t next = std::max(r.first, other.contiguous().at(r.replica) + 1);
         auto at = other.first_after(r.replica, next);
-        if (at != other.cloud_.begin()) --at;
-        for (; next <= r.last && at != other.cloud_.end() && !(r.replica < at->replica); ++at) {
+        if (at != other.cloud().begin()) --at;
+        for (; next <= r.last && at != other.cloud().end() && !(r.replica < at->replica); ++at) {
             if (at->replica < r.replica || at->last < next) continue;
             if (at->first > r.last) break;
             if (next < at->first) rest.insert_range(range{r.replica, next, at->first - 1});
@@ -2717,13 +2906,13 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
     using range = context::range;
 
     static void encode(writer& w, const context& c) {
-        encode_to(w, c.seen_);
-        w.varint(c.cloud_.size());
+        encode_to(w, c.contiguous());
+        w.varint(c.cloud().size());
         const range* before = nullptr;
-        for (const range& r : c.cloud_) {
+        for (const range& r : c.cloud()) {
             const bool goes_on = before != nullptr && before->replica == r.replica;
             encode_to(w, r.replica);
-            w.varint(r.first - (goes_on ? before->last : c.seen_.at(r.replica)));
+            w.varint(r.first - (goes_on ? before->last : c.contiguous().at(r.replica)));
             w.varint(r.last - r.first);
             before = &r;
         }
@@ -2731,17 +2920,17 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
 
     static std::expected<context, decode_error> decode(reader& r) {
         std::expected<context, decode_error> result;
-        context& c = *result;
-        c.seen_ = r.value<causality::version_vector<Replica>>();
+        auto& c = result->own_;
+        c.seen = r.value<causality::version_vector<Replica>>();
         const std::size_t size = r.count(2);
-        c.cloud_.reserve(r.reservable(size, sizeof(range)));
+        c.cloud.reserve(r.reservable(size, sizeof(range)));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto replica = r.value<Replica>();
-            const bool goes_on = !c.cloud_.empty() && c.cloud_.back().replica == replica;
-            if (r.ok() && !c.cloud_.empty() && replica < c.cloud_.back().replica) {
+            const bool goes_on = !c.cloud.empty() && c.cloud.back().replica == replica;
+            if (r.ok() && !c.cloud.empty() && replica < c.cloud.back().replica) {
                 r.fail(decode_errc::invalid_value);
             }
-            const std::uint64_t before = goes_on ? c.cloud_.back().last : c.seen_.at(replica);
+            const std::uint64_t before = goes_on ? c.cloud.back().last : c.seen.at(replica);
             const std::uint64_t distance = r.varint();
             if (r.ok() && distance < 2) r.fail(decode_errc::invalid_value);
             if (r.ok() && distance > causality::max_counter - before)
@@ -2750,7 +2939,7 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
             if (!r.ok()) break;
             if (more > causality::max_counter - before - distance)
                 r.fail(decode_errc::limit_exceeded);
-            c.cloud_.push_back({std::move(replica), before + distance, before + distance + more});
+            c.cloud.push_back({std::move(replica), before + distance, before + distance + more});
         }
         if (!r.ok()) result = std::unexpected(r.error());
         return result;
@@ -2810,6 +2999,57 @@ struct clock_error {
 }
 #include <iterator>
 
+// <coterie/core/detail/same_value.hpp>
+namespace coterie::inline v0::detail {
+
+template <class T>
+struct encoding;
+
+template <class T>
+concept has_encoding = requires(const T& x) { encoding<T>::of(x); };
+
+template <class T>
+concept never_nan =
+    std::has_unique_object_representations_v<T> || requires { typename T::traits_type; };
+
+template <class T>
+[[nodiscard]] constexpr bool has_nan(const T& x) {
+    if constexpr (never_nan<T>) {
+        return false;
+    } else {
+        return !(x == x);
+    }
+}
+
+template <class T>
+[[nodiscard, gnu::noinline]] int compare_with_nan(const T& a, const T& b) {
+
+    if constexpr (!std::floating_point<T> && has_encoding<T>) {
+        return encoding<T>::compare(a, b);
+    } else if constexpr (std::totally_ordered<T>) {
+        return a < b ? -1 : b < a ? 1 : 0;
+    } else {
+        return 0;
+    }
+}
+
+template <class T>
+[[nodiscard]] constexpr bool is_same_value(const T& a, const std::type_identity_t<T>& b) {
+    if (a == b) return true;
+    return detail::has_nan(a) && detail::has_nan(b) && detail::compare_with_nan(a, b) == 0;
+}
+
+template <class T>
+[[nodiscard]] constexpr bool is_less_value(const T& a, const std::type_identity_t<T>& b) {
+    if constexpr (!std::three_way_comparable<T, std::strong_ordering>) {
+        if (detail::has_nan(b)) return detail::has_nan(a) && detail::compare_with_nan(a, b) < 0;
+        if (detail::has_nan(a)) return true;
+    }
+    return a < b;
+}
+
+}
+
 // <coterie/causality/dotted_version_vector_set.hpp>
 namespace coterie::inline v0::causality {
 
@@ -2827,10 +3067,16 @@ public:
         const bool is_there = own != servers_.end() && own->replica == r;
         const std::uint64_t last = std::max(is_there ? own->counter : 0, context.at(r));
         if (last >= max_counter) return std::unexpected(causality_errc::counter_exhausted);
+
+        server written{r, last + 1, {}};
+        written.values.push_back(std::move(value));
+        if (is_there) {
+            const std::size_t unseen = count_after(*own, context.at(r));
+            written.values.insert(written.values.end(), own->values.begin(),
+                                  own->values.begin() + static_cast<std::ptrdiff_t>(unseen));
+        }
         see(context);
-        server& s = acquire(r);
-        s.counter = last + 1;
-        s.values.insert(s.values.begin(), std::move(value));
+        acquire(r) = std::move(written);
         return dot<Replica>{r, last + 1};
     }
 
@@ -2877,7 +3123,11 @@ private:
         std::uint64_t counter = 0;
         std::vector<Value> values;
 
-        friend bool operator==(const server&, const server&) = default;
+        friend bool operator==(const server& a, const server& b) {
+            return a.replica == b.replica && a.counter == b.counter &&
+                   std::equal(a.values.begin(), a.values.end(), b.values.begin(), b.values.end(),
+                              coterie::detail::is_same_value<Value>);
+        }
     };
 
     [[nodiscard]] auto place_of(const Replica& r) const {
@@ -2890,11 +3140,14 @@ private:
         return *servers_.insert(at, server{r, 0, {}});
     }
 
+    static std::size_t count_after(const server& s, std::uint64_t counter) noexcept {
+        const std::uint64_t later = s.counter > counter ? s.counter - counter : 0;
+        return later < s.values.size() ? static_cast<std::size_t>(later) : s.values.size();
+    }
+
     static void drop_up_to(server& s, std::uint64_t counter) {
-        const std::uint64_t alive = s.counter > counter ? s.counter - counter : 0;
-        if (alive < s.values.size()) {
-            s.values.erase(s.values.begin() + static_cast<std::ptrdiff_t>(alive), s.values.end());
-        }
+        const auto alive = static_cast<std::ptrdiff_t>(count_after(s, counter));
+        s.values.erase(s.values.begin() + alive, s.values.end());
     }
 
     void acquire_all(const context_type& context) {
@@ -2929,6 +3182,14 @@ private:
 template <std::regular Value, replica_name Replica>
 void dotted_version_vector_set<Value, Replica>::merge(const dotted_version_vector_set& other) {
     if (&other == this) return;
+
+    std::vector<std::vector<Value>> newer;
+    for (const server& theirs : other.servers_) {
+        const auto own = place_of(theirs.replica);
+        const bool is_there = own != servers_.end() && own->replica == theirs.replica;
+        if (!is_there || own->counter < theirs.counter) newer.push_back(theirs.values);
+    }
+    auto next = newer.begin();
     acquire_all(other.context());
     for (const server& theirs : other.servers_) {
         server& mine = acquire(theirs.replica);
@@ -2937,7 +3198,7 @@ void dotted_version_vector_set<Value, Replica>::merge(const dotted_version_vecto
         const std::uint64_t their_dead = theirs.counter - theirs.values.size();
         if (mine.counter < theirs.counter) {
             mine.counter = theirs.counter;
-            mine.values = theirs.values;
+            mine.values = std::move(*next++);
         }
         drop_up_to(mine, std::max(my_dead, their_dead));
     }
@@ -4558,6 +4819,154 @@ T* fork_wiped<T, AskKernel>::acquire() noexcept {
 #undef COTERIE_DETAIL_CAN_FORK
 #include <ctime>
 #include <iosfwd>
+
+// <coterie/core/detail/hash_traits.hpp>
+namespace coterie::inline v0 {
+
+struct hash_key;
+
+}
+
+namespace coterie::inline v0::detail {
+
+template <class T>
+concept hashed_as_word = (std::integral<T> || std::is_enum_v<T>) && sizeof(T) <= 8;
+
+template <class T>
+inline constexpr bool has_plain_traits = true;
+
+template <class T>
+    requires requires { typename T::traits_type; }
+inline constexpr bool has_plain_traits<T> =
+    std::is_same_v<typename T::traits_type, std::char_traits<typename T::value_type>>;
+
+template <class T>
+concept hashed_as_bytes = has_plain_traits<T> && requires(const T& x) {
+    { x.size() } -> std::convertible_to<std::size_t>;
+    requires std::is_pointer_v<decltype(x.data())>;
+    requires sizeof(*x.data()) == 1;
+    requires std::has_unique_object_representations_v<std::remove_cvref_t<decltype(*x.data())>>;
+};
+
+template <class T>
+concept hashed_as_words =
+    hashed_as_bytes<T> && std::tuple_size<T>::value % 8 == 0 && std::tuple_size<T>::value <= 32;
+
+template <class T>
+concept hashes_itself = requires(const T& x, const hash_key& key) {
+    { x.hash(key) } -> std::same_as<std::uint64_t>;
+};
+
+template <class T>
+concept hashed_by_its_fields =
+    std::same_as<decltype(&T::coterie_check_fields), void (T::*)() const>;
+
+template <class T>
+concept hashed_by_its_bytes = requires(const T& x) {
+    { x.bytes() } -> hashed_as_bytes;
+};
+
+template <class T>
+concept hashed_as_tuple = requires { std::tuple_size<T>::value; };
+
+template <class T>
+concept hashed_as_optional = requires(const T& x) {
+    { x.has_value() } -> std::same_as<bool>;
+    *x;
+} && !requires(const T& x) { x.error(); };
+
+template <class T>
+concept hashed_as_variant = requires(const T& x) {
+    { x.index() } -> std::convertible_to<std::size_t>;
+    { x.valueless_by_exception() } -> std::same_as<bool>;
+};
+
+template <class T>
+concept hashed_as_range = has_plain_traits<T> && requires(const T& x) {
+    typename T::value_type;
+    { x.size() } -> std::convertible_to<std::size_t>;
+    x.begin() != x.end();
+} && !requires(const T& x) { x.hash_function(); };
+
+template <class T>
+concept hashed_wide = requires(const T& x) {
+    { std::hash<T>::wide(x) } -> std::same_as<std::uint64_t>;
+};
+
+template <class T>
+inline constexpr bool compares_all_parts = false;
+template <class T>
+inline constexpr bool compares_all_parts<std::optional<T>> = true;
+template <template <class...> class String, class Char, class... Rest>
+
+inline constexpr bool compares_all_parts<String<Char, std::char_traits<Char>, Rest...>> = true;
+template <template <class...> class Variant, class... T>
+    requires hashed_as_variant<Variant<T...>>
+inline constexpr bool compares_all_parts<Variant<T...>> = true;
+template <template <class...> class Vector, class Allocator>
+    requires std::same_as<typename Vector<bool, Allocator>::allocator_type, Allocator>
+inline constexpr bool compares_all_parts<Vector<bool, Allocator>> = true;
+
+template <class T>
+concept has_own_std_hash = !compares_all_parts<T> && hashable<T> && !hashed_wide<T> &&
+                           !requires { typename std::hash<T>::compares_all_bytes; };
+
+template <class T, class... Outer>
+consteval bool has_own_hash_inside();
+
+template <class T, class... Outer>
+inline constexpr bool has_own_hash_in_arguments = false;
+template <template <class...> class Template, class... Argument, class... Outer>
+    requires hashed_as_tuple<Template<Argument...>> || hashed_as_optional<Template<Argument...>> ||
+                 hashed_as_variant<Template<Argument...>>
+inline constexpr bool has_own_hash_in_arguments<Template<Argument...>, Outer...> =
+    (has_own_hash_inside<std::remove_cv_t<Argument>, Outer...>() || ...);
+
+template <class... Outer>
+struct own_hash_in_fields {
+    template <class... Field>
+    std::bool_constant<(has_own_hash_inside<Field, Outer...>() || ...)> operator()(
+        const Field&...  ) const {
+        return {};
+    }
+};
+
+template <class T, class... Outer>
+consteval bool has_own_hash_inside() {
+    if constexpr (std::is_scalar_v<T> || std::is_empty_v<T> || (std::same_as<T, Outer> || ...)) {
+        return false;
+    } else if constexpr (hashes_itself<T> || has_own_std_hash<T>) {
+        return true;
+    } else if constexpr (hashed_by_its_fields<T>) {
+        using fields = own_hash_in_fields<T, Outer...>;
+        return decltype(std::declval<const T&>().coterie_fields()(fields()))::value;
+    } else if constexpr (hashed_as_range<T>) {
+        return has_own_hash_inside<typename T::value_type, T, Outer...>();
+    } else {
+        return has_own_hash_in_arguments<T, Outer...>;
+    }
+}
+
+}
+
+// <coterie/core/detail/key_encoding.hpp>
+namespace coterie::inline v0::detail {
+
+COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local bool is_encoding_key = false;
+
+class key_encoding {
+public:
+    explicit key_encoding(bool is_on = true) noexcept
+        : before_(std::exchange(is_encoding_key, is_on)) {}
+    key_encoding(const key_encoding&) = delete;
+    key_encoding& operator=(const key_encoding&) = delete;
+    ~key_encoding() { is_encoding_key = before_; }
+
+private:
+    bool before_;
+};
+
+}
 #include <cerrno>
 
 #ifdef _WIN32
@@ -4959,6 +5368,9 @@ template <class T, bool Portable = false>
 template <class T>
 concept has_portable_hash = has_keyed_hash<T, true>();
 
+template <class T>
+[[nodiscard]] constexpr std::uint64_t hash_by_equality(const hash_key& key, const T& x);
+
 }
 
 template <class T>
@@ -4972,7 +5384,7 @@ public:
 
     [[nodiscard]] constexpr std::size_t operator()(const T& x) const
         noexcept(detail::hashes_fast<T>) {
-        return static_cast<std::size_t>(hash_of(key_, x));
+        return static_cast<std::size_t>(detail::hash_by_equality(key_, x));
     }
 
     [[nodiscard]] constexpr const hash_key& key() const noexcept { return key_; }
@@ -5041,70 +5453,9 @@ template <int Compress, int Finish>
     return v0 ^ v1 ^ v2 ^ v3;
 }
 
-template <class T>
-concept hashed_as_word = (std::integral<T> || std::is_enum_v<T>) && sizeof(T) <= 8;
-
-template <class T>
-inline constexpr bool has_plain_traits = true;
-
-template <class T>
-    requires requires { typename T::traits_type; }
-inline constexpr bool has_plain_traits<T> =
-    std::is_same_v<typename T::traits_type, std::char_traits<typename T::value_type>>;
-
-template <class T>
-concept hashed_as_bytes = has_plain_traits<T> && requires(const T& x) {
-    { x.size() } -> std::convertible_to<std::size_t>;
-    requires std::is_pointer_v<decltype(x.data())>;
-    requires sizeof(*x.data()) == 1;
-    requires std::has_unique_object_representations_v<std::remove_cvref_t<decltype(*x.data())>>;
-};
-
-template <class T>
-concept hashed_as_words =
-    hashed_as_bytes<T> && std::tuple_size<T>::value % 8 == 0 && std::tuple_size<T>::value <= 32;
-
-template <class T>
-concept hashes_itself = requires(const T& x, const hash_key& key) {
-    { x.hash(key) } -> std::same_as<std::uint64_t>;
-};
-
-template <class T>
-concept hashed_by_its_fields =
-    std::same_as<decltype(&T::coterie_check_fields), void (T::*)() const>;
-template <class T>
-struct hashed_fields;
-
-template <class T>
-concept hashed_by_its_bytes = requires(const T& x) {
-    { x.bytes() } -> hashed_as_bytes;
-};
-
-template <class T>
-concept hashed_as_tuple = requires { std::tuple_size<T>::value; };
-
-template <class T>
-concept hashed_as_optional = requires(const T& x) {
-    { x.has_value() } -> std::same_as<bool>;
-    *x;
-} && !requires(const T& x) { x.error(); };
-
-template <class T>
-concept hashed_as_variant = requires(const T& x) {
-    { x.index() } -> std::convertible_to<std::size_t>;
-    { x.valueless_by_exception() } -> std::same_as<bool>;
-};
-
-template <class T>
-concept hashed_as_range = has_plain_traits<T> && requires(const T& x) {
-    typename T::value_type;
-    { x.size() } -> std::convertible_to<std::size_t>;
-    x.begin() != x.end();
-} && !requires(const T& x) { x.hash_function(); };
-
-template <class T>
-concept hashed_wide = requires(const T& x) {
-    { std::hash<T>::wide(x) } -> std::same_as<std::uint64_t>;
+enum class hashed_by : std::uint8_t {
+    content,
+    equality
 };
 
 template <class Variant>
@@ -5146,21 +5497,48 @@ template <class T>
              })
 inline constexpr bool hashes_fast<T> = true;
 
-template <class T>
-constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
-    if constexpr (hashed_as_word<T> && std::is_enum_v<T>) {
-        absorb(h, key, static_cast<std::underlying_type_t<T>>(x));
-    } else if constexpr (std::same_as<T, char>) {
+template <hashed_by Rule, class T>
+constexpr void absorb(word_hash& h, const hash_key& key, const T& x);
 
-        absorb(h, key, static_cast<signed char>(x));
-    } else if constexpr (hashed_as_word<T>) {
-        h.absorb(static_cast<std::uint64_t>(x));
-    } else if constexpr (hashes_itself<T>) {
-        h.absorb(x.hash(key));
-    } else if constexpr (hashed_by_its_fields<T>) {
-        h.absorb(siphash<1, 3>(key, hashed_fields<T>::bytes(x)));
+template <class T>
+void absorb_encoding(word_hash& h, const hash_key& key, const T& x) {
+    const key_encoding scope;
+    h.absorb(siphash<1, 3>(key, encoding<T>::of(x)));
+}
+
+template <class T>
+struct fields_codec;
+
+template <class T, hashed_by Rule>
+concept hashed_field_by_field =
+    Rule == hashed_by::equality && encoding<T>::template is_by<fields_codec<T>> &&
+    has_own_hash_inside<T>();
+
+template <class Field>
+concept hashed_by_own_hash = has_own_hash_inside<Field>() && has_keyed_hash<Field>();
+
+template <hashed_by Rule, class T>
+void absorb_fields(word_hash& h, const hash_key& key, const T& x) {
+    if constexpr (hashed_field_by_field<T, Rule>) {
+        const auto absorb_field = [&]<class Field>(const Field& field) {
+            if constexpr (hashed_by_own_hash<Field>) {
+                absorb<Rule>(h, key, field);
+            } else {
+                absorb_encoding(h, key, field);
+            }
+        };
+        x.coterie_fields()([&](const auto&... fields) { (absorb_field(fields), ...); });
+    } else {
+        absorb_encoding(h, key, x);
+    }
+}
+
+template <hashed_by Rule, class T>
+constexpr void absorb_parts(word_hash& h, const hash_key& key, const T& x) {
+    if constexpr (hashed_by_its_fields<T>) {
+        absorb_fields<Rule>(h, key, x);
     } else if constexpr (hashed_by_its_bytes<T>) {
-        absorb(h, key, x.bytes());
+        absorb<Rule>(h, key, x.bytes());
     } else if constexpr (hashed_as_words<T>) {
         for (std::size_t i = 0; i < x.size(); i += 8)
             h.absorb(
@@ -5169,23 +5547,54 @@ constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
         h.absorb(siphash<1, 3>(key, std::as_bytes(std::span(x.data(), x.size()))));
     } else if constexpr (hashed_as_range<T>) {
         h.absorb(x.size());
-        for (const typename T::value_type& element : x) absorb(h, key, element);
+        for (const typename T::value_type& element : x) absorb<Rule>(h, key, element);
     } else if constexpr (hashed_as_tuple<T>) {
         [&]<std::size_t... I>(std::index_sequence<I...>) {
             using std::get;
-            (absorb(h, key, get<I>(x)), ...);
+            (absorb<Rule>(h, key, get<I>(x)), ...);
         }(std::make_index_sequence<std::tuple_size<T>::value>());
     } else if constexpr (hashed_as_optional<T>) {
         h.absorb(x.has_value() ? 1 : 0);
-        if (x.has_value()) absorb(h, key, *x);
+        if (x.has_value()) absorb<Rule>(h, key, *x);
     } else if constexpr (hashed_as_variant<T>) {
         h.absorb(x.index());
-        if (!x.valueless_by_exception()) visit([&](const auto& y) { absorb(h, key, y); }, x);
+        if (!x.valueless_by_exception()) visit([&](const auto& y) { absorb<Rule>(h, key, y); }, x);
     } else if constexpr (hashed_wide<T>) {
         h.absorb(std::hash<T>::wide(x));
     } else {
         h.absorb(std::hash<T>()(x));
     }
+}
+
+template <class T, hashed_by Rule>
+concept hashed_by_own_std_hash = Rule == hashed_by::equality && has_own_std_hash<T>;
+
+template <hashed_by Rule, class T>
+constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
+    if constexpr (hashed_as_word<T> && std::is_enum_v<T>) {
+        absorb<Rule>(h, key, static_cast<std::underlying_type_t<T>>(x));
+    } else if constexpr (std::same_as<T, char>) {
+
+        absorb<Rule>(h, key, static_cast<signed char>(x));
+    } else if constexpr (hashed_as_word<T>) {
+        h.absorb(static_cast<std::uint64_t>(x));
+    } else if constexpr (hashes_itself<T>) {
+        h.absorb(x.hash(key));
+    } else if constexpr (Rule == hashed_by::equality && std::floating_point<T>) {
+
+        h.absorb(detail::has_nan(x) ? 1 : std::hash<T>()(x));
+    } else if constexpr (hashed_by_own_std_hash<T, Rule>) {
+        h.absorb(std::hash<T>()(x));
+    } else {
+        absorb_parts<Rule>(h, key, x);
+    }
+}
+
+template <class T>
+constexpr std::uint64_t hash_by_equality(const hash_key& key, const T& x) {
+    word_hash h(key);
+    absorb<hashed_by::equality>(h, key, x);
+    return h.finish();
 }
 
 COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local const hash_key* scoped_hash_key = nullptr;
@@ -5229,7 +5638,7 @@ template <class... T>
     requires(sizeof...(T) > 0)
 constexpr std::uint64_t hash_of(const hash_key& key, const T&... values) {
     detail::word_hash h(key);
-    (detail::absorb(h, key, values), ...);
+    (detail::absorb<detail::hashed_by::content>(h, key, values), ...);
     return h.finish();
 }
 
@@ -6173,6 +6582,54 @@ std::expected<Value, crdt_errc> apply_change(Value& value, F& f) {
 
 }
 
+// <coterie/crdt/wire_type.hpp>
+namespace coterie::inline v0::crdt {
+
+enum class wire_type : std::uint8_t {
+    g_counter = 1,
+    pn_counter = 2,
+    bounded_counter = 3,
+    g_set = 4,
+    two_phase_set = 5,
+    or_set = 6,
+    rw_set = 7,
+    lww_register = 8,
+    mv_register = 9,
+    max_register = 10,
+    min_register = 11,
+    ew_flag = 12,
+    dw_flag = 13,
+    lww_map = 14,
+    or_map = 15,
+};
+
+template <int Number>
+    requires(Number >= 128 && Number <= 255)
+inline constexpr wire_type user_wire_type{Number};
+
+namespace detail {
+
+constexpr bool is_assigned(wire_type t) noexcept {
+    return (t >= wire_type::g_counter && t <= wire_type::or_map) || t >= user_wire_type<128>;
+}
+
+}
+
+}
+
+// <coterie/crdt/detail/flat_state.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+template <class T>
+inline constexpr bool is_flat = std::is_trivially_copyable_v<T> && sizeof(T) <= 16;
+template <>
+inline constexpr bool is_flat<std::string> = true;
+template <template <class...> class Crdt, class... T>
+    requires(Crdt<T...>::type_on_wire < user_wire_type<128>)
+inline constexpr bool is_flat<Crdt<T...>> = (is_flat<T> && ...);
+
+}
+
 // <coterie/crdt/detail/part_transfer.hpp>
 namespace coterie::inline v0::crdt::detail {
 
@@ -6517,6 +6974,7 @@ private:
 
     template <class Delta>
     void send(peer& p, Delta&& delta, std::uint64_t since, steady_time now, output& out);
+    [[nodiscard]] static bool is_readable_in_message(std::span<const std::byte> delta);
     [[nodiscard]] bool must_go_in_parts(peer& p, const State& delta, std::uint64_t since,
                                         output& out);
     void send_part(peer& p, anti_entropy_part part, std::uint64_t since, output& out);
@@ -6524,6 +6982,15 @@ private:
     void send_news(peer& p, steady_time now, output& out);
     void repeat(peer& p, steady_time now, output& out);
     [[nodiscard]] std::optional<State> join_from(std::uint64_t first, const peer& p) const;
+
+    struct unfinished_tick {
+        std::optional<steady_time>& due;
+        std::optional<steady_time> was_due;
+
+        ~unfinished_tick() {
+            if (was_due.has_value()) due = was_due;
+        }
+    };
 
     class attempt;
 
@@ -6679,9 +7146,7 @@ std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::on_part(pee
         from.reads_parts = true;
         if (from.incoming.take(m.up_to, *m.part)) {
 
-            constexpr auto any = ~std::size_t{0};
-            auto delta = decode<State>(from.incoming.release(),
-                                       {.max_bytes = any, .max_elements = any, .max_memory = any});
+            auto delta = decode<State>(from.incoming.release(), coterie::detail::stored_limits());
             if (!delta.has_value()) return refuse(error::undecodable_parts);
             if (has_reused_dot(*delta)) return refuse(error::reused_dot);
             on_delta(from, {m.session, m.up_to, std::move(*delta), m.since}, now, out);
@@ -6737,13 +7202,16 @@ void anti_entropy<State, Address>::on_delta(peer& from, const message& m, steady
 template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::take_in(peer& from, std::uint64_t up_to, const State& delta,
                                            steady_time now, output& out) {
+    if (!(delta <= state_)) {
+
+        State news = delta.delta_since(state_);
+        buffer(news, from.at);
+        if (is_anybody_behind()) wake(after_interval(now));
+        state_.merge(news);
+        out.events.push_back({.event = {std::move(news)}});
+    }
+
     if (from.received < up_to) from.received = up_to;
-    if (delta <= state_) return;
-    State news = delta.delta_since(state_);
-    state_.merge(news);
-    out.events.push_back({.event = {news}});
-    buffer(std::move(news), from.at);
-    if (is_anybody_behind()) wake(after_interval(now));
 }
 
 template <delta_lattice State, std::regular Address>
@@ -6794,7 +7262,8 @@ void anti_entropy<State, Address>::on_answer(peer& p, const message& m, steady_t
 template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::tick(steady_time now, output& out) {
     if (!due_.has_value() || now < *due_) return;
-    due_.reset();
+
+    unfinished_tick work{due_, std::exchange(due_, std::nullopt)};
     for (peer& p : peers_) {
         const bool is_state_due = !p.is_state_sent() && !p.is_answer_due();
         if (!p.outgoing.has_value()) {
@@ -6812,6 +7281,7 @@ void anti_entropy<State, Address>::tick(steady_time now, output& out) {
         }
         wake(is_repeated_next ? p.repeat_at : p.ask_at);
     }
+    work.was_due.reset();
     forget_acknowledged();
 }
 
@@ -6842,11 +7312,19 @@ void anti_entropy<State, Address>::send(peer& p, Delta&& delta, std::uint64_t si
 }
 
 template <delta_lattice State, std::regular Address>
+bool anti_entropy<State, Address>::is_readable_in_message(std::span<const std::byte> delta) {
+    if (detail::is_flat<State>) return true;
+    decode_limits limits;
+    limits.max_depth -= 4;
+    return decode<State>(delta, limits).has_value();
+}
+
+template <delta_lattice State, std::regular Address>
 bool anti_entropy<State, Address>::must_go_in_parts(peer& p, const State& delta,
                                                     std::uint64_t since, output& out) {
     if constexpr (encodable<State>) {
         std::vector<std::byte> bytes = encode(delta);
-        if (bytes.size() <= options_.max_part_bytes) return false;
+        if (bytes.size() <= options_.max_part_bytes && is_readable_in_message(bytes)) return false;
         if (p.reads_parts) {
             p.outgoing.emplace(since, std::move(bytes));
             send_part(p, p.outgoing->next(0, options_.max_part_bytes), since, out);
@@ -7014,41 +7492,6 @@ template <class Counts>
     exact_sum sum;
     for (const std::uint64_t n : counts) sum.add(n);
     return sum;
-}
-
-}
-
-// <coterie/crdt/wire_type.hpp>
-namespace coterie::inline v0::crdt {
-
-enum class wire_type : std::uint8_t {
-    g_counter = 1,
-    pn_counter = 2,
-    bounded_counter = 3,
-    g_set = 4,
-    two_phase_set = 5,
-    or_set = 6,
-    rw_set = 7,
-    lww_register = 8,
-    mv_register = 9,
-    max_register = 10,
-    min_register = 11,
-    ew_flag = 12,
-    dw_flag = 13,
-    lww_map = 14,
-    or_map = 15,
-};
-
-template <int Number>
-    requires(Number >= 128 && Number <= 255)
-inline constexpr wire_type user_wire_type{Number};
-
-namespace detail {
-
-constexpr bool is_assigned(wire_type t) noexcept {
-    return (t >= wire_type::g_counter && t <= wire_type::or_map) || t >= user_wire_type<128>;
-}
-
 }
 
 }
@@ -7239,6 +7682,15 @@ class dotted_version_vector_set;
 
 }
 
+namespace coterie::inline v0::detail {
+
+template <class T>
+struct default_codec;
+template <class T>
+struct fields_codec;
+
+}
+
 namespace coterie::inline v0::crdt::detail {
 
 enum class type_tag : std::uint8_t {
@@ -7263,6 +7715,10 @@ enum class type_tag : std::uint8_t {
     counter_table = 114,
     causal_context = 115,
     dotted_version_vector_set = 116,
+
+    fields = 117,
+    variant = 118,
+    duration = 119,
 };
 
 static_assert(!is_assigned(wire_type{std::to_underlying(type_tag::opaque)}));
@@ -7292,30 +7748,39 @@ constexpr std::size_t child_count(wire_type type) noexcept {
 struct type_node {
     type_tag tag;
     std::uint64_t number = 0;
+    std::uint64_t denominator = 0;
 
     [[nodiscard]] constexpr bool has_number() const noexcept {
         using enum type_tag;
-        return tag == named || tag == fixed_unsigned || tag == fixed_bytes || tag == array;
+        return tag == named || tag == fixed_unsigned || tag == fixed_bytes || tag == array ||
+               tag == duration;
+    }
+
+    [[nodiscard]] constexpr bool is_extensible() const noexcept {
+        return tag == type_tag::fields || tag == type_tag::variant;
     }
     [[nodiscard]] constexpr bool is_crdt() const noexcept {
         return is_assigned(wire_type{std::to_underlying(tag)});
     }
     [[nodiscard]] constexpr std::size_t children() const noexcept {
         if (is_crdt()) return child_count(wire_type{std::to_underlying(tag)});
+        if (is_extensible()) return static_cast<std::size_t>(number);
         if (tag == type_tag::pair || tag == type_tag::dotted_version_vector_set) return 2;
         return tag >= type_tag::list ? 1 : 0;
     }
 
     void write(writer& w) const {
         w.fixed(std::to_underlying(tag));
-        if (has_number()) w.varint(number);
+        if (has_number() || is_extensible()) w.varint(number);
+        if (tag == type_tag::duration) w.varint(denominator);
     }
     static type_node read(reader& r) noexcept {
         type_node node{type_tag{r.fixed<std::uint8_t>()}};
-        const bool is_known =
-            node.tag >= type_tag::opaque && node.tag <= type_tag::dotted_version_vector_set;
+        const bool is_known = node.tag >= type_tag::opaque && node.tag <= type_tag::duration;
         if (!is_known && !node.is_crdt()) (void)r.fail(decode_errc::invalid_value);
         if (node.has_number()) node.number = r.varint();
+        if (node.is_extensible()) node.number = r.count();
+        if (node.tag == type_tag::duration) node.denominator = r.varint();
         return node;
     }
 
@@ -7327,9 +7792,10 @@ struct signature;
 
 template <type_node Node, class... Children>
 struct signature_of {
+    template <class... Outer>
     static void write(writer& w) {
         Node.write(w);
-        (signature<Children>::write(w), ...);
+        (signature<Children>::template write<Outer...>(w), ...);
     }
 };
 
@@ -7354,41 +7820,99 @@ type_node leaf_of() {
     }
 }
 
+template <class... T>
+struct tuple_signature : tagged<type_tag::nothing> {};
+template <class T>
+struct tuple_signature<T> : signature<T> {};
+template <class First, class Second, class... Rest>
+struct tuple_signature<First, Second, Rest...>
+    : tagged<type_tag::pair, First, tuple_signature<Second, Rest...>> {};
+template <class... T>
+struct signature<tuple_signature<T...>> : tuple_signature<T...> {};
+
+struct no_fields {};
+template <>
+struct signature<no_fields> : tagged<type_tag::fields> {};
+
+template <class T>
+struct product_signature;
+template <template <class...> class Tuple, class... T>
+struct product_signature<Tuple<T...>> : tuple_signature<T...> {};
+template <template <class...> class Variant, class... T>
+    requires requires(const Variant<T...>& x) { x.valueless_by_exception(); }
+struct product_signature<Variant<T...>>
+    : signature_of<type_node{type_tag::variant, sizeof...(T)},
+                   std::conditional_t<encodable<T>, T, no_fields>...> {};
+
+struct fields_signature {
+    template <class... Field>
+    signature_of<type_node{type_tag::fields, sizeof...(Field)}, Field...> operator()(
+        const Field&...  ) const {
+        return {};
+    }
+};
+
+template <class T, template <class> class Codec>
+concept is_encoded_by = encodable<T> && std::is_base_of_v<Codec<T>, codec<T>>;
+
+template <class T, class... Outer>
+void write_codec_signature(writer& w) {
+    if constexpr ((std::same_as<T, Outer> || ...)) {
+
+        type_node{type_tag::opaque}.write(w);
+    } else if constexpr (is_encoded_by<T, coterie::detail::fields_codec>) {
+        using fields = decltype(std::declval<const T&>().coterie_fields()(fields_signature()));
+        fields::template write<T, Outer...>(w);
+    } else if constexpr (std::floating_point<T> ||
+                         !is_encoded_by<T, coterie::detail::default_codec>) {
+        leaf_of<T>().write(w);
+    } else if constexpr (requires { typename codec<T>::encoded_as; }) {
+        signature<typename codec<T>::encoded_as>::template write<Outer...>(w);
+    } else if constexpr (requires { typename T::period; }) {
+        type_node{type_tag::duration, T::period::num, T::period::den}.write(w);
+        signature<typename T::rep>::write(w);
+    } else {
+        product_signature<T>::template write<Outer...>(w);
+    }
+}
+
 template <wire_type Type, class L>
 struct crdt_arguments {};
 template <wire_type Type, template <class...> class Crdt, class First, class... Rest>
     requires(Type < user_wire_type<128> && child_count(Type) == 1 + sizeof...(Rest))
 struct crdt_arguments<Type, Crdt<First, Rest...>> {
+    template <class... Outer>
     static void write(writer& w) {
 
         if constexpr (Type == wire_type::or_set && coterie::detail::wire_integer<First> &&
                       std::unsigned_integral<First> && sizeof(First) > 1) {
             type_node{type_tag::fixed_unsigned, sizeof(First)}.write(w);
         } else {
-            signature<First>::write(w);
+            signature<First>::template write<Outer...>(w);
         }
-        (signature<Rest>::write(w), ...);
+        (signature<Rest>::template write<Outer...>(w), ...);
     }
 };
 
-template <class L>
+template <class L, class... Outer>
 void write_crdt_signature(writer& w) {
     constexpr wire_type type = L::type_on_wire;
     w.fixed(std::to_underlying(type));
     if constexpr (requires { crdt_arguments<type, L>::write(w); }) {
-        crdt_arguments<type, L>::write(w);
+        crdt_arguments<type, L>::template write<Outer...>(w);
     } else {
-        for (std::size_t i = 0; i < child_count(type); ++i) leaf_of<L>().write(w);
+        for (std::size_t i = 0; i < child_count(type); ++i) write_codec_signature<L, Outer...>(w);
     }
 }
 
 template <class T>
 struct signature {
+    template <class... Outer>
     static void write(writer& w) {
         if constexpr (requires { requires is_assigned(T::type_on_wire); }) {
-            write_crdt_signature<T>(w);
+            write_crdt_signature<T, Outer...>(w);
         } else {
-            leaf_of<T>().write(w);
+            write_codec_signature<T, Outer...>(w);
         }
     }
 };
@@ -7432,19 +7956,39 @@ inline void skip_signatures(reader& r, std::size_t trees) noexcept {
     for (; trees > 0 && r.ok(); --trees) trees += type_node::read(r).children();
 }
 
+inline void check_tree(reader& own, reader& r) noexcept {
+    type_node wanted = type_node::read(own);
+    type_node found = type_node::read(r);
+
+    if (wanted.tag != found.tag) {
+        if (wanted.tag == type_tag::duration) wanted = type_node::read(own);
+        if (found.tag == type_tag::duration) found = type_node::read(r);
+    }
+    std::size_t compared = 0;
+    if (wanted.tag != type_tag::opaque && found.tag != type_tag::opaque) {
+        const bool is_same = wanted.is_extensible() ? wanted.tag == found.tag : wanted == found;
+        if (!is_same) (void)r.fail(decode_errc::invalid_value);
+        for (; compared < wanted.children() && compared < found.children() && r.ok(); ++compared)
+            check_tree(own, r);
+    }
+    skip_signatures(own, wanted.children() - compared);
+    skip_signatures(r, found.children() - compared);
+}
+
 inline void check_signature(reader& r, std::span<const std::byte> expected) noexcept {
     reader own(expected);
-    if (r.fixed<std::uint8_t>() != own.fixed<std::uint8_t>())
+    const type_node root = type_node::read(own);
+    if (r.fixed<std::uint8_t>() != std::to_underlying(root.tag))
         (void)r.fail(decode_errc::invalid_value);
-    while (own.remaining() > 0 && r.ok()) {
-        const type_node wanted = type_node::read(own), found = type_node::read(r);
-        if (wanted.tag == type_tag::opaque || found.tag == type_tag::opaque) {
-            skip_signatures(own, wanted.children());
-            skip_signatures(r, found.children());
-        } else if (wanted != found) {
-            (void)r.fail(decode_errc::invalid_value);
-        }
+    for (std::size_t i = 0; i < root.children() && r.ok(); ++i) check_tree(own, r);
+}
+
+inline bool has_tag_of_version_4(std::span<const std::byte> signature) noexcept {
+    for (reader r(signature); r.remaining() > 0 && r.ok();) {
+        const type_node node = type_node::read(r);
+        if (!node.is_crdt() && node.tag >= type_tag::fields) return true;
     }
+    return false;
 }
 
 }
@@ -7460,6 +8004,13 @@ concept sealable = lattice<L> && encodable<L> && requires {
 
 template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal(const L& value);
+
+template <sealable L>
+[[nodiscard]] std::expected<std::vector<std::byte>, decode_error> try_seal(const L& value);
+
+template <sealable L>
+[[nodiscard]] std::expected<std::vector<std::byte>, decode_error> try_seal(
+    const L& value, const decode_limits& limits);
 
 template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal_without_signature(const L& value);
@@ -7481,6 +8032,8 @@ template <class L>
 concept has_later_envelope = requires { codec<L>::envelope_version; };
 
 inline constexpr std::uint8_t version_with_signature = 3;
+inline constexpr std::uint8_t version_with_padding = 4;
+inline constexpr std::size_t memory_per_byte = 128;
 
 template <class L>
 inline constexpr std::uint8_t version_without_signature = 1;
@@ -7488,41 +8041,115 @@ template <has_later_envelope L>
 inline constexpr std::uint8_t version_without_signature<L> = codec<L>::envelope_version;
 
 template <class L>
-std::vector<std::byte> seal_as(std::uint8_t version, const L& value) {
+std::vector<std::byte> signature_bytes() {
+    std::vector<std::byte> bytes;
+    writer w(bytes);
+    write_crdt_signature<L>(w);
+    return bytes;
+}
+
+template <class L>
+std::vector<std::byte> seal_as(std::uint8_t version, std::span<const std::byte> type,
+                               const L& value, std::size_t padding = 0) {
     std::vector<std::byte> bytes;
     writer w(bytes);
     w.raw(envelope_magic);
     w.version(version);
-    if (version == version_with_signature) {
-        write_crdt_signature<L>(w);
-    } else {
-        w.fixed(static_cast<std::uint8_t>(L::type_on_wire));
-    }
+    w.raw(type);
+    if (version == version_with_padding) w.bytes(std::vector<std::byte>(padding));
     encode_to(w, value);
     w.fixed(crc32c(bytes));
     return bytes;
 }
 
+template <class L>
+std::vector<std::byte> seal_with_signature(const L& value, std::size_t padding = 0) {
+    const std::vector<std::byte> signature = signature_bytes<L>();
+    const bool is_newer = padding != 0 || has_tag_of_version_4(signature);
+    return seal_as(is_newer ? version_with_padding : version_with_signature, signature, value,
+                   padding);
+}
+
 constexpr decode_limits limits_for_input(std::size_t size) noexcept {
-    constexpr std::size_t memory_per_byte = 128, most = ~std::size_t{0};
+    constexpr std::size_t most = ~std::size_t{0}, least = decode_limits().max_memory;
     const std::size_t memory = size > most / memory_per_byte ? most : size * memory_per_byte;
-    decode_limits limits;
-    if (size > limits.max_bytes) limits.max_bytes = size;
-    if (size > limits.max_elements) limits.max_elements = size;
-    if (memory > limits.max_memory) limits.max_memory = memory;
-    return limits;
+    const std::size_t bytes = decode_limits().max_bytes;
+    return coterie::detail::stored_limits(size > bytes ? size : bytes,
+                                          memory > least ? memory : least);
+}
+
+template <class L>
+std::expected<L, decode_error> read_envelope(reader& r) {
+    for (const std::byte wanted : envelope_magic) {
+        if (r.fixed<std::uint8_t>() != std::to_integer<std::uint8_t>(wanted))
+            r.fail(decode_errc::invalid_value);
+    }
+    const std::uint8_t version = r.version(version_with_padding);
+    if (version >= version_with_signature) {
+        check_signature(r, signature_bytes<L>());
+    } else if (version == 0 || version > version_without_signature<L>) {
+        r.fail(decode_errc::unsupported_version);
+    } else if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
+        r.fail(decode_errc::invalid_value);
+    }
+    if (version == version_with_padding) (void)r.bytes();
+    if constexpr (has_later_envelope<L>) {
+        if (r.ok() && codec<L>::has_version(r) != (version > 1))
+            return std::unexpected(decode_error{decode_errc::invalid_value, r.offset()});
+    }
+    return coterie::detail::read_to_end<L>(r);
+}
+
+template <class L>
+std::expected<void, decode_error> make_openable(std::vector<std::byte>& bytes, const L& value) {
+    const std::span<const std::byte> sealed(bytes.data(), bytes.size() - checksum_size);
+    reader r(sealed, coterie::detail::stored_limits());
+    if (!read_envelope<L>(r).has_value()) return std::unexpected(r.error());
+    const std::size_t memory = r.limits().max_memory - coterie::detail::wire_access::memory_left(r);
+
+    if (memory > limits_for_input(bytes.size()).max_memory / 2)
+        bytes = seal_with_signature(value, memory / (memory_per_byte / 2) + 1 - bytes.size());
+    return {};
 }
 
 }
 
 template <sealable L>
 std::vector<std::byte> seal(const L& value) {
-    return detail::seal_as(detail::version_with_signature, value);
+    std::vector<std::byte> bytes = detail::seal_with_signature(value);
+
+    constexpr std::size_t small = 256;
+    if constexpr (!detail::is_flat<L>) {
+        if (bytes.size() <= small) return bytes;
+        const auto read_back = detail::make_openable(bytes, value);
+        const bool is_too_deep_to_open =
+            !read_back.has_value() && read_back.error().code == decode_errc::limit_exceeded;
+        COTERIE_ASSERT(!is_too_deep_to_open);
+    }
+    return bytes;
+}
+
+template <sealable L>
+std::expected<std::vector<std::byte>, decode_error> try_seal(const L& value) {
+    std::vector<std::byte> bytes = detail::seal_with_signature(value);
+    const auto read_back = detail::make_openable(bytes, value);
+    if (!read_back.has_value()) return std::unexpected(read_back.error());
+    return bytes;
+}
+
+template <sealable L>
+std::expected<std::vector<std::byte>, decode_error> try_seal(const L& value,
+                                                             const decode_limits& limits) {
+    std::vector<std::byte> bytes = detail::seal_with_signature(value);
+    const auto read_back = crdt::open<L>(bytes, limits);
+    if (!read_back.has_value()) return std::unexpected(read_back.error());
+    return bytes;
 }
 
 template <sealable L>
 std::vector<std::byte> seal_without_signature(const L& value) {
-    return detail::seal_as(detail::version_without_signature<L>, value);
+    const std::array type{static_cast<std::byte>(L::type_on_wire)};
+    return detail::seal_as(detail::version_without_signature<L>, type, value);
 }
 
 template <sealable L>
@@ -7542,27 +8169,78 @@ std::expected<L, decode_error> open(std::span<const std::byte> bytes, const deco
         return std::unexpected(decode_error{decode_errc::damaged, sealed.size()});
     }
     reader r(sealed, limits);
-    for (const std::byte wanted : detail::envelope_magic) {
-        if (r.fixed<std::uint8_t>() != std::to_integer<std::uint8_t>(wanted))
-            r.fail(decode_errc::invalid_value);
-    }
-    const std::uint8_t version = r.version(detail::version_with_signature);
-    if (version == detail::version_with_signature) {
-        std::vector<std::byte> signature;
-        writer w(signature);
-        detail::write_crdt_signature<L>(w);
-        detail::check_signature(r, signature);
-    } else if (version == 0 || version > detail::version_without_signature<L>) {
-        r.fail(decode_errc::unsupported_version);
-    } else if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
-        r.fail(decode_errc::invalid_value);
-    }
-    if constexpr (detail::has_later_envelope<L>) {
-        if (r.ok() && codec<L>::has_version(r) != (version > 1))
-            return std::unexpected(decode_error{decode_errc::invalid_value, r.offset()});
-    }
-    return coterie::detail::read_to_end<L>(r);
+    return detail::read_envelope<L>(r);
 }
+
+}
+
+// <coterie/core/detail/boxed.hpp>
+namespace coterie::inline v0::detail {
+
+template <class T>
+class boxed {
+public:
+    boxed() = default;
+    template <class... Args>
+    explicit boxed(std::in_place_t  , Args&&... args)
+        : at_(new T(std::forward<Args>(args)...)) {}
+    boxed(const boxed& other) : at_(other.has_value() ? new T(*other) : nullptr) {}
+    boxed(boxed&& other) noexcept : at_(std::exchange(other.at_, nullptr)) {}
+    boxed& operator=(const boxed& other) { return *this = boxed(other); }
+
+    boxed& operator=(boxed&& other) noexcept {
+        delete std::exchange(at_, nullptr);
+        at_ = std::exchange(other.at_, nullptr);
+        return *this;
+    }
+    ~boxed() { delete at_; }
+
+    [[nodiscard]] bool has_value() const noexcept { return at_ != nullptr; }
+    [[nodiscard]] const T& operator*() const noexcept { return *at_; }
+    [[nodiscard]] T& operator*() noexcept { return *at_; }
+    [[nodiscard]] const T* operator->() const noexcept { return at_; }
+    [[nodiscard]] T* operator->() noexcept { return at_; }
+
+    friend bool operator==(const boxed& a, const boxed& b) { return *a == *b; }
+
+private:
+    T* at_ = nullptr;
+};
+
+template <class T>
+concept moves_without_exception =
+    std::is_nothrow_move_constructible_v<T> && std::is_nothrow_move_assignable_v<T>;
+
+template <class T>
+struct held_on_heap {
+    held_on_heap(const T& x) : box(std::in_place, x) {}
+
+    held_on_heap(T&& x) : box(std::in_place, std::move(x)) {}
+
+    boxed<T> box;
+};
+
+template <class T>
+using held = std::conditional_t<moves_without_exception<T>, T, held_on_heap<T>>;
+
+template <class T>
+using held_or_none = std::conditional_t<moves_without_exception<T>, std::optional<T>, boxed<T>>;
+
+template <class T>
+inline constexpr std::size_t held_bytes = moves_without_exception<T> ? 0 : sizeof(T);
+
+struct held_reader {
+    template <class T>
+    [[nodiscard, gnu::always_inline]] constexpr const T& operator()(const T& x) const noexcept {
+        return x;
+    }
+    template <class T>
+    [[nodiscard]] const T& operator()(const held_on_heap<T>& x) const noexcept {
+        return *x.box;
+    }
+};
+
+inline constexpr held_reader value_in{};
 
 }
 
@@ -7691,26 +8369,12 @@ constexpr bool check_time_order() {
 }
 
 template <class T>
-constexpr bool has_nan(const T& x) {
-    if constexpr (has_partial_ordering<T>) {
-        return !(x == x);
-    } else {
-        return false;
-    }
-}
-
-template <class T>
-constexpr bool loses_to(const T& a, const T& b) {
-    return a < b || (detail::has_nan(a) && !detail::has_nan(b) && !(b < a));
-}
-
-template <class T>
 constexpr bool loses_tie(const T& a, const T& b) {
     if constexpr (requires { requires order_kind_of<T>() == order_kind::partial&& encodable<T>; }) {
         return coterie::encode(a) < coterie::encode(b);
     } else {
         static_assert(check_order<T>());
-        return detail::loses_to(a, b);
+        return coterie::detail::is_less_value(a, b);
     }
 }
 
@@ -7729,12 +8393,12 @@ public:
 
     Derived assign(T v) {
         Derived delta;
-        delta.best_ = std::move(v);
+        delta.best_ = best_type(std::in_place, std::move(v));
         merge(delta);
         return delta;
     }
 
-    [[nodiscard]] const T* value() const noexcept { return best_ ? &*best_ : nullptr; }
+    [[nodiscard]] const T* value() const noexcept { return best_.has_value() ? &*best_ : nullptr; }
 
     void merge(const Derived& other) {
         if (other <= static_cast<const Derived&>(*this)) return;
@@ -7748,22 +8412,29 @@ public:
     }
 
     friend bool operator<=(const Derived& a, const Derived& b) {
-        if (!a.best_ || !b.best_) return !a.best_;
-        if (detail::has_nan(*b.best_) && !detail::has_nan(*a.best_))
-            return is_worse(*a.best_, *b.best_);
+        if (!a.best_.has_value() || !b.best_.has_value()) return !a.best_.has_value();
         return !is_worse(*b.best_, *a.best_);
     }
     friend bool operator==(const Derived& a, const Derived& b) {
-        return a.best_ == b.best_ ||
-               (detail::has_nan(a.best_) && detail::has_nan(b.best_) && a <= b && b <= a);
+        if (!a.best_.has_value() || !b.best_.has_value())
+            return a.best_.has_value() == b.best_.has_value();
+        return coterie::detail::is_same_value(*a.best_, *b.best_);
     }
 
 private:
     friend struct codec<Derived>;
 
-    static bool is_worse(const T& a, const T& b) { return IsMax ? a < b : b < a; }
+    using element = T;
+    using best_type = coterie::detail::held_or_none<T>;
 
-    std::optional<T> best_;
+    static bool is_worse(const T& a, const T& b) {
+
+        if (IsMax || coterie::detail::has_nan(a) || coterie::detail::has_nan(b))
+            return coterie::detail::is_less_value(a, b);
+        return b < a;
+    }
+
+    best_type best_;
 };
 
 }
@@ -7791,104 +8462,17 @@ template <class Register>
               Register::type_on_wire == crdt::wire_type::min_register) &&
              encodable<std::remove_cvref_t<decltype(*std::declval<const Register&>().value())>>)
 struct codec<Register> {
-    static void encode(writer& w, const Register& x) { encode_to(w, x.best_); }
+    static void encode(writer& w, const Register& x) {
+        w.boolean(x.best_.has_value());
+        if (x.best_.has_value()) encode_to(w, *x.best_);
+    }
     static std::expected<Register, decode_error> decode(reader& r) {
         Register x;
-        x.best_ = r.value<decltype(x.best_)>();
+        auto best = r.value<std::optional<typename Register::element>>();
+        if (best.has_value() && r.count_memory(1, detail::held_bytes<typename Register::element>))
+            x.best_ = typename Register::best_type(std::in_place, *std::move(best));
         return r.result(std::move(x));
     }
-};
-
-}
-
-// <coterie/crdt/detail/copy_on_write.hpp>
-#if !defined(__GNUC__) && !defined(__clang__)
-#include <atomic>
-#endif
-
-namespace coterie::inline v0::crdt::detail {
-
-class owner_count {
-public:
-#if defined(__GNUC__) || defined(__clang__)
-    void add() noexcept { __atomic_fetch_add(&n_, 1, __ATOMIC_RELAXED); }
-    [[nodiscard]] bool remove_last() noexcept {
-        return __atomic_sub_fetch(&n_, 1, __ATOMIC_ACQ_REL) == 0;
-    }
-    [[nodiscard]] bool is_one() const noexcept {
-        return __atomic_load_n(&n_, __ATOMIC_ACQUIRE) == 1;
-    }
-
-private:
-    std::size_t n_ = 1;
-#else
-    void add() noexcept { ++n_; }
-    [[nodiscard]] bool remove_last() noexcept { return --n_ == 0; }
-    [[nodiscard]] bool is_one() const noexcept { return n_ == 1; }
-
-private:
-    std::atomic<std::size_t> n_ = 1;
-#endif
-};
-
-template <class T>
-class copy_on_write {
-public:
-    copy_on_write() = default;
-    explicit copy_on_write(T&& x) : node_(new node{std::move(x), {}}) {}
-    copy_on_write(const copy_on_write& other)
-        : node_(other.has_value() ? new node{other.node_->value, {}} : nullptr) {}
-    copy_on_write(copy_on_write&& other) noexcept : node_(std::exchange(other.node_, nullptr)) {}
-    copy_on_write& operator=(const copy_on_write& other) {
-        if (this != &other) *this = copy_on_write(other);
-        return *this;
-    }
-
-    copy_on_write& operator=(copy_on_write&& other) noexcept {
-        release(std::exchange(node_, nullptr));
-        node_ = std::exchange(other.node_, nullptr);
-        return *this;
-    }
-    ~copy_on_write() { release(node_); }
-
-    [[nodiscard]] bool has_value() const noexcept { return node_ != nullptr; }
-
-    [[nodiscard]] copy_on_write share() const noexcept {
-        node_->owners.add();
-        copy_on_write other;
-        other.node_ = node_;
-        return other;
-    }
-
-    [[nodiscard]] bool is_shared() const noexcept { return has_value() && !node_->owners.is_one(); }
-    [[nodiscard]] bool shares_with(const copy_on_write& other) const noexcept {
-        return has_value() && node_ == other.node_;
-    }
-
-    [[nodiscard]] const T& read() const noexcept { return node_->value; }
-
-    [[nodiscard]] T& edit() {
-        if (!node_->owners.is_one()) *this = copy_on_write(*this);
-        return node_->value;
-    }
-
-    friend bool operator==(const copy_on_write& a, const copy_on_write& b) {
-        return a.node_ == b.node_ || (a.has_value() && b.has_value() && a.read() == b.read());
-    }
-
-private:
-    struct node {
-        T value;
-        owner_count owners;
-    };
-
-    static void release(node* n) noexcept {
-        if (n != nullptr && n->owners.remove_last()) destroy(n);
-    }
-
-    [[gnu::noinline]] static void destroy(node* n) noexcept { delete n; }
-
-    node* node_ = nullptr;
 };
 
 }
@@ -7913,35 +8497,12 @@ std::size_t count_leading(const Array& elements, Property has_it) {
 // <coterie/crdt/detail/sorted_rows.hpp>
 namespace coterie::inline v0::crdt::detail {
 
-template <class T>
-class boxed {
-public:
-    boxed() = default;
-    template <class... Args>
-    explicit boxed(std::in_place_t  , Args&&... args)
-        : at_(new T(std::forward<Args>(args)...)) {}
-    boxed(const boxed& other) : at_(other.has_value() ? new T(*other) : nullptr) {}
-    boxed(boxed&& other) noexcept : at_(std::exchange(other.at_, nullptr)) {}
-    boxed& operator=(const boxed& other) { return *this = boxed(other); }
-
-    boxed& operator=(boxed&& other) noexcept {
-        delete std::exchange(at_, nullptr);
-        at_ = std::exchange(other.at_, nullptr);
-        return *this;
-    }
-    ~boxed() { delete at_; }
-
-    [[nodiscard]] bool has_value() const noexcept { return at_ != nullptr; }
-    [[nodiscard]] const T& operator*() const noexcept { return *at_; }
-    [[nodiscard]] T& operator*() noexcept { return *at_; }
-    [[nodiscard]] const T* operator->() const noexcept { return at_; }
-    [[nodiscard]] T* operator->() noexcept { return at_; }
-
-    friend bool operator==(const boxed& a, const boxed& b) { return *a == *b; }
-
-private:
-    T* at_ = nullptr;
-};
+using coterie::detail::boxed;
+using coterie::detail::copy_on_write;
+using coterie::detail::held;
+using coterie::detail::is_less_value;
+using coterie::detail::is_same_value;
+using coterie::detail::value_in;
 
 template <class T>
 inline constexpr bool is_boxed = false;
@@ -7961,8 +8522,8 @@ void erase_rows(Rows& rows, Predicate&& is_out) {
 
 struct itself {
     template <class Row>
-    const Row& operator()(const Row& x) const noexcept {
-        return x;
+    const auto& operator()(const Row& x) const noexcept {
+        return value_in(x);
     }
 };
 
@@ -8026,6 +8587,15 @@ public:
         }
         last->push_back(std::move(x));
         rest.size += 1;
+    }
+
+    [[nodiscard]] bool append_decoded(Row&& x) {
+        if (empty() || is_before(back(), x)) {
+            append(std::move(x));
+            return true;
+        }
+
+        return KeyOf()(back()) < KeyOf()(x) && insert(std::move(x));
     }
 
     void reserve(std::size_t size) { first_.reserve(size < most_appended ? size : most_appended); }
@@ -8107,8 +8677,8 @@ public:
         }
         const_iterator at = other.begin();
         for (const Row& x : *this) {
-            while (at != other.end() && KeyOf()(*at) < KeyOf()(x)) ++at;
-            f(x, at != other.end() && KeyOf()(*at) == KeyOf()(x) ? &*at : nullptr);
+            while (at != other.end() && is_before(*at, x)) ++at;
+            f(x, at != other.end() && has_key(*at, KeyOf()(x)) ? &*at : nullptr);
         }
     }
 
@@ -8134,7 +8704,7 @@ public:
         if (a.size() != b.size()) return false;
 
         for (const_iterator x = a.begin(), y = b.begin(); x != a.end(); ++x, ++y) {
-            if (!(*x == *y)) return false;
+            if (!detail::is_same_value(value_in(*x), value_in(*y))) return false;
         }
         return true;
     }
@@ -8174,19 +8744,30 @@ private:
         return more_.edit();
     }
 
+    [[nodiscard]] static bool is_before(const Row& a, const Row& b) {
+        return detail::is_less_value(KeyOf()(a), KeyOf()(b));
+    }
+    template <class Key>
+    [[nodiscard]] static bool has_key(const Row& x, const Key& key) {
+        return detail::is_same_value(KeyOf()(x), key);
+    }
+
     template <class Key>
     [[nodiscard]] place place_of(const Key& key) const {
+        const auto begins_no_later = [&key](const chunk& c) {
+            return !detail::is_less_value<Key>(key, KeyOf()(c.front()));
+        };
+        const auto is_earlier = [&key](const Row& x) {
+            return detail::is_less_value(KeyOf()(x), key);
+        };
         const std::size_t i =
-            more_.has_value()
-                ? count_leading(more_.read().chunks,
-                                [&key](const chunk& c) { return !(key < KeyOf()(c.front())); })
-                : 0;
-        return {i, count_leading(chunk_at(i), [&key](const Row& x) { return KeyOf()(x) < key; })};
+            more_.has_value() ? count_leading(more_.read().chunks, begins_no_later) : 0;
+        return {i, count_leading(chunk_at(i), is_earlier)};
     }
     template <class Key>
     [[nodiscard]] bool is_at(const place& at, const Key& key) const {
         const chunk& c = chunk_at(at.chunk);
-        return at.row < c.size() && KeyOf()(c[at.row]) == key;
+        return at.row < c.size() && has_key(c[at.row], key);
     }
 
     void insert_at(const place& at, Row&& x) {
@@ -8228,8 +8809,8 @@ private:
             last = own + chunk_at(i).size();
         };
         more.for_each_mutable([&](Row& x) {
-            while (own != last && KeyOf()(*own) < KeyOf()(x)) take_own();
-            if (own != last && KeyOf()(*own) == KeyOf()(x)) {
+            while (own != last && is_before(*own, x)) take_own();
+            if (own != last && has_key(*own, KeyOf()(x))) {
                 same(*own, std::move(x));
             } else {
                 both.append(std::move(x));
@@ -8459,8 +9040,12 @@ class dot_values {
 public:
     struct entry {
         dot<Replica> at;
-        V value;
-        friend bool operator==(const entry&, const entry&) = default;
+        held<V> held_value;
+
+        [[nodiscard]] const V& value() const noexcept { return value_in(held_value); }
+        friend bool operator==(const entry& a, const entry& b) {
+            return a.at == b.at && detail::is_same_value(a.value(), b.value());
+        }
     };
 
     constexpr dot_values() noexcept {}
@@ -8479,13 +9064,15 @@ public:
 
     [[nodiscard]] const V* find(const dot<Replica>& d) const {
         const entry* const e = entries_.find(d);
-        return e == nullptr ? nullptr : &e->value;
+        return e == nullptr ? nullptr : &e->value();
     }
     [[nodiscard]] bool is_alive(const dot<Replica>& d) const { return find(d) != nullptr; }
 
-    [[nodiscard]] V& only_value() { return entries_.back().value; }
+    [[nodiscard]] held<V>& only_value() { return entries_.back().held_value; }
 
-    void insert(const dot<Replica>& d, V value) { entries_.insert(entry{d, std::move(value)}); }
+    void insert(const dot<Replica>& d, held<V> value) {
+        entries_.insert(entry{d, std::move(value)});
+    }
 
     void clear() noexcept { entries_.clear(); }
 
@@ -8598,7 +9185,7 @@ public:
     [[nodiscard]] std::optional<dot<Replica>> find_conflict(const dot_values& other) const {
         for (const entry& e : other.entries_) {
             const V* const own = find(e.at);
-            if (own != nullptr && !(*own == e.value)) return e.at;
+            if (own != nullptr && !detail::is_same_value(*own, e.value())) return e.at;
         }
         return std::nullopt;
     }
@@ -8612,7 +9199,7 @@ public:
         for (const entry& e : entries_) {
             encode_to(w, e.at.replica);
             w.varint(e.at.counter);
-            encode_to(w, e.value);
+            encode_to(w, e.value());
         }
     }
 
@@ -8631,6 +9218,7 @@ public:
         if constexpr (requires { values.entries_.capacity(); })
             is_inline = size <= values.entries_.capacity();
         if (!is_inline) values.entries_.reserve(r.reservable(size, sizeof(entry)));
+        (void)r.count_memory(size, coterie::detail::held_bytes<V>);
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto replica = r.value<Replica>();
             const dot<Replica> d{std::move(replica), r.varint()};
@@ -8678,6 +9266,11 @@ public:
 
     context_type context;
 
+    void prepare_to_share_context() {
+        if constexpr (requires { typename Store::inner_type; })
+            causality::detail::context_access::prepare_to_share(context);
+    }
+
     void merge(const causal_state& other) { merge(other.store(), other.context); }
 
     void merge(const Store& other, const context_type& theirs) {
@@ -8686,6 +9279,7 @@ public:
         join(other, theirs);
         work.is_complete = true;
         context.merge(theirs);
+        prepare_to_share_context();
     }
 
     [[nodiscard]] Store::taken_type lost_to(const Store& other, const context_type& theirs) {
@@ -8910,20 +9504,26 @@ public:
     void set_log(Log* log) noexcept { log_ = log; }
     [[nodiscard]] Log* log() const noexcept { return log_; }
 
-    void set_away(bool is_away) noexcept {
+    void set_away(bool is_away, bool is_incomplete = false) noexcept {
         is_away_ = is_away;
+        is_incomplete_ = is_incomplete;
         has_refused_ = false;
     }
     [[nodiscard]] bool is_away() const noexcept { return is_away_; }
     [[nodiscard]] bool is_lent() const noexcept { return log_ != nullptr || is_away_; }
 
     [[nodiscard]] bool refuses_change() noexcept { return has_refused_ = is_away_; }
+
+    void note_read_of_whole() const noexcept {
+        if (is_incomplete_) has_refused_ = true;
+    }
     [[nodiscard]] bool has_refused() const noexcept { return has_refused_; }
 
 private:
     Log* log_ = nullptr;
     bool is_away_ = false;
-    bool has_refused_ = false;
+    bool is_incomplete_ = false;
+    mutable bool has_refused_ = false;
 };
 
 }
@@ -8940,12 +9540,12 @@ public:
     static constexpr bool is_lendable = true;
 
     causal_value() = default;
-    causal_value(const causal_value& other) : state_(other.state_) {}
+    causal_value(const causal_value& other) : state_(other.whole()) {}
 
     causal_value(causal_value&& other) noexcept
-        : state_(other.loan_.is_lent() ? state_type(other.state_) : std::move(other.state_)) {}
+        : state_(other.loan_.is_lent() ? state_type(other.whole()) : std::move(other.state_)) {}
     causal_value& operator=(const causal_value& other) {
-        if (this != &other) assign(state_type(other.state_));
+        if (this != &other) assign(state_type(other.whole()));
         return *this;
     }
     causal_value& operator=(causal_value&& other) noexcept {
@@ -8984,7 +9584,8 @@ public:
     [[nodiscard]] Derived delta_since(const Derived& other) const {
         Derived delta;
 
-        delta.state_ = other.is_foreign(state_.store()) ? state_ : state_.since(other.state_);
+        delta.state_ = other.is_foreign(state_.store()) ? whole() : whole().since(other.state_);
+        delta.state_.prepare_to_share_context();
         return delta;
     }
 
@@ -9002,6 +9603,11 @@ protected:
 
     using state_type = causal_state<Store, Replica>;
     using log_type = undo_log<Store, Replica>;
+
+    [[nodiscard]] const state_type& whole() const noexcept {
+        loan_.note_read_of_whole();
+        return state_;
+    }
 
     [[nodiscard]] log_type* log() const noexcept { return loan_.log(); }
 
@@ -9023,6 +9629,7 @@ protected:
     void know(const dot<Replica>& event) {
         if (auto* const log = loan_.log()) log->note(event);
         state_.context.insert(event);
+        state_.prepare_to_share_context();
     }
 
     void know(const dot_range<Replica>& events) {
@@ -9132,6 +9739,10 @@ struct causal_access {
         return value.state_;
     }
     template <class Value>
+    static const auto& whole(const Value& value) noexcept {
+        return value.whole();
+    }
+    template <class Value>
     using log_of = Value::log_type;
     template <class Value>
     static void set_log(Value& value, log_of<Value>* log) noexcept {
@@ -9201,7 +9812,7 @@ inline constexpr bool is_store_encodable<dot_values<V, Replica, Rows>> =
 template <class Store>
     requires requires { typename Store::inner_type; }
 inline constexpr bool is_store_encodable<Store> =
-    encodable_with_default<std::remove_const_t<typename Store::entry::first_type>> &&
+    encodable_with_default<typename Store::key_type> &&
     is_store_encodable<typename Store::inner_type>;
 
 template <class V>
@@ -9212,7 +9823,7 @@ concept causal = requires(V& v) {
 
 template <causal Value>
 void encode_causal(writer& w, const Value& value) {
-    const auto& state = causal_access::state(value);
+    const auto& state = causal_access::whole(value);
     encode_to(w, state.context);
     state.store().encode(w);
 }
@@ -9234,6 +9845,7 @@ std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
             state.store().has_dot_twice())
             r.fail(decode_errc::invalid_value);
     }
+    state.prepare_to_share_context();
     if (!r.ok()) value = std::unexpected(r.error());
     return value;
 }
@@ -9433,9 +10045,8 @@ namespace coterie::inline v0::crdt::detail {
 
 template <class T>
 class layered_set {
-    using layer = sorted_rows<T>;
-
 public:
+    using layer = sorted_rows<held<T>>;
     class const_iterator;
 
     [[nodiscard]] std::size_t size() const noexcept { return base_.size() + recent_.size(); }
@@ -9446,7 +10057,7 @@ public:
     [[nodiscard]] const_iterator begin() const { return const_iterator(*this); }
     [[nodiscard]] const_iterator end() const { return const_iterator(); }
 
-    void insert(T&& x) { layer_for(1).insert(std::move(x)); }
+    void insert(held<T>&& x) { layer_for(1).insert(std::move(x)); }
 
     void join(layer&& more) {
         if (!more.empty()) layer_for(more.size()).join(std::move(more));
@@ -9454,9 +10065,9 @@ public:
 
     [[nodiscard]] layer without(const layered_set& other) const {
         layer rest, recent;
-        for_each_missing(base_, other, [&rest](const T& x) { rest.append(T(x)); });
+        for_each_missing(base_, other, [&rest](const T& x) { rest.append(held<T>(x)); });
         if (recent_.empty()) return rest;
-        for_each_missing(recent_, other, [&recent](const T& x) { recent.append(T(x)); });
+        for_each_missing(recent_, other, [&recent](const T& x) { recent.append(held<T>(x)); });
         rest.join(std::move(recent));
         return rest;
     }
@@ -9493,8 +10104,8 @@ private:
     template <class F>
     static void for_each_missing(const layer& own, const layered_set& other, F f) {
         if (own.shares_with(other.base_)) return;
-        own.for_each_beside(other.base_, [&](const T& x, const T* theirs) {
-            if (theirs == nullptr && !other.is_recent(x)) f(x);
+        own.for_each_beside(other.base_, [&](const held<T>& x, const held<T>* theirs) {
+            if (theirs == nullptr && !other.is_recent(value_in(x))) f(value_in(x));
         });
     }
 
@@ -9531,8 +10142,8 @@ public:
         order();
     }
 
-    const T& operator*() const { return *least_; }
-    const T* operator->() const { return least_.operator->(); }
+    const T& operator*() const { return value_in(*least_); }
+    const T* operator->() const { return &**this; }
     const_iterator& operator++() {
         ++least_;
         order();
@@ -9549,7 +10160,8 @@ public:
 
 private:
     void order() {
-        if (other_ != place() && (least_ == place() || *other_ < *least_))
+        if (other_ == place()) return;
+        if (least_ == place() || detail::is_less_value(value_in(*other_), **this))
             std::swap(least_, other_);
     }
 
@@ -9576,7 +10188,7 @@ public:
     g_set add(T x) {
         g_set delta;
         if (contains(x)) return delta;
-        delta.elements_.insert(T(x));
+        delta.elements_.insert(detail::held<T>(x));
         this->record(delta);
         elements_.insert(std::move(x));
         return delta;
@@ -9657,7 +10269,7 @@ public:
     [[nodiscard]] std::vector<T> elements() const {
         std::vector<T> all;
         std::set_difference(added_.begin(), added_.end(), removed_.begin(), removed_.end(),
-                            std::back_inserter(all));
+                            std::back_inserter(all), detail::is_less_value<T>);
         return all;
     }
 
@@ -9735,11 +10347,9 @@ struct coterie::codec<coterie::crdt::g_set<T>> {
         auto elements = r.value<std::vector<T>>();
         (void)r.count_memory(elements.size(), 3 * sizeof(T));
         if (!r.ok()) return std::unexpected(r.error());
-        crdt::detail::sorted_rows<T> rows;
+        typename crdt::detail::layered_set<T>::layer rows;
         for (T& element : elements) {
-            if (!rows.empty() && !(rows.back() < element))
-                return r.fail(decode_errc::invalid_value);
-            rows.append(std::move(element));
+            if (!rows.append_decoded(std::move(element))) return r.fail(decode_errc::invalid_value);
         }
         crdt::g_set<T> x;
         x.elements_.join(std::move(rows));
@@ -9821,7 +10431,12 @@ public:
         Replica writer;
         std::optional<Value> value;
 
-        friend bool operator==(const row&, const row&) = default;
+        friend bool operator==(const row& a, const row& b) {
+            if (a.value.has_value() != b.value.has_value()) return false;
+            return detail::is_same_value(a.key, b.key) &&
+                   detail::is_same_value(a.timestamp, b.timestamp) && a.writer == b.writer &&
+                   (!a.value.has_value() || detail::is_same_value(*a.value, *b.value));
+        }
     };
 
     lww_map assign(const Replica& r, Timestamp timestamp, Key key, Value v) {
@@ -9833,8 +10448,8 @@ public:
     }
 
     [[nodiscard]] const Value* find(const Key& key) const {
-        const row* const found = rows_.find(key);
-        return found != nullptr && found->value ? &*found->value : nullptr;
+        const held_row* const found = rows_.find(key);
+        return found != nullptr ? value_of(*found) : nullptr;
     }
 
     [[nodiscard]] bool contains(const Key& key) const { return find(key) != nullptr; }
@@ -9847,8 +10462,8 @@ public:
 
     template <class F>
     void for_each(F&& f) const {
-        for (const row& x : rows_) {
-            if (x.value) f(x.key, *x.value);
+        for (const held_row& x : rows_) {
+            if (const Value* const v = value_of(x)) f(key_of()(x), *v);
         }
     }
 
@@ -9859,22 +10474,27 @@ public:
     [[nodiscard]] const_iterator end() const { return const_iterator(); }
 
     void forget_removes_before(const Timestamp& t) {
-        rows_.erase_if([&t](const row& x) { return !x.value && x.timestamp < t; });
+        rows_.erase_if([&t](const held_row& x) {
+            return value_of(x) == nullptr &&
+                   detail::is_less_value(detail::value_in(x).timestamp, t);
+        });
     }
 
     void merge(const lww_map& other);
 
     [[nodiscard]] lww_map delta_since(const lww_map& other) const {
         lww_map delta;
-        rows_.for_each_beside(other.rows_, [&delta](const row& x, const row* theirs) {
-            if (is_news(x, theirs)) delta.append(row(x));
+        rows_.for_each_beside(other.rows_, [&delta](const held_row& x, const held_row* theirs) {
+            if (!is_news(x, theirs)) return;
+            delta.rows_.append(held_row(x));
+            delta.alive_ += count_of(x);
         });
         return delta;
     }
 
     friend bool operator<=(const lww_map& a, const lww_map& b) {
         bool is_news_here = false;
-        a.rows_.for_each_beside(b.rows_, [&](const row& x, const row* theirs) {
+        a.rows_.for_each_beside(b.rows_, [&](const held_row& x, const held_row* theirs) {
             is_news_here = is_news_here || is_news(x, theirs);
         });
         return !is_news_here;
@@ -9892,57 +10512,61 @@ private:
         return same;
     }
 
+    using held_row = detail::held<row>;
+
     struct key_of {
-        const Key& operator()(const row& x) const noexcept { return x.key; }
+        const Key& operator()(const held_row& x) const noexcept { return detail::value_in(x).key; }
     };
 
     struct cursor {
-        detail::sorted_rows<row, key_of>::const_iterator at;
+        detail::sorted_rows<held_row, key_of>::const_iterator at;
 
         [[nodiscard]] std::pair<const Key&, const Value&> get() const {
-
-            return {at->key, *at->value};
+            return {key_of()(*at), *value_of(*at)};
         }
         void next() {
             ++at;
             skip_removed();
         }
         cursor& skip_removed() {
-            while (at != decltype(at)() && !at->value) ++at;
+            while (at != decltype(at)() && value_of(*at) == nullptr) ++at;
             return *this;
         }
         bool operator==(const cursor&) const = default;
     };
 
+    static const Value* value_of(const held_row& x) noexcept {
+        const std::optional<Value>& value = detail::value_in(x).value;
+        return value.has_value() ? &*value : nullptr;
+    }
+
+    static std::size_t count_of(const held_row& x) noexcept {
+        return detail::value_in(x).value.has_value() ? 1 : 0;
+    }
+
     static bool is_before(const row& x, const row& y) {
-        if (!(x.timestamp == y.timestamp)) {
-            if (detail::loses_to(x.timestamp, y.timestamp)) return true;
-            if (!detail::has_nan(x.timestamp)) return false;
-        }
+        if (!detail::is_same_value(x.timestamp, y.timestamp))
+            return detail::is_less_value(x.timestamp, y.timestamp);
         if (!(x.writer == y.writer)) return x.writer < y.writer;
-        return detail::loses_tie(x.value, y.value);
+        if (!x.value.has_value() || !y.value.has_value()) return y.value.has_value();
+        return detail::loses_tie(*x.value, *y.value);
     }
 
-    static bool is_news(const row& x, const row* theirs) {
-        return theirs == nullptr || is_before(*theirs, x);
+    static bool is_news(const held_row& x, const held_row* theirs) {
+        return theirs == nullptr || is_before(detail::value_in(*theirs), detail::value_in(x));
     }
 
-    void append(row x) {
-        alive_ += x.value ? 1U : 0U;
-        rows_.append(std::move(x));
-    }
-
-    void put(row x) {
-        const bool is_alive = x.value.has_value();
-        row* const before = rows_.find(x.key);
+    void put(held_row x) {
+        const std::size_t count = count_of(x);
+        held_row* const before = rows_.find(key_of()(x));
         if (!is_news(x, before)) return;
         if (before == nullptr) {
             rows_.insert(std::move(x));
         } else {
-            alive_ -= before->value ? 1U : 0U;
+            alive_ -= count_of(*before);
             *before = std::move(x);
         }
-        alive_ += is_alive ? 1U : 0U;
+        alive_ += count;
     }
 
     lww_map write(row x) {
@@ -9953,7 +10577,7 @@ private:
         return delta;
     }
 
-    detail::sorted_rows<row, key_of> rows_;
+    detail::sorted_rows<held_row, key_of> rows_;
     coterie::detail::content_count alive_;
 };
 
@@ -9964,11 +10588,12 @@ void lww_map<Key, Value, Timestamp, Replica>::merge(const lww_map& other) {
 
     lww_map news = other.delta_since(*this);
     this->record(news);
-    alive_ += news.alive_;
-    rows_.join(std::move(news.rows_), [this](row& before, row&& x) {
-        alive_ -= before.value ? 1U : 0U;
+
+    rows_.join(std::move(news.rows_), [this](held_row& before, held_row&& x) {
+        alive_ -= count_of(before);
         before = std::move(x);
     });
+    alive_ += news.alive_;
 }
 
 }
@@ -9980,7 +10605,8 @@ struct coterie::codec<coterie::crdt::lww_map<Key, Value, Timestamp, Replica>> {
 
     static void encode(writer& w, const map& m) {
         w.varint(m.rows());
-        for (const auto& x : m.rows_) {
+        for (const auto& held : m.rows_) {
+            const typename map::row& x = detail::value_in(held);
             encode_to(w, x.key);
             encode_to(w, x.timestamp);
             encode_to(w, x.writer);
@@ -9994,11 +10620,13 @@ struct coterie::codec<coterie::crdt::lww_map<Key, Value, Timestamp, Replica>> {
         (void)r.count_memory(size, 3 * sizeof(typename map::row));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto key = r.value<Key>();
-            if (r.ok() && i > 0 && !(m.rows_.back().key < key)) r.fail(decode_errc::invalid_value);
             auto timestamp = r.value<Timestamp>();
             auto replica = r.value<Replica>();
             auto value = r.value<std::optional<Value>>();
-            m.append({std::move(key), std::move(timestamp), std::move(replica), std::move(value)});
+            m.alive_ += value.has_value() ? 1U : 0U;
+            typename map::row x{std::move(key), std::move(timestamp), std::move(replica),
+                                std::move(value)};
+            if (!m.rows_.append_decoded(std::move(x))) r.fail(decode_errc::invalid_value);
         }
         return r.result(std::move(m));
     }
@@ -10019,20 +10647,16 @@ public:
 
     lww_register assign(const Replica& r, Timestamp timestamp, T v) {
         lww_register delta;
-        delta.last_.emplace(std::move(timestamp), r, std::move(v));
+        delta.last_ = last_type(std::in_place, std::move(timestamp), r, std::move(v));
         merge(delta);
         return delta;
     }
 
-    [[nodiscard]] const T* value() const noexcept { return last_ ? &std::get<2>(*last_) : nullptr; }
+    [[nodiscard]] const T* value() const noexcept { return part<2>(); }
 
-    [[nodiscard]] const Timestamp* timestamp() const noexcept {
-        return last_ ? &std::get<0>(*last_) : nullptr;
-    }
+    [[nodiscard]] const Timestamp* timestamp() const noexcept { return part<0>(); }
 
-    [[nodiscard]] const Replica* writer() const noexcept {
-        return last_ ? &std::get<1>(*last_) : nullptr;
-    }
+    [[nodiscard]] const Replica* writer() const noexcept { return part<1>(); }
 
     void merge(const lww_register& other) {
         if (!is_before(other)) return;
@@ -10044,39 +10668,34 @@ public:
         return *this <= other ? lww_register() : *this;
     }
 
-    friend bool operator<=(const lww_register& a, const lww_register& b) {
-        if constexpr (may_be_unordered) {
-            return !b.is_before(a);
-        } else {
-            return a.last_ <= b.last_;
-        }
-    }
+    friend bool operator<=(const lww_register& a, const lww_register& b) { return !b.is_before(a); }
     friend constexpr bool operator==(const lww_register& a, const lww_register& b) {
-        if constexpr (may_be_unordered) {
-            if (detail::has_nan(a.last_) && detail::has_nan(b.last_)) return a <= b && b <= a;
-        }
-        return a.last_ == b.last_;
+        if (!a.last_.has_value() || !b.last_.has_value())
+            return a.last_.has_value() == b.last_.has_value();
+        return coterie::detail::is_same_value(*a.timestamp(), *b.timestamp()) &&
+               *a.writer() == *b.writer() && coterie::detail::is_same_value(*a.value(), *b.value());
     }
 
 private:
     friend struct codec<lww_register>;
 
-    static constexpr bool may_be_unordered =
-        detail::has_partial_ordering<Timestamp> || detail::has_partial_ordering<T>;
+    using assignment = std::tuple<Timestamp, Replica, T>;
+    using last_type = coterie::detail::held_or_none<assignment>;
 
-    [[nodiscard]] bool is_before(const lww_register& other) const {
-        if constexpr (may_be_unordered) {
-            if (!last_ || !other.last_) return other.last_.has_value();
-            if (detail::loses_to(*timestamp(), *other.timestamp())) return true;
-            if (detail::loses_to(*other.timestamp(), *timestamp())) return false;
-            if (!(*writer() == *other.writer())) return *writer() < *other.writer();
-            return detail::loses_tie(*value(), *other.value());
-        } else {
-            return last_ < other.last_;
-        }
+    template <std::size_t I>
+    [[nodiscard]] constexpr const std::tuple_element_t<I, assignment>* part() const noexcept {
+        return last_.has_value() ? &std::get<I>(*last_) : nullptr;
     }
 
-    std::optional<std::tuple<Timestamp, Replica, T>> last_;
+    [[nodiscard]] bool is_before(const lww_register& other) const {
+        if (!last_.has_value() || !other.last_.has_value()) return other.last_.has_value();
+        if (!coterie::detail::is_same_value(*timestamp(), *other.timestamp()))
+            return coterie::detail::is_less_value(*timestamp(), *other.timestamp());
+        if (!(*writer() == *other.writer())) return *writer() < *other.writer();
+        return detail::loses_tie(*value(), *other.value());
+    }
+
+    last_type last_;
 };
 
 }
@@ -10088,7 +10707,7 @@ struct coterie::codec<coterie::crdt::lww_register<T, Timestamp, Replica>> {
 
     static void encode(writer& w, const value_type& x) {
         w.boolean(x.last_.has_value());
-        if (!x.last_) return;
+        if (!x.last_.has_value()) return;
         encode_to(w, std::get<0>(*x.last_));
         encode_to(w, std::get<1>(*x.last_));
         encode_to(w, std::get<2>(*x.last_));
@@ -10099,7 +10718,9 @@ struct coterie::codec<coterie::crdt::lww_register<T, Timestamp, Replica>> {
         auto timestamp = r.value<Timestamp>();
         auto replica = r.value<Replica>();
         auto v = r.value<T>();
-        x.last_.emplace(std::move(timestamp), std::move(replica), std::move(v));
+        (void)r.count_memory(1, detail::held_bytes<typename value_type::assignment>);
+        x.last_ = typename value_type::last_type(std::in_place, std::move(timestamp),
+                                                 std::move(replica), std::move(v));
         return r.result(std::move(x));
     }
 };
@@ -10119,11 +10740,13 @@ public:
         const auto event = this->next_event(r);
         if (!event.has_value()) return std::unexpected(event.error());
         mv_register delta;
+
         delta.state_.store().insert(*event, v);
+        detail::held<T>&& own = std::move(v);
         delta.state_.context = this->dots_of(this->state_.store());
         delta.state_.context.insert(*event);
         this->take_all();
-        this->state_.store().insert(*event, std::move(v));
+        this->state_.store().insert(*event, std::move(own));
         this->know(*event);
         return delta;
     }
@@ -10137,9 +10760,9 @@ public:
 
     [[nodiscard]] std::vector<T> values() const {
         std::vector<T> all;
-        for (const auto& e : this->state_.store().entries()) all.push_back(e.value);
-        std::ranges::sort(all);
-        all.erase(std::unique(all.begin(), all.end()), all.end());
+        for (const auto& e : this->state_.store().entries()) all.push_back(e.value());
+        std::sort(all.begin(), all.end(), detail::is_less_value<T>);
+        all.erase(std::unique(all.begin(), all.end(), detail::is_same_value<T>), all.end());
         return all;
     }
 
@@ -10281,7 +10904,7 @@ template <shareable Value, replica_name Replica>
 [[nodiscard]] Value carried_by(const count_shares<Value, Replica>& shares) {
     Value all;
     for (const auto& e : shares.entries()) {
-        if (e.value.carried.has_value()) all.merge(e.value.carried.read());
+        if (e.value().carried.has_value()) all.merge(e.value().carried.read());
     }
     return all;
 }
@@ -10291,19 +10914,20 @@ template <shareable Value, replica_name Replica>
     Value counter = carried_by<Value, Replica>(shares);
     const auto tables = counter_access::tables(counter);
     const auto& entries = shares.entries();
-    for (auto e = entries.begin(); e != entries.end();) {
+    for (auto e = entries.begin(); e != entries.end(); ++e) {
         const Replica& r = e->at.replica;
-        std::array<exact_sum, counts_of<Value>> sums;
-        for (; e != entries.end() && e->at.replica == r; ++e) {
-            for (std::size_t i = 0; i < sums.size(); ++i) sums[i].add(e->value.counts[i]);
-        }
-        for (std::size_t i = 0; i < sums.size(); ++i) {
-            if (sums[i].saturated() == 0) continue;
+        const bool is_latest = e + 1 == entries.end() || !((e + 1)->at.replica == r);
+        if (!is_latest) continue;
+        for (std::size_t i = 0; i < tables.size(); ++i) {
+            const std::uint64_t count = e->value().counts[i];
+            if (count == 0) continue;
             if (tables[i]->empty() || tables[i]->replicas().back() < r) {
-                tables[i]->append(r, sums[i].saturated());
+                tables[i]->append(r, count);
             } else {
-                sums[i].add(tables[i]->at(r));
-                tables[i]->raise(r, sums[i].saturated());
+                exact_sum with_carried;
+                with_carried.add(count);
+                with_carried.add(tables[i]->at(r));
+                tables[i]->raise(r, with_carried.saturated());
             }
         }
     }
@@ -10315,7 +10939,7 @@ template <shareable Value, replica_name Replica>
     const count_shares<Value, Replica>& shares, const Replica& r) {
     count_shares<Value, Replica> own;
     for (const auto& e : shares.entries()) {
-        if (e.at.replica == r && !e.value.carries_others(r)) own.insert(e.at, e.value);
+        if (e.at.replica == r && !e.value().carries_others(r)) own.insert(e.at, e.value());
     }
     return own;
 }
@@ -10335,14 +10959,16 @@ template <shareable Value, replica_name Replica>
         for (std::size_t k = 0; k < tables[i]->size(); ++k) {
             const Replica& name = tables[i]->replicas()[k];
             const std::uint64_t is = tables[i]->counters()[k];
-            exact_sum was;
-            if (carries) was.add(old_tables[i]->at(name));
+            std::uint64_t latest = 0;
             for (; e != shares.entries().end() && !(name < e->at.replica); ++e) {
-                if (e->at.replica == name) was.add(e->value.counts[i]);
+                if (e->at.replica == name) latest = e->value().counts[i];
             }
+            exact_sum was;
+            was.add(latest);
+            if (carries) was.add(old_tables[i]->at(name));
             if (is > was.saturated()) own.add(is - was.saturated());
         }
-        for (const auto& old : replaced.entries()) own.add(old.value.counts[i]);
+        if (!replaced.is_empty()) own.add(replaced.entries().back().value().counts[i]);
         share.counts[i] = own.saturated();
         if (const std::uint64_t old = carries ? old_tables[i]->at(r) : 0) {
             own.add(old);
@@ -10540,13 +11166,15 @@ class keyed_stores {
 public:
     static constexpr bool is_shared_by_maps = true;
 
+    using key_type = Key;
     using inner_type = Store;
-    using entry =
-        std::pair<Key, std::conditional_t<shared_by_maps<Store>, copy_on_write<Store>, Store>>;
+    using entry = std::pair<held<Key>,
+                            std::conditional_t<shared_by_maps<Store>, copy_on_write<Store>, Store>>;
     using row = boxed<entry>;
 
     using place = entry*;
 
+    [[nodiscard]] static const Key& key_in(const entry& e) noexcept { return value_in(e.first); }
     [[nodiscard]] static const Store& read(const entry& e) noexcept {
         if constexpr (shared_by_maps<Store>) {
             return e.second.read();
@@ -10600,7 +11228,7 @@ public:
 
     template <class K>
     [[nodiscard]] place place_for(K&& key) {
-        if (row* const e = entries_.find(key)) return &**e;
+        if (row* const e = entries_.find(value_in(key))) return &**e;
         row added = make_row(std::forward<K>(key), Store());
         entry* const at = &*added;
         entries_.insert(std::move(added));
@@ -10608,7 +11236,7 @@ public:
     }
 
     void settle(place at) {
-        if (read(*at).is_empty()) entries_.erase(at->first);
+        if (read(*at).is_empty()) entries_.erase(key_in(*at));
     }
 
     void prepare(place at, const causal_context<Replica>& events, const Store& alive) {
@@ -10659,7 +11287,7 @@ public:
     }
 
     template <class S>
-    void add(Key key, S&& store) {
+    void add(held<Key> key, S&& store) {
         index_.forget();
         entries_.insert(make_row(std::move(key), Store(std::forward<S>(store))));
     }
@@ -10671,7 +11299,7 @@ public:
         return store;
     }
 
-    void append(Key key, Store store) {
+    void append(held<Key> key, Store store) {
         index_.forget();
         entries_.append(make_row(std::move(key), std::move(store)));
     }
@@ -10708,11 +11336,11 @@ public:
             entries_.for_each_mutable([&](row& e) {
                 const Store* beside = &none;
                 while (at != other.entries_.end()) {
-                    if ((*at)->first == e->first) {
+                    if (detail::is_same_value(key_in(**at), key_in(*e))) {
                         beside = &read(**at++);
                         break;
                     }
-                    if (e->first < (*at)->first) break;
+                    if (detail::is_less_value(key_in(*e), key_in(**at))) break;
                     add_next();
                 }
                 edit(*e).merge(mine, *beside, theirs);
@@ -10727,7 +11355,7 @@ public:
     bool merge_delta(const keyed_stores& other, const known_events<Replica>& known) {
         if (other.entries_.size() != 1) return false;
         const entry& theirs = *other.entries_.front();
-        const new_place own(*this, theirs.first);
+        const new_place own(*this, key_in(theirs));
         typename dot_index<Replica>::change change(index_);
         const bool is_merged = own.store().merge_delta(read(theirs), known);
         if (is_merged && index_.is_built()) {
@@ -10746,7 +11374,7 @@ public:
         more.index_.forget();
         typename dot_index<Replica>::change change(index_);
         more.entries_.for_each_mutable([&](row& e) {
-            row* const own = entries_.find(e->first);
+            row* const own = entries_.find(key_in(*e));
             if (index_.is_built()) {
                 const entry* const under = own == nullptr ? &*e : &**own;
                 read(*e).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, under); });
@@ -10780,10 +11408,10 @@ public:
         };
         for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
             const Store none;
-            const Store* const beside = other.find(e.first);
+            const Store* const beside = other.find(key_in(e));
             edit(e).remove_lost(dots, beside == nullptr ? none : *beside,
                                 dot_function<Replica>(forget));
-            if (read(e).is_empty()) entries_.erase(e.first);
+            if (read(e).is_empty()) entries_.erase(key_in(e));
         });
     }
 
@@ -10825,7 +11453,7 @@ public:
         const Store none;
         entries_.for_each_beside(other.entries_, [&](const row& e, const row* beside) {
             auto rows = read(*e).lost_to(beside == nullptr ? none : read(**beside), theirs);
-            if (!rows.is_empty()) lost.append(Key(e->first), std::move(rows));
+            if (!rows.is_empty()) lost.append(e->first, std::move(rows));
         });
         return lost;
     }
@@ -10835,7 +11463,7 @@ public:
         taken_type lost;
         for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
             const Store none;
-            const Store* const beside = other.find(e.first);
+            const Store* const beside = other.find(key_in(e));
             auto rows = edit(e).lost_among(dots, beside == nullptr ? none : *beside);
             if (!rows.is_empty()) lost.add(e.first, std::move(rows));
         });
@@ -10852,7 +11480,7 @@ public:
         keyed_stores rest;
         for (const row& e : entries_) {
             Store s = read(*e).since(context);
-            if (!s.is_empty()) rest.append(Key(e->first), std::move(s));
+            if (!s.is_empty()) rest.append(e->first, std::move(s));
         }
         return rest;
     }
@@ -10861,7 +11489,7 @@ public:
         keyed_stores rows;
         const auto add_rows = [&rows](entry& e, const causal_context<Replica>& some) {
             Store s = edit(e).select(some);
-            if (!s.is_empty()) rows.append(Key(e.first), std::move(s));
+            if (!s.is_empty()) rows.append(e.first, std::move(s));
         };
         if (entries_.size() <= 16) {
             entries_.for_each_mutable([&](row& e) { add_rows(*e, events); });
@@ -10882,7 +11510,7 @@ public:
                                     const causal_context<Replica>& mine) const {
         const Store none;
         return std::ranges::all_of(other.entries_, [&](const row& e) {
-            const Store* const own = find(e->first);
+            const Store* const own = find(key_in(*e));
             return (own == nullptr ? none : *own).keeps_all_of(read(*e), mine);
         });
     }
@@ -10898,7 +11526,7 @@ public:
         std::optional<dot<Replica>> found;
         const Store none;
         for (const row& e : other.entries_) {
-            const Store* const own = find(e->first);
+            const Store* const own = find(key_in(*e));
             const Store& same = own == nullptr ? none : *own;
             if constexpr (is_nested) {
                 found = same.find_conflict(read(*e), all);
@@ -10921,7 +11549,11 @@ public:
     }
 
     friend bool operator==(const keyed_stores& a, const keyed_stores& b) {
-        return a.entries_ == b.entries_;
+        const auto is_same = [](const row& x, const row& y) {
+            return detail::is_same_value(key_in(*x), key_in(*y)) && x->second == y->second;
+        };
+        return a.entries_.size() == b.entries_.size() &&
+               std::equal(a.entries_.begin(), a.entries_.end(), b.entries_.begin(), is_same);
     }
 
     void encode(writer& w) const
@@ -10929,7 +11561,7 @@ public:
     {
         w.varint(entries_.size());
         for (const row& e : entries_) {
-            encode_to(w, e->first);
+            encode_to(w, key_in(*e));
             read(*e).encode(w);
         }
     }
@@ -10941,14 +11573,13 @@ public:
         keyed_stores stores;
         const std::size_t size = r.count();
         constexpr std::size_t shared = shared_by_maps<Store> ? sizeof(Store) + sizeof(void*) : 0;
-        (void)r.count_memory(size, sizeof(entry) + shared + 4 * sizeof(void*));
+        (void)r.count_memory(
+            size, sizeof(entry) + coterie::detail::held_bytes<Key> + shared + 4 * sizeof(void*));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
-            auto key = r.value<Key>();
-            Store store = Store::decode(r, context, how...);
-            if (r.ok() && (store.is_empty() || (i > 0 && !(stores.entries_.back()->first < key)))) {
+            auto name = r.value<Key>();
+            row next = make_row(std::move(name), Store::decode(r, context, how...));
+            if (read(*next).is_empty() || !stores.entries_.append_decoded(std::move(next)))
                 r.fail(decode_errc::invalid_value);
-            }
-            stores.append(std::move(key), std::move(store));
         }
         return stores;
     }
@@ -10957,7 +11588,7 @@ private:
     static constexpr bool is_nested = requires { typename Store::inner_type; };
 
     struct key_of {
-        const Key& operator()(const row& x) const noexcept { return x->first; }
+        const Key& operator()(const row& x) const noexcept { return key_in(*x); }
     };
 
     template <class K, class S>
@@ -10985,14 +11616,15 @@ private:
         rows.reserve(seen.size());
         for (const dot<Replica>& d : seen) rows.push_back({d, index_.find(d)});
         sort_by_key(rows, [](const void* a, const void* b) {
-            return static_cast<const entry*>(a)->first < static_cast<const entry*>(b)->first;
+            return detail::is_less_value(key_in(*static_cast<const entry*>(a)),
+                                         key_in(*static_cast<const entry*>(b)));
         });
         std::vector<dot<Replica>> dots;
         for (auto r = rows.begin(); r != rows.end();) {
             const auto* const under = static_cast<const entry*>(r->under);
             dots.clear();
             for (; r != rows.end() && r->under == under; ++r) dots.push_back(r->at);
-            f(**entries_.find(under->first), std::span<const dot<Replica>>(dots));
+            f(**entries_.find(key_in(*under)), std::span<const dot<Replica>>(dots));
         }
     }
 
@@ -11121,13 +11753,24 @@ public:
         }
     }
 
+    [[nodiscard]] Value find_or_default(const Key& key) const {
+        if (std::optional<Value> found = find(key)) return *std::move(found);
+        Value empty;
+        if constexpr (detail::causal<Value>) {
+
+            detail::causal_access::state(empty).context =
+                causality::detail::context_access::share(this->state_.context);
+        }
+        return empty;
+    }
+
     [[nodiscard]] bool contains(const Key& key) const {
         return this->state_.store().find(key) != nullptr;
     }
 
     [[nodiscard]] std::vector<Key> keys() const {
         std::vector<Key> all;
-        for (const auto& e : this->state_.store().entries()) all.push_back(e->first);
+        for (const auto& e : this->state_.store().entries()) all.push_back(rows_type::key_in(*e));
         return all;
     }
 
@@ -11163,9 +11806,9 @@ private:
         [[nodiscard]] std::pair<const Key&, Value> get() const {
             const auto& entry = **at;
             if constexpr (detail::causal<Value>) {
-                return {entry.first, *map->causal_value_of(entry, false)};
+                return {rows_type::key_in(entry), *map->causal_value_of(entry, false)};
             } else {
-                return {entry.first, map->value_of(rows_type::read(entry))};
+                return {rows_type::key_in(entry), map->value_of(rows_type::read(entry))};
             }
         }
         void next() { ++at; }
@@ -11183,7 +11826,7 @@ private:
             state.store() = store;
         }
         if (with_whole_context) {
-            state.context = this->state_.context;
+            state.context = causality::detail::context_access::share(this->state_.context);
         } else {
             state.context = this->dots_of(store);
         }
@@ -11196,10 +11839,10 @@ private:
         } else {
             if constexpr (detail::has_journal<Value>) {
                 if (store.entries().size() == 1)
-                    return detail::container_access::share(store.entries().back().value);
+                    return detail::container_access::share(store.entries().back().value());
             }
             Value value;
-            for (const auto& e : store.entries()) value.merge(e.value);
+            for (const auto& e : store.entries()) value.merge(e.value());
             return value;
         }
     }
@@ -11237,7 +11880,9 @@ private:
 
     class busy {
     public:
-        explicit busy(or_map& map) noexcept : map_(&map) { map.loan().set_away(true); }
+        explicit busy(or_map& map) noexcept : map_(&map) {
+            map.loan().set_away(true, detail::causal<Value>);
+        }
         busy(const busy&) = delete;
         busy& operator=(const busy&) = delete;
         ~busy() { map_->loan().set_away(false); }
@@ -11290,6 +11935,7 @@ public:
         rows_type::edit(*at_) = std::move(lent.store());
         map_->state_.store().settle(at_);
         map_->state_.context = std::move(lent.context);
+        map_->state_.prepare_to_share_context();
     }
 
     void prepare(const or_map& delta, const value_store& changed) {
@@ -11359,10 +12005,12 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
     } else {
 
         for (const auto& e : rows.entries()) {
-            if (!(e.value <= value)) value.merge(e.value);
+            if (!(e.value() <= value)) value.merge(e.value());
         }
         describe(key, rows, *event, value, delta);
-        replace(key, found, rows, *event, std::move(value), delta);
+        detail::held<Value>&& own =
+            std::move(value);
+        replace(key, found, rows, *event, std::move(own), delta);
     }
     return std::nullopt;
 }
@@ -11483,6 +12131,44 @@ private:
     std::vector<std::uint64_t> slots_;
     content_count used_;
     hash_key key_;
+};
+
+}
+
+// <coterie/core/detail/same_key.hpp>
+namespace coterie::inline v0::detail {
+
+template <class T>
+[[nodiscard]] std::uint64_t hash_in_table(const hash_key& key, const T& x) {
+
+    if constexpr (!never_nan<T> && !std::is_floating_point_v<T> && has_encoding<T>) {
+        if (detail::has_nan(x)) return hash_of(key, encoding<T>::of(x));
+    }
+    return detail::hash_by_equality(key, x);
+}
+
+template <class T>
+[[nodiscard, gnu::noinline]] bool is_same_key_with_nan(const T& a, const T& b) {
+    return detail::is_same_value(a, b) &&
+           detail::hash_in_table({}, a) == detail::hash_in_table({}, b);
+}
+
+template <class T>
+[[nodiscard]] bool is_same_key(const T& a, const T& b) {
+    return a == b || (detail::has_nan(a) && detail::is_same_key_with_nan(a, b));
+}
+
+template <class T>
+struct key_hasher {
+    hash_key key;
+
+    std::size_t operator()(const T& x) const noexcept(hashes_fast<T>) {
+        return static_cast<std::size_t>(detail::hash_in_table(key, x));
+    }
+};
+template <class T>
+struct key_equality {
+    bool operator()(const T& a, const T& b) const { return detail::is_same_key(a, b); }
 };
 
 }
@@ -11634,10 +12320,13 @@ constexpr block_mask slots_between(std::uint64_t number, std::uint64_t first,
 // <coterie/crdt/detail/dot_block.hpp>
 namespace coterie::inline v0::crdt::detail {
 
+using coterie::detail::held;
+using coterie::detail::value_in;
+
 template <class T>
 class dot_block {
 public:
-    using value_array = coterie::detail::small_vector<T, 1>;
+    using value_array = coterie::detail::small_vector<held<T>, 1>;
 
     constexpr dot_block() noexcept {}
 
@@ -11645,23 +12334,23 @@ public:
 
     [[nodiscard]] const value_array& values() const noexcept { return values_; }
 
-    [[nodiscard]] const T& at(std::size_t slot) const { return values_[place_of(slot)]; }
+    [[nodiscard]] const T& at(std::size_t slot) const { return value_in(values_[place_of(slot)]); }
 
-    [[nodiscard]] T& at(std::size_t slot) { return values_[place_of(slot)]; }
+    [[nodiscard]] held<T>& held_at(std::size_t slot) { return values_[place_of(slot)]; }
 
     template <class F>
     void for_each(F&& f) const {
         std::size_t i = 0;
-        alive_.for_each([&](std::size_t slot) { f(slot, values_[i++]); });
+        alive_.for_each([&](std::size_t slot) { f(slot, value_in(values_[i++])); });
     }
 
-    void insert(std::size_t slot, T&& x) {
+    void insert(std::size_t slot, held<T>&& x) {
         if (!alive_.any_from(slot)) return append(slot, std::move(x));
         values_.insert(values_.begin() + place_of(slot), std::move(x));
         alive_.set(slot);
     }
 
-    void append(std::size_t slot, T&& x) {
+    void append(std::size_t slot, held<T>&& x) {
         values_.push_back(std::move(x));
         alive_.set(slot);
     }
@@ -11686,7 +12375,12 @@ public:
     std::size_t add(const block_mask& added, const dot_block& from);
 
     friend bool operator==(const dot_block& a, const dot_block& b) {
-        return a.alive_ == b.alive_ && a.values_ == b.values_;
+        if (!(a.alive_ == b.alive_)) return false;
+        for (std::size_t i = 0; i < a.values_.size(); ++i) {
+            if (!coterie::detail::is_same_value(value_in(a.values_[i]), value_in(b.values_[i])))
+                return false;
+        }
+        return true;
     }
 
 private:
@@ -11732,14 +12426,14 @@ std::size_t dot_block<T>::add(const block_mask& added, const dot_block& from) {
     }
     const std::size_t count = added.count();
     if (count < 4) {
-        added.for_each([&](std::size_t slot) { insert(slot, T(from.at(slot))); });
+        added.for_each([&](std::size_t slot) { insert(slot, held<T>(from.at(slot))); });
         return count;
     }
 
     value_array news;
     news.reserve(count);
     from.for_each([&](std::size_t slot, const T& x) {
-        if (added.test(slot)) news.push_back(x);
+        if (added.test(slot)) news.emplace_back(x);
     });
     if (!values_.empty()) {
         value_array all;
@@ -11829,6 +12523,7 @@ using causality::causal_context;
 using causality::dot;
 using causality::dot_range;
 using causality::replica_name;
+using coterie::detail::is_same_key;
 
 template <class T, replica_name Replica>
 class dot_columns {
@@ -11867,12 +12562,13 @@ public:
         return blocks_[ordinal_of(r)].dot_at(slot_in(r));
     }
 
-    [[nodiscard]] bool contains(const T& x) const { return contains_before(x, nullptr); }
+    [[nodiscard]] bool contains(const T& x) const { return contains_before(x, nullptr, nullptr); }
 
     [[nodiscard]] std::size_t count(const T& x) const {
         std::size_t n = 0;
         for (const block& b : blocks_) {
-            for (const T& y : b.dots.values()) n += x == y ? 1U : 0U;
+            for (const held<T>& y : b.dots.values())
+                n += detail::is_same_key(x, value_in(y)) ? 1U : 0U;
         }
         return n;
     }
@@ -11881,21 +12577,21 @@ public:
         std::optional<row> found;
         if (!contains(x)) return found;
         for_each_row_in_memory([&](row r, const T& y) {
-            if (x == y) found = r;
+            if (detail::is_same_key(x, y)) found = r;
         });
         return found;
     }
 
     [[nodiscard]] bool has_equal_values() const {
         for (const block& b : blocks_) {
-            for (const T& x : b.dots.values()) {
-                if (contains_before(x, &b)) return true;
+            for (const held<T>& x : b.dots.values()) {
+                if (contains_before(value_in(x), &b, &x)) return true;
             }
         }
         return false;
     }
 
-    row insert(const dot<Replica>& d, T&& x) {
+    row insert(const dot<Replica>& d, held<T>&& x) {
         const std::uint64_t number = block_number(d.counter);
         const std::size_t slot = slot_of(d.counter);
         if (const std::uint32_t* const ordinal = find_block(d.replica, number)) {
@@ -11909,7 +12605,7 @@ public:
     }
 
     void insert_first(const dot<Replica>& d, const T& x) {
-        T copy = x;
+        held<T> copy = x;
         blocks_.emplace_back(d.replica, block_number(d.counter))
             .dots.append(slot_of(d.counter), std::move(copy));
         order_.push_back(0);
@@ -11925,8 +12621,8 @@ public:
         rows_ += blocks_.emplace_back(r, number).dots.fill(alive, next);
     }
 
-    T take(row r) {
-        T x = std::move(blocks_[ordinal_of(r)].dots.at(slot_in(r)));
+    held<T> take(row r) {
+        held<T> x = std::move(blocks_[ordinal_of(r)].dots.held_at(slot_in(r)));
         erase(r);
         return x;
     }
@@ -11936,7 +12632,7 @@ public:
         for (const std::uint32_t ordinal : order_) {
             block& b = blocks_[ordinal];
             b.dots.alive().for_each(
-                [&](std::size_t slot) { f(b.dot_at(slot), std::move(b.dots.at(slot))); });
+                [&](std::size_t slot) { f(b.dot_at(slot), std::move(b.dots.held_at(slot))); });
         }
     }
 
@@ -12066,7 +12762,8 @@ public:
             if (own == nullptr) continue;
             const dot_block<T>& mine = blocks_[*own].dots;
             (mine.alive() & theirs.dots.alive()).for_each([&](std::size_t slot) {
-                if (!(mine.at(slot) == theirs.dots.at(slot))) found = theirs.dot_at(slot);
+                if (!coterie::detail::is_same_value(mine.at(slot), theirs.dots.at(slot)))
+                    found = theirs.dot_at(slot);
             });
             if (found.has_value()) break;
         }
@@ -12124,14 +12821,17 @@ private:
         return b.replica == r ? b.number < number : b.replica < r;
     }
 
-    [[nodiscard]] bool contains_before(const T& x, const block* own) const {
+    [[nodiscard]] bool contains_before(const T& x, const block* last, const held<T>* at) const {
+
+        const bool has_nan = coterie::detail::has_nan(x);
         for (const block& b : blocks_) {
-            const T* const end = &b == own ? &x : b.dots.values().end();
+            const held<T>* const end = &b == last ? at : b.dots.values().end();
 #pragma GCC unroll 2
-            for (const T* y = b.dots.values().begin(); y != end; ++y) {
-                if (*y == x) return true;
+            for (const held<T>* y = b.dots.values().begin(); y != end; ++y) {
+                const T& other = value_in(*y);
+                if (has_nan ? detail::is_same_key(x, other) : other == x) return true;
             }
-            if (&b == own) break;
+            if (&b == last) break;
         }
         return false;
     }
@@ -12320,7 +13020,7 @@ public:
 
     [[nodiscard]] bool is_at_end() const { return at_ == nullptr; }
 
-    [[nodiscard]] const T& value() const { return *at_; }
+    [[nodiscard]] const T& value() const { return value_in(*at_); }
 
     void next() {
         if (++at_ != end_) return;
@@ -12341,8 +13041,8 @@ private:
 
     const dot_columns* columns_ = nullptr;
     std::size_t place_ = 0;
-    const T* at_ = nullptr;
-    const T* end_ = nullptr;
+    const held<T>* at_ = nullptr;
+    const held<T>* end_ = nullptr;
 };
 
 }
@@ -12499,7 +13199,8 @@ void encode_columns(writer& w, const dot_columns<T, Replica>& columns) {
         encode_to(w, columns.block_at(column.front()).replica);
         encode_runs(w, runs);
         for (const std::uint32_t ordinal : column) {
-            for (const T& x : columns.block_at(ordinal).dots.values()) {
+            for (const held<T>& value : columns.block_at(ordinal).dots.values()) {
+                const T& x = value_in(value);
                 if constexpr (coterie::detail::wire_word<T>) {
                     w.fixed(x);
                 } else {
@@ -12637,9 +13338,9 @@ public:
         return r.has_value() ? &columns_.value_of(*r) : nullptr;
     }
 
-    void insert(const dot<Replica>& d, T x) {
-        if (index_.is_built() || columns_.contains(x)) {
-            const std::uint64_t code = hash(x);
+    void insert(const dot<Replica>& d, held<T> x) {
+        if (index_.is_built() || columns_.contains(value_in(x))) {
+            const std::uint64_t code = hash(value_in(x));
             insert_indexed(d, std::move(x), code);
         } else {
             insert_scanned(d, std::move(x));
@@ -12649,11 +13350,12 @@ public:
     void insert_first(const dot<Replica>& d, const T& x) { columns_.insert_first(d, x); }
 
     template <class F>
-    void replace(const dot<Replica>& d, T&& x, F&& take_out) {
-        std::uint64_t code = hash(x);
-        while (const std::optional<row> r = first_row(x, code)) {
+    void replace(const dot<Replica>& d, held<T>&& x, F&& take_out) {
+        const T& value = value_in(x);
+        std::uint64_t code = hash(value);
+        while (const std::optional<row> r = first_row(value, code)) {
             take_out(columns_.dot_of(*r));
-            code = hash(x);
+            code = hash(value);
         }
         if (index_.is_built()) {
             insert_indexed(d, std::move(x), code);
@@ -12671,17 +13373,17 @@ public:
         return true;
     }
 
-    std::optional<T> take(const dot<Replica>& d) {
+    std::optional<held<T>> take(const dot<Replica>& d) {
         const std::optional<row> r = columns_.find(d);
         if (!r.has_value()) return std::nullopt;
         remove_from_index(*r);
-        std::optional<T> x(columns_.take(*r));
+        std::optional<held<T>> x(columns_.take(*r));
         trim();
         return x;
     }
 
     void absorb(dot_table&& more) {
-        more.columns_.drain([this](const dot<Replica>& d, T&& x) {
+        more.columns_.drain([this](const dot<Replica>& d, held<T>&& x) {
             if (!is_alive(d)) insert(d, std::move(x));
         });
         more.clear();
@@ -12722,7 +13424,7 @@ public:
         void for_each_dot(F&& f) const {
             for (const auto& [d, x] : rows_) f(d);
         }
-        void add(const dot<Replica>& d, T&& x) { rows_.emplace_back(d, std::move(x)); }
+        void add(const dot<Replica>& d, held<T>&& x) { rows_.emplace_back(d, std::move(x)); }
         void absorb(taken_rows&& more) {
             if (rows_.empty()) {
                 rows_ = std::move(more.rows_);
@@ -12733,13 +13435,14 @@ public:
 
     private:
         friend class dot_table;
-        std::vector<std::pair<dot<Replica>, T>> rows_;
+        std::vector<std::pair<dot<Replica>, held<T>>> rows_;
     };
     using taken_type = taken_rows;
 
     static taken_type all_of(dot_table&& table) {
         taken_type all;
-        table.columns_.drain([&all](const dot<Replica>& d, T&& x) { all.add(d, std::move(x)); });
+        table.columns_.drain(
+            [&all](const dot<Replica>& d, held<T>&& x) { all.add(d, std::move(x)); });
         table.clear();
         return all;
     }
@@ -12758,8 +13461,9 @@ public:
     [[nodiscard]] taken_type lost_to(const dot_table& other,
                                      const causal_context<Replica>& theirs) const {
         taken_type lost;
-        columns_.for_each_lost(other.columns_, theirs,
-                               [&lost](const dot<Replica>& d, const T& x) { lost.add(d, T(x)); });
+        columns_.for_each_lost(other.columns_, theirs, [&lost](const dot<Replica>& d, const T& x) {
+            lost.add(d, held<T>(x));
+        });
         return lost;
     }
 
@@ -12767,7 +13471,7 @@ public:
                                         const dot_table& other) const {
         taken_type lost;
         for (const dot<Replica>& d : seen) {
-            if (!other.is_alive(d)) lost.add(d, T(*find(d)));
+            if (!other.is_alive(d)) lost.add(d, held<T>(*find(d)));
         }
         return lost;
     }
@@ -12865,22 +13569,22 @@ private:
         std::is_trivially_copyable_v<T> && sizeof(T) <= 8 ? 64 : 16;
 
     [[nodiscard]] std::uint64_t hash(const T& x) const {
-        return index_.is_built() ? hash_of(index_.key(), x) : 0;
+        return index_.is_built() ? coterie::detail::hash_in_table(index_.key(), x) : 0;
     }
 
     [[nodiscard]] auto has(const T& x) const {
-        return [&](row r) { return columns_.value_of(r) == x; };
+        return [&](row r) { return detail::is_same_key(x, columns_.value_of(r)); };
     }
 
     [[nodiscard]] std::optional<row> first_row(const T& x, std::uint64_t code) const {
         return index_.is_built() ? index_.find(code, has(x)) : columns_.find_value(x);
     }
 
-    void insert_scanned(const dot<Replica>& d, T&& x) {
+    void insert_scanned(const dot<Replica>& d, held<T>&& x) {
         if (rows() >= most_without_index) return insert_indexed(d, std::move(x), 0);
         columns_.insert(d, std::move(x));
     }
-    void insert_indexed(const dot<Replica>& d, T&& x, std::uint64_t code) {
+    void insert_indexed(const dot<Replica>& d, held<T>&& x, std::uint64_t code) {
         const row r = columns_.insert(d, std::move(x));
         unindexed_row added(columns_, r);
         if (index_.has_room(1)) {
@@ -12897,7 +13601,7 @@ private:
         const T& x = columns_.value_of(first);
         for (auto d = doubles_.lower_bound(std::pair(code, columns_.dot_of(first)));
              d != doubles_.end() && d->key.first == code; ++d) {
-            if (columns_.value_of(d->at) == x && !f(d->at)) return;
+            if (detail::is_same_key(x, columns_.value_of(d->at)) && !f(d->at)) return;
         }
     }
 
@@ -12965,7 +13669,7 @@ private:
 
     void add_to_index(dot_table& to, row r, std::uint64_t code) const {
         const auto first = to.index_.insert(code, r, [this, r](row other) {
-            return columns_.value_of(other) == columns_.value_of(r);
+            return detail::is_same_key(columns_.value_of(other), columns_.value_of(r));
         });
         if (first.has_value()) insert_double(code, *first, r, to);
     }
@@ -12982,7 +13686,7 @@ private:
             size = 0;
         };
         for_each_row([&](row r, const T& x) {
-            codes[size] = hash_of(to.index_.key(), x);
+            codes[size] = coterie::detail::hash_in_table(to.index_.key(), x);
             rows[size] = r;
             to.index_.prefetch(codes[size]);
             if (++size == batch) flush();
@@ -13115,10 +13819,11 @@ public:
 private:
 
     [[gnu::flatten]] std::expected<or_set, crdt_errc> add_as(const causality::dot<Replica>& event,
-                                                             T&& x) {
+                                                             detail::held<T>&& x) {
         std::expected<or_set, crdt_errc> delta;
         auto& change = delta->state_;
-        change.store().insert_first(event, x);
+        change.store().insert_first(event,
+                                    detail::value_in(x));
         change.context.insert(event);
         this->state_.store().replace(event, std::move(x), [&](const causality::dot<Replica>& d) {
             change.context.insert(d);
@@ -13188,7 +13893,8 @@ public:
         std::vector<causality::dot<Replica>> dots;
         auto event = *first;
         for (const auto& e : entries) {
-            const auto& [x, marks] = *e;
+            const T& x = rows_type::key_in(*e);
+            const marks_type& marks = e->second;
             if (!is_in(marks)) continue;
             prepare(marked, taken, dots, x, event, false);
             event.counter += 1;
@@ -13204,7 +13910,8 @@ public:
         std::vector<T> forgotten;
         std::vector<causality::dot<Replica>> dots;
         for (const auto& e : this->state_.store().entries()) {
-            const auto& [x, marks] = *e;
+            const T& x = rows_type::key_in(*e);
+            const marks_type& marks = e->second;
             if (is_in(marks) || !are_removes_in(stable, marks)) continue;
             marks.for_each_dot([&](const auto& d) { dots.push_back(d); });
             forgotten.push_back(x);
@@ -13225,7 +13932,7 @@ public:
     [[nodiscard]] std::vector<T> elements() const {
         std::vector<T> all;
         for (const auto& e : this->state_.store().entries()) {
-            if (is_in(e->second)) all.push_back(e->first);
+            if (is_in(e->second)) all.push_back(rows_type::key_in(*e));
         }
         return all;
     }
@@ -13245,7 +13952,7 @@ private:
     struct cursor {
         decltype(std::declval<const rows_type&>().entries().begin()) at;
 
-        [[nodiscard]] const T& get() const { return (*at)->first; }
+        [[nodiscard]] const T& get() const { return rows_type::key_in(**at); }
         void next() {
             ++at;
             skip_removed();
@@ -13258,13 +13965,13 @@ private:
     };
 
     static bool is_in(const marks_type& marks) {
-        return std::ranges::all_of(marks.entries(), [](const auto& e) { return e.value; });
+        return std::ranges::all_of(marks.entries(), [](const auto& e) { return e.value(); });
     }
 
     static bool are_removes_in(const causality::version_vector<Replica>& seen,
                                const marks_type& marks) {
         return std::ranges::all_of(
-            marks.entries(), [&seen](const auto& e) { return e.value || seen.contains(e.at); });
+            marks.entries(), [&seen](const auto& e) { return e.value() || seen.contains(e.at); });
     }
 
     std::expected<rw_set, crdt_errc> write(const Replica& r, const T& x, bool is_added) {
@@ -14344,6 +15051,9 @@ constexpr std::string ulid::to_string() const { return coterie::to_string(*this)
 
 template <>
 struct std::hash<coterie::id::ulid> {
+
+    using compares_all_bytes = void;
+
     constexpr std::size_t operator()(const coterie::id::ulid& x) const noexcept { return x.hash(); }
 };
 
@@ -14941,6 +15651,9 @@ constexpr std::string uuid::to_string() const { return coterie::to_string(*this)
 
 template <>
 struct std::hash<coterie::id::uuid> {
+
+    using compares_all_bytes = void;
+
     constexpr std::size_t operator()(const coterie::id::uuid& x) const noexcept { return x.hash(); }
 };
 
@@ -23416,7 +24129,7 @@ template <keyed_hashable Key>
 class dedup_window {
 public:
     explicit dedup_window(const dedup_options& o = {}, const hash_key& k = default_hash_key())
-        : options_(o), seen_(0, keyed_hash<Key>(k)) {
+        : options_(o), seen_(0, {k}) {
         COTERIE_DETAIL_REQUIRE_VALID(o);
         order_.reserve(o.capacity);
         seen_.reserve(o.capacity);
@@ -23467,7 +24180,8 @@ public:
     [[nodiscard]] steady_time forgotten_until() const noexcept { return forgotten_until_; }
 
 private:
-    using table = std::unordered_map<Key, steady_time, keyed_hash<Key>>;
+    using table = std::unordered_map<Key, steady_time, coterie::detail::key_hasher<Key>,
+                                     coterie::detail::key_equality<Key>>;
     using entry = table::value_type;
 
     void advance(steady_time now) {
@@ -23931,7 +24645,7 @@ template <keyed_hashable Key, class Result>
 class memory_call_store {
 public:
     memory_call_store() : memory_call_store(default_hash_key()) {}
-    explicit memory_call_store(const hash_key& k) : nodes_(0, keyed_hash<Key>(k)) {}
+    explicit memory_call_store(const hash_key& k) : nodes_(0, {k}) {}
 
     memory_call_store(memory_call_store&& other) noexcept
         : nodes_(std::move(other.nodes_)),
@@ -23941,12 +24655,16 @@ public:
 
     const call_record<Result>* find(const Key& key) const {
         const auto at = nodes_.find(key);
-        return at == nodes_.end() ? nullptr : &at->second.record;
+        return at == nodes_.end() ? nullptr : &at->second.record();
     }
     void put(const Key& key, call_record<Result> record) {
-        const auto [at, is_new] = nodes_.try_emplace(key);
-        if (!is_new) unlink(at->second);
-        at->second.record = std::move(record);
+        held_record own = std::move(record);
+        const auto [at, is_new] = nodes_.try_emplace(key, std::move(own));
+        if (!is_new) {
+            unlink(at->second);
+
+            at->second.held = std::move(own);
+        }
         at->second.key = &at->first;
         link(at->second);
     }
@@ -23960,14 +24678,21 @@ public:
     stored_call<Key, Result> front(bool is_over) const noexcept {
         const node* const first = queues_[is_over ? 1 : 0].first;
         if (first == nullptr) return {};
-        return {first->key, &first->record};
+        return {first->key, &first->record()};
     }
     [[nodiscard]] const call_ledger& ledger() const noexcept { return ledger_; }
     void set_ledger(const call_ledger& l) noexcept { ledger_ = l; }
 
 private:
+    using held_record = coterie::detail::held<call_record<Result>>;
+
     struct node {
-        call_record<Result> record;
+        explicit node(held_record&& x) noexcept : held(std::move(x)) {}
+        const call_record<Result>& record() const noexcept {
+            return coterie::detail::value_in(held);
+        }
+
+        held_record held;
         const Key* key = nullptr;
         node* previous = nullptr;
         node* next = nullptr;
@@ -23977,7 +24702,7 @@ private:
         node* last = nullptr;
     };
 
-    queue& queue_of(const node& n) noexcept { return queues_[n.record.is_over() ? 1 : 0]; }
+    queue& queue_of(const node& n) noexcept { return queues_[n.record().is_over() ? 1 : 0]; }
     void link(node& n) noexcept {
         queue& q = queue_of(n);
         n.previous = q.last;
@@ -23991,7 +24716,9 @@ private:
         (n.next == nullptr ? q.last : n.next->previous) = n.previous;
     }
 
-    std::unordered_map<Key, node, keyed_hash<Key>> nodes_;
+    std::unordered_map<Key, node, coterie::detail::key_hasher<Key>,
+                       coterie::detail::key_equality<Key>>
+        nodes_;
     queue queues_[2];
     call_ledger ledger_;
 };
@@ -25346,7 +26073,7 @@ class producer_sequencer {
 public:
 
     explicit producer_sequencer(std::uint64_t epoch, const hash_key& k = default_hash_key())
-        : epoch_(epoch), next_(0, keyed_hash<Partition>(k)) {}
+        : epoch_(epoch), next_(0, {k}) {}
 
     [[nodiscard]] std::expected<sequence_number, sequence_errc> next(const Partition& p) {
         std::uint64_t& sequence = next_[p];
@@ -25378,7 +26105,9 @@ private:
     friend codec<producer_sequencer>;
 
     std::uint64_t epoch_;
-    std::unordered_map<Partition, std::uint64_t, keyed_hash<Partition>> next_;
+    std::unordered_map<Partition, std::uint64_t, coterie::detail::key_hasher<Partition>,
+                       coterie::detail::key_equality<Partition>>
+        next_;
 };
 
 }
@@ -25411,7 +26140,7 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
         std::vector<Partition> partitions;
         partitions.reserve(x.next_.size());
         for (const auto& [p, next] : x.next_) partitions.push_back(p);
-        std::sort(partitions.begin(), partitions.end());
+        std::sort(partitions.begin(), partitions.end(), detail::is_less_value<Partition>);
         w.version(0);
         w.varint(x.epoch_);
         w.varint(partitions.size());
@@ -25431,7 +26160,8 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
             (void)r.count_memory(i == 0 ? 4 : 1, sizeof(entry) + 6 * sizeof(void*));
             auto p = r.value<Partition>();
             const std::uint64_t next = r.varint();
-            if (r.ok() && (next == 0 || (before != nullptr && !(*before < p)))) {
+            if (r.ok() &&
+                (next == 0 || (before != nullptr && !detail::is_less_value(*before, p)))) {
                 (void)r.fail(decode_errc::invalid_value);
             }
             if (r.ok()) before = &x.next_.emplace(std::move(p), next).first->first;
@@ -37368,8 +38098,7 @@ template <replicable_machine S, class M>
 template <class State>
 auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
     -> std::expected<std::pair<session_table<answer>, State>, decode_error> {
-    constexpr std::size_t any = ~std::size_t{0};
-    reader r(state, {.max_bytes = any, .max_elements = any, .max_memory = any});
+    reader r(state, coterie::detail::stored_limits());
     auto sessions = r.read<session_table<answer>>();
     auto machine = r.read<State>();
     if (!r.finish() || !sessions.has_value() || !machine.has_value())
@@ -37726,9 +38455,7 @@ private:
     static constexpr std::size_t slice_bytes = std::size_t{64} << 10;
     static constexpr std::size_t commit_bytes = std::size_t{256} << 10;
     static constexpr std::chrono::milliseconds poll_interval{1};
-    static constexpr decode_limits no_limits{.max_bytes = ~std::size_t{0},
-                                             .max_elements = ~std::size_t{0},
-                                             .max_memory = ~std::size_t{0}};
+    static constexpr decode_limits no_limits = coterie::detail::stored_limits();
 
     struct outgoing {
         std::string to;
@@ -42879,10 +43606,11 @@ private:
     std::optional<record_log_error> problem_;
 };
 
-inline constexpr decode_limits own_limits{.max_bytes = ~std::size_t{0},
-                                          .max_elements = ~std::size_t{0},
-                                          .max_memory = ~std::size_t{0},
-                                          .written_by = wire_release::commit_ec43dc4};
+inline constexpr decode_limits own_limits = [] {
+    decode_limits limits = stored_limits();
+    limits.written_by = wire_release::commit_ec43dc4;
+    return limits;
+}();
 
 template <class P, class Hosted>
 struct requests_of {
@@ -45941,7 +46669,9 @@ private:
         state is = state::trusted;
     };
 
-    [[nodiscard]] std::uint64_t hash(const Node& node) const { return hash_of(index_.key(), node); }
+    [[nodiscard]] std::uint64_t hash(const Node& node) const {
+        return coterie::detail::hash_in_table(index_.key(), node);
+    }
     [[nodiscard]] std::optional<row> row_of(const Node& node) const;
     void make_room();
     void trust(row r);
@@ -45959,7 +46689,7 @@ template <keyed_hashable Node, failure_detector Detector>
 auto heartbeat_monitor<Node, Detector>::row_of(const Node& node) const -> std::optional<row> {
     if (!index_.is_built()) return std::nullopt;
     const auto found = index_.find(hash(node), [&](std::uint64_t r) {
-        return nodes_[static_cast<std::size_t>(r)].node == node;
+        return coterie::detail::is_same_key(nodes_[static_cast<std::size_t>(r)].node, node);
     });
     if (!found) return std::nullopt;
     return static_cast<row>(*found);
@@ -45978,8 +46708,9 @@ bool heartbeat_monitor<Node, Detector>::watch(const Node& node, steady_time now)
     if (row_of(node)) return true;
     if (nodes_.size() >= max_nodes_) return false;
     make_room();
-    index_.insert(hash(node), nodes_.size(), [](std::uint64_t) { return false; });
-    nodes_.push_back({node, detector_});
+    nodes_.push_back(
+        {node, detector_});
+    index_.insert(hash(node), nodes_.size() - 1, [](std::uint64_t) { return false; });
     nodes_.back().detector.restart(now);
     due_.push(nodes_.back().detector.suspect_at().value_or(steady_time::max()));
     return true;
@@ -49484,6 +50215,12 @@ template <class Key>
                       "fields); }, or set token_of.");
         return token_by_std_hash(key);
     }
+}
+
+template <class Identity, class Key>
+[[nodiscard]] std::uint64_t token_for(const Identity& identity, const Key& key) {
+    const coterie::detail::key_encoding scope;
+    return identity.token_of(key);
 }
 
 template <class Key>
@@ -53968,7 +54705,7 @@ auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::
     q.id = (sequence_ + 1) << 16 | free_.back();
     free_.pop_back();
     q.key = key;
-    q.token = identity_.token_of(key);
+    q.token = detail::token_for(identity_, key);
     q.began = now;
     q.due = q.deadline = saturating_add(now, timeout.count() > 0 ? timeout : options_.timeout);
     q.has_state = q.has_seen = q.by_fingerprint = false;
@@ -55471,8 +56208,8 @@ public:
     std::expected<void, store_errc> put(std::uint64_t token, const Key& key,
                                         const stored<Value>& what) {
         const auto at = all_.lower_bound(place_ref{token, &key});
-        if (at != all_.end() && at->first.first == token && at->first.second == key)
-            at->second = what;
+        if (at != all_.end() && !order()(place_ref{token, &key}, at->first))
+            at->second = stored<Value>(what);
         else
             all_.emplace_hint(at, place(token, key), what);
         return {};
@@ -55509,16 +56246,19 @@ private:
         std::uint64_t token;
         const Key* key;
     };
+    static bool is_less(const Key& a, const Key& b) { return coterie::detail::is_less_value(a, b); }
     struct order {
         using is_transparent = void;
         bool operator()(const place& a, const place& b) const {
-            return a.first != b.first ? a.first < b.first : a.second < b.second;
+            return a.first != b.first ? a.first < b.first : is_less(a.second, b.second);
         }
         bool operator()(const place& a, const place_ref& b) const {
-            return a.first != b.token ? a.first < b.token : b.key != nullptr && a.second < *b.key;
+            return a.first != b.token ? a.first < b.token
+                                      : b.key != nullptr && is_less(a.second, *b.key);
         }
         bool operator()(const place_ref& a, const place& b) const {
-            return a.token != b.first ? a.token < b.first : a.key == nullptr || *a.key < b.second;
+            return a.token != b.first ? a.token < b.first
+                                      : a.key == nullptr || is_less(*a.key, b.second);
         }
     };
 
@@ -55684,9 +56424,7 @@ private:
         return log_.finish_snapshot();
     }
 
-    static constexpr decode_limits limits{.max_bytes = ~std::size_t{0},
-                                          .max_elements = ~std::size_t{0},
-                                          .max_memory = ~std::size_t{0}};
+    static constexpr decode_limits limits = coterie::detail::stored_limits();
 
     record_log<Files> log_;
     memory_store<Key, Value> all_;
@@ -56110,12 +56848,13 @@ void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
     auto entry = f.entries.begin();
     for (auto t = begin; t != end_of_done; ++t) {
         const auto first = entry;
-        while (entry != f.entries.end() && identity_.token_of(entry->first) == *t) ++entry;
+        while (entry != f.entries.end() && detail::token_for(identity_, entry->first) == *t)
+            ++entry;
         c->is_void = c->is_void || entry == first;
     }
     c->tokens.erase(begin, end_of_done);
     for (const auto& [key, value] : f.entries) {
-        const std::uint64_t token = identity_.token_of(key);
+        const std::uint64_t token = detail::token_for(identity_, key);
 
         if (!clock_.receive(value.changed()).has_value()) {
             block(*c, token, now);
@@ -56539,8 +57278,8 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
     if (m.ring < own || m.ring > own + 1) return refusal::wrong_ring;
     const auto* const update = std::get_if<update_request<Key, Value>>(&m.what);
     if ((!is_read && update == nullptr) || !compares()) return std::nullopt;
-    const std::uint64_t token =
-        identity_.token_of(is_read ? std::get<read_request<Key>>(m.what).key : update->key);
+    const std::uint64_t token = detail::token_for(
+        identity_, is_read ? std::get<read_request<Key>>(m.what).key : update->key);
     if ((ranges_.is_complete(token) && !blocked_.is_missing(token, token)) || !is_ours(token))
         return std::nullopt;
 
@@ -56592,13 +57331,13 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
     } else if (const auto* read = std::get_if<read_request<Key>>(&m.what)) {
         ++counts_.reads;
         ask({.action = store_action::read,
-             .token = identity_.token_of(read->key),
+             .token = detail::token_for(identity_, read->key),
              .key = read->key,
              .forgotten = surely_forgotten_before(now)},
             {.what = read->only_fingerprint ? purpose::fingerprint : purpose::value,
              .request = m.request,
              .from = from,
-             .key = {identity_.token_of(read->key), Key()},
+             .key = {detail::token_for(identity_, read->key), Key()},
              .age = read->wants_age ? age_of(read->key, now) : std::nullopt},
             out);
     } else if (const auto* write = std::get_if<write_request<Key, Value>>(&m.what)) {
@@ -56612,7 +57351,7 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
             refuse(from, m.request, refusal::overloaded, out);
             return {};
         }
-        const std::uint64_t token = identity_.token_of(write->key);
+        const std::uint64_t token = detail::token_for(identity_, write->key);
         ask({.action = store_action::merge,
              .token = token,
              .key = write->key,
@@ -56643,17 +57382,17 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
         constexpr std::uint64_t low = 0xFFFF'FFFF;
         const std::uint64_t life = (life_ & ~low) | (++lives_ & low);
         ask({.action = store_action::update,
-             .token = identity_.token_of(update->key),
+             .token = detail::token_for(identity_, update->key),
              .key = update->key,
              .update = update->update,
              .stamp = {.time = *time,
                        .writer = {.id = number_of(identity_.name), .incarnation = life}},
              .forgotten = forgotten_before(now),
-             .is_held = !is_ours(identity_.token_of(update->key))},
+             .is_held = !is_ours(detail::token_for(identity_, update->key))},
             {.what = purpose::update,
              .request = m.request,
              .from = from,
-             .key = {identity_.token_of(update->key), update->key}},
+             .key = {detail::token_for(identity_, update->key), update->key}},
             out);
     }
     return {};
@@ -56664,7 +57403,7 @@ std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::age_of(const K
                                                                          steady_time now) const {
 
     if (!compares() || view_.next() != nullptr) return std::nullopt;
-    const std::uint64_t token = identity_.token_of(key);
+    const std::uint64_t token = detail::token_for(identity_, key);
     const auto time = ranges_.current_as_of(token, now);
     if (!time.has_value() || blocked_.contains(token)) return std::nullopt;
     return static_cast<std::uint64_t>((now - *time).count());
@@ -56918,7 +57657,7 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
                 return refuse(t.from, t.request, refusal::overloaded, out);
 
             std::erase_if(handovers_, [&](const handover& h) {
-                return h.to == t.hinted_for && h.key == t.key;
+                return h.to == t.hinted_for && coterie::detail::is_same_value(h.key, t.key);
             });
             if (t.answers.applied) answer(t.from, t.request, write_answer{false}, out);
             if (t.answers.durable) hold(t, {.what = write_answer{true}}, out);
@@ -57180,8 +57919,10 @@ public:
 
     [[nodiscard]] std::vector<T> values() const {
         std::vector<T> once;
-        for (T& x : set_.values())
-            if (std::ranges::find(once, x) == once.end()) once.push_back(std::move(x));
+        for (T& x : set_.values()) {
+            const auto is_same = [&x](const T& y) { return coterie::detail::is_same_value(x, y); };
+            if (std::ranges::none_of(once, is_same)) once.push_back(std::move(x));
+        }
         return once;
     }
 
