@@ -4889,6 +4889,18 @@ concept hashed_as_range = has_plain_traits<T> && requires(const T& x) {
 } && !requires(const T& x) { x.hash_function(); };
 
 template <class T>
+concept hashed_in_any_order = requires(const T& x) {
+    typename T::value_type;
+    x.hash_function();
+    x.begin() != x.end();
+};
+
+template <class T>
+concept has_parts =
+    hashed_by_its_fields<T> || hashed_by_its_bytes<T> || hashed_as_bytes<T> || hashed_as_range<T> ||
+    hashed_as_tuple<T> || hashed_as_optional<T> || hashed_as_variant<T> || hashed_in_any_order<T>;
+
+template <class T>
 concept hashed_wide = requires(const T& x) {
     { std::hash<T>::wide(x) } -> std::same_as<std::uint64_t>;
 };
@@ -4940,7 +4952,7 @@ consteval bool has_own_hash_inside() {
     } else if constexpr (hashed_by_its_fields<T>) {
         using fields = own_hash_in_fields<T, Outer...>;
         return decltype(std::declval<const T&>().coterie_fields()(fields()))::value;
-    } else if constexpr (hashed_as_range<T>) {
+    } else if constexpr (hashed_as_range<T> || hashed_in_any_order<T>) {
         return has_own_hash_inside<typename T::value_type, T, Outer...>();
     } else {
         return has_own_hash_in_arguments<T, Outer...>;
@@ -4954,16 +4966,21 @@ namespace coterie::inline v0::detail {
 
 COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local bool is_encoding_key = false;
 
-class key_encoding {
+class scoped_flag {
 public:
-    explicit key_encoding(bool is_on = true) noexcept
-        : before_(std::exchange(is_encoding_key, is_on)) {}
-    key_encoding(const key_encoding&) = delete;
-    key_encoding& operator=(const key_encoding&) = delete;
-    ~key_encoding() { is_encoding_key = before_; }
+    scoped_flag(bool& flag, bool value) noexcept
+        : flag_(&flag), before_(std::exchange(flag, value)) {}
+    scoped_flag(const scoped_flag&) = delete;
+    scoped_flag& operator=(const scoped_flag&) = delete;
+    ~scoped_flag() { *flag_ = before_; }
 
 private:
+    bool* flag_;
     bool before_;
+};
+
+struct key_encoding : scoped_flag {
+    explicit key_encoding(bool is_on = true) noexcept : scoped_flag(is_encoding_key, is_on) {}
 };
 
 }
@@ -5514,14 +5531,11 @@ concept hashed_field_by_field =
     Rule == hashed_by::equality && encoding<T>::template is_by<fields_codec<T>> &&
     has_own_hash_inside<T>();
 
-template <class Field>
-concept hashed_by_own_hash = has_own_hash_inside<Field>() && has_keyed_hash<Field>();
-
 template <hashed_by Rule, class T>
 void absorb_fields(word_hash& h, const hash_key& key, const T& x) {
     if constexpr (hashed_field_by_field<T, Rule>) {
         const auto absorb_field = [&]<class Field>(const Field& field) {
-            if constexpr (hashed_by_own_hash<Field>) {
+            if constexpr (has_own_hash_inside<Field>()) {
                 absorb<Rule>(h, key, field);
             } else {
                 absorb_encoding(h, key, field);
@@ -5561,13 +5575,34 @@ constexpr void absorb_parts(word_hash& h, const hash_key& key, const T& x) {
         if (!x.valueless_by_exception()) visit([&](const auto& y) { absorb<Rule>(h, key, y); }, x);
     } else if constexpr (hashed_wide<T>) {
         h.absorb(std::hash<T>::wide(x));
+    } else if constexpr (Rule == hashed_by::equality && hashed_in_any_order<T>) {
+
+        std::uint64_t sum = 0;
+        for (const auto& element : x) sum += hash_by_equality(key, element);
+        h.absorb(sum);
+    } else if constexpr (Rule == hashed_by::equality && !hashable<T>) {
+
+        absorb_encoding(h, key, x);
     } else {
         h.absorb(std::hash<T>()(x));
     }
 }
 
+template <class T>
+inline constinit thread_local bool is_in_std_hash = false;
+
+template <class T>
+void absorb_std_hash(word_hash& h, const hash_key& key, const T& x) {
+    if constexpr (has_keyed_hash<T>()) {
+        if (is_in_std_hash<T>) return absorb_parts<hashed_by::equality>(h, key, x);
+    }
+    const scoped_flag inside(is_in_std_hash<T>, true);
+    const hash_key_scope scope(key);
+    h.absorb(std::hash<T>()(x));
+}
+
 template <class T, hashed_by Rule>
-concept hashed_by_own_std_hash = Rule == hashed_by::equality && has_own_std_hash<T>;
+concept hashed_by_own_std_hash = Rule == hashed_by::equality && has_parts<T> && has_own_std_hash<T>;
 
 template <hashed_by Rule, class T>
 constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
@@ -5584,7 +5619,7 @@ constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
 
         h.absorb(detail::has_nan(x) ? 1 : std::hash<T>()(x));
     } else if constexpr (hashed_by_own_std_hash<T, Rule>) {
-        h.absorb(std::hash<T>()(x));
+        absorb_std_hash(h, key, x);
     } else {
         absorb_parts<Rule>(h, key, x);
     }
@@ -6974,7 +7009,7 @@ private:
 
     template <class Delta>
     void send(peer& p, Delta&& delta, std::uint64_t since, steady_time now, output& out);
-    [[nodiscard]] static bool is_readable_in_message(std::span<const std::byte> delta);
+    [[nodiscard]] static bool is_readable_only_in_parts(std::span<const std::byte> delta);
     [[nodiscard]] bool must_go_in_parts(peer& p, const State& delta, std::uint64_t since,
                                         output& out);
     void send_part(peer& p, anti_entropy_part part, std::uint64_t since, output& out);
@@ -7312,11 +7347,12 @@ void anti_entropy<State, Address>::send(peer& p, Delta&& delta, std::uint64_t si
 }
 
 template <delta_lattice State, std::regular Address>
-bool anti_entropy<State, Address>::is_readable_in_message(std::span<const std::byte> delta) {
-    if (detail::is_flat<State>) return true;
+bool anti_entropy<State, Address>::is_readable_only_in_parts(std::span<const std::byte> delta) {
+    if (detail::is_flat<State>) return false;
     decode_limits limits;
     limits.max_depth -= 4;
-    return decode<State>(delta, limits).has_value();
+    return !decode<State>(delta, limits).has_value() &&
+           decode<State>(delta, coterie::detail::stored_limits()).has_value();
 }
 
 template <delta_lattice State, std::regular Address>
@@ -7324,7 +7360,8 @@ bool anti_entropy<State, Address>::must_go_in_parts(peer& p, const State& delta,
                                                     std::uint64_t since, output& out) {
     if constexpr (encodable<State>) {
         std::vector<std::byte> bytes = encode(delta);
-        if (bytes.size() <= options_.max_part_bytes && is_readable_in_message(bytes)) return false;
+        if (bytes.size() <= options_.max_part_bytes && !is_readable_only_in_parts(bytes))
+            return false;
         if (p.reads_parts) {
             p.outgoing.emplace(since, std::move(bytes));
             send_part(p, p.outgoing->next(0, options_.max_part_bytes), since, out);
@@ -7360,14 +7397,17 @@ void anti_entropy<State, Address>::send_news(peer& p, steady_time now, output& o
 
 template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::repeat(peer& p, steady_time now, output& out) {
+    if (!p.lacks_state() && p.acknowledged <= forgotten_) p.state_from = p.sent + 1;
+
+    std::optional<State> missing;
+    if (!p.lacks_state()) missing.emplace(join_from(p.acknowledged, p).value_or(State()));
     p.repeated = ++next_;
     p.repeat_at = p.ask_at = after_interval(now);
     p.lost = 0;
     wake(p.ask_at);
-    if (!p.lacks_state() && p.acknowledged <= forgotten_) p.state_from = p.sent + 1;
-    if (!p.lacks_state()) {
+    if (missing.has_value()) {
         ++counts_.deltas_sent;
-        return send(p, join_from(p.acknowledged, p).value_or(State()), p.confirmed, now, out);
+        return send(p, *std::move(missing), p.confirmed, now, out);
     }
 
     if (!p.is_state_sent()) p.acknowledged = next_;
@@ -7719,6 +7759,7 @@ enum class type_tag : std::uint8_t {
     fields = 117,
     variant = 118,
     duration = 119,
+    enclosing = 120,
 };
 
 static_assert(!is_assigned(wire_type{std::to_underlying(type_tag::opaque)}));
@@ -7753,7 +7794,7 @@ struct type_node {
     [[nodiscard]] constexpr bool has_number() const noexcept {
         using enum type_tag;
         return tag == named || tag == fixed_unsigned || tag == fixed_bytes || tag == array ||
-               tag == duration;
+               tag == duration || tag == enclosing;
     }
 
     [[nodiscard]] constexpr bool is_extensible() const noexcept {
@@ -7766,7 +7807,7 @@ struct type_node {
         if (is_crdt()) return child_count(wire_type{std::to_underlying(tag)});
         if (is_extensible()) return static_cast<std::size_t>(number);
         if (tag == type_tag::pair || tag == type_tag::dotted_version_vector_set) return 2;
-        return tag >= type_tag::list ? 1 : 0;
+        return tag >= type_tag::list && tag != type_tag::enclosing ? 1 : 0;
     }
 
     void write(writer& w) const {
@@ -7776,7 +7817,7 @@ struct type_node {
     }
     static type_node read(reader& r) noexcept {
         type_node node{type_tag{r.fixed<std::uint8_t>()}};
-        const bool is_known = node.tag >= type_tag::opaque && node.tag <= type_tag::duration;
+        const bool is_known = node.tag >= type_tag::opaque && node.tag <= type_tag::enclosing;
         if (!is_known && !node.is_crdt()) (void)r.fail(decode_errc::invalid_value);
         if (node.has_number()) node.number = r.varint();
         if (node.is_extensible()) node.number = r.count();
@@ -7859,7 +7900,10 @@ template <class T, class... Outer>
 void write_codec_signature(writer& w) {
     if constexpr ((std::same_as<T, Outer> || ...)) {
 
-        type_node{type_tag::opaque}.write(w);
+        constexpr std::array is_this_struct{std::same_as<T, Outer>...};
+        std::size_t between = 0;
+        while (!is_this_struct[between]) ++between;
+        type_node{type_tag::enclosing, between}.write(w);
     } else if constexpr (is_encoded_by<T, coterie::detail::fields_codec>) {
         using fields = decltype(std::declval<const T&>().coterie_fields()(fields_signature()));
         fields::template write<T, Outer...>(w);
@@ -8033,6 +8077,7 @@ concept has_later_envelope = requires { codec<L>::envelope_version; };
 
 inline constexpr std::uint8_t version_with_signature = 3;
 inline constexpr std::uint8_t version_with_padding = 4;
+inline constexpr std::uint8_t padding_tag = 127;
 inline constexpr std::size_t memory_per_byte = 128;
 
 template <class L>
@@ -8055,8 +8100,11 @@ std::vector<std::byte> seal_as(std::uint8_t version, std::span<const std::byte> 
     writer w(bytes);
     w.raw(envelope_magic);
     w.version(version);
+    if (padding != 0) {
+        w.fixed(padding_tag);
+        w.bytes(std::vector<std::byte>(padding));
+    }
     w.raw(type);
-    if (version == version_with_padding) w.bytes(std::vector<std::byte>(padding));
     encode_to(w, value);
     w.fixed(crc32c(bytes));
     return bytes;
@@ -8086,13 +8134,22 @@ std::expected<L, decode_error> read_envelope(reader& r) {
     }
     const std::uint8_t version = r.version(version_with_padding);
     if (version >= version_with_signature) {
+        const std::size_t begin = r.offset();
+        const bool is_padded = reader(r).fixed<std::uint8_t>() == padding_tag;
+        if (is_padded) {
+            (void)r.fixed<std::uint8_t>();
+            (void)r.bytes();
+        }
         check_signature(r, signature_bytes<L>());
+
+        const bool needs_version_4 = is_padded || has_tag_of_version_4(r.read_since(begin));
+        if (r.ok() && needs_version_4 != (version == version_with_padding))
+            return std::unexpected(decode_error{decode_errc::unsupported_version, begin - 1});
     } else if (version == 0 || version > version_without_signature<L>) {
         r.fail(decode_errc::unsupported_version);
     } else if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
         r.fail(decode_errc::invalid_value);
     }
-    if (version == version_with_padding) (void)r.bytes();
     if constexpr (has_later_envelope<L>) {
         if (r.ok() && codec<L>::has_version(r) != (version > 1))
             return std::unexpected(decode_error{decode_errc::invalid_value, r.offset()});
@@ -8117,10 +8174,7 @@ std::expected<void, decode_error> make_openable(std::vector<std::byte>& bytes, c
 template <sealable L>
 std::vector<std::byte> seal(const L& value) {
     std::vector<std::byte> bytes = detail::seal_with_signature(value);
-
-    constexpr std::size_t small = 256;
     if constexpr (!detail::is_flat<L>) {
-        if (bytes.size() <= small) return bytes;
         const auto read_back = detail::make_openable(bytes, value);
         const bool is_too_deep_to_open =
             !read_back.has_value() && read_back.error().code == decode_errc::limit_exceeded;

@@ -97,6 +97,9 @@ inline std::vector<sample> crdt_samples() {
     // Under 6e15778 the replicas 1 and 2 counted 3 and 1 at the key 9.
     const auto old =
         decode<byte_counter_map>(from_hex("02 0102 0101 00  01 09 01  0201 02 0102 0301")).value();
+    sample fields = in_register("signature/fields", "71 60 71 69 6a",
+                                pair(purchase{"a", 300}, pair(1.5F, 0.1)));
+    fields.now_begins_with = "43524454 04 08 71 75026e6466 71 69 6a 6d 6c";
     return {
         in_envelope("envelope/2", "02 0f 800002 01 0201 00  01 09 01  0201 0a 00",
                     after_increment({}), crdt::seal_without_signature<byte_counter_map>),
@@ -104,8 +107,7 @@ inline std::vector<sample> crdt_samples() {
                 "800002 02 0102 0102 00  01 09 02  0201 00 01 02 0102 0301  0202 0a 01 01 02 01",
                 after_increment(old)),
         in_envelope("signature/own_type", "03 c8 61 83a59a980e 05", seen_bits{5}),
-        in_register("signature/fields", "71 60 71 69 6a",
-                    pair(purchase{"a", 300}, pair(1.5F, 0.1))),
+        fields,
         in_register("signature/basic", "71 71 62 6f63 71 700365 71 66 6b10",
                     pair(pair(nothing(), std::optional(true)),
                          pair(std::array<std::int8_t, 3>{-1, 0, 1},

@@ -3,15 +3,32 @@
 
 // Compares a file of samples that the releases wrote with today's build.
 
+#include <cstddef>
+#include <span>
 #include <string>
 #include <vector>
 
+#include <coterie/core/crc32c.hpp>
+#include <coterie/core/writer.hpp>
 #include "compat/library_files.hpp"
+
 #include "compat/sample.hpp"
 #include "core/bytes.hpp"
 #include "support/catch.hpp"
 
 namespace coterie::test::library {
+
+/// Returns the stored bytes of a sample, with the newer beginning and its checksum if it has one.
+inline std::vector<std::byte> as_written_now(const sample& s,
+                                             const std::vector<std::byte>& stored) {
+    if (s.now_begins_with.empty()) return stored;
+    const std::size_t header = from_hex(s.begins_with).size();
+    std::vector<std::byte> bytes = from_hex(s.now_begins_with);
+    writer w(bytes);
+    w.raw(std::span(stored).subspan(header, stored.size() - header - 4));
+    w.fixed(crc32c(bytes));
+    return bytes;
+}
 
 /// Checks that the stored bytes begin as specified, open to the value, and are those that today's build writes.
 inline void check_samples(const std::string& name, const std::vector<sample>& samples) {
@@ -25,7 +42,7 @@ inline void check_samples(const std::string& name, const std::vector<sample>& sa
             const std::string specified = to_hex(from_hex(s.begins_with));
             CHECK(to_hex(bytes).substr(0, specified.size()) == specified);
             CHECK(s.is_read_from(bytes));
-            CHECK(to_hex(s.bytes) == to_hex(bytes));
+            CHECK(to_hex(s.bytes) == to_hex(as_written_now(s, bytes)));
         }
     }
 }

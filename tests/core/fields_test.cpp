@@ -13,6 +13,7 @@
 #include <deque>
 #include <expected>
 #include <forward_list>
+#include <functional>
 #include <limits>
 #include <list>
 #include <map>
@@ -140,7 +141,21 @@ enum class own_enum : std::uint8_t {
     one = 1
 };
 
+struct mailing_list {
+    std::unordered_map<coterie::test::any_case, std::unordered_set<int>> members;
+    COTERIE_FIELDS(members)
+};
+
+struct ticket {
+    int number = 0;
+    COTERIE_FIELDS(number)
+    bool operator==(const ticket&) const = default;
+};
+
 }  // namespace
+
+template <>
+struct std::hash<ticket> : coterie::keyed_hash<ticket> {};
 
 template <>
 struct coterie::codec<own_enum> {
@@ -267,6 +282,11 @@ std::string opened_as() {
     return r.finish() ? "opens" : coterie::to_string(r.error());
 }
 
+struct list_of_orders {
+    std::vector<order> children;
+    COTERIE_FIELDS(children)
+};
+
 struct signed_order {
     std::string item;
     int amount = 0;
@@ -278,7 +298,7 @@ struct signed_order {
 
 TEST_CASE("fields: signatures have the bytes that the page of formats gives") {
     CHECK(signature_of<order>() == "75026e6466");
-    CHECK(signature_of<tree>() == "75016e60");
+    CHECK(signature_of<tree>() == "75016e7800");
     CHECK(signature_of<std::variant<std::monostate, int>>() == "7602750067");
     CHECK(signature_of<std::chrono::milliseconds>() == "7701e80767");
     CHECK(signature_of<std::chrono::sys_seconds>() == "77010167");
@@ -303,6 +323,9 @@ TEST_CASE("fields: a sealed value opens only as a type with its encoding") {
     CHECK(opened_as<std::variant<bool, int>, std::variant<bool, unsigned>>() ==
           "invalid value at byte 4");
 
+    CHECK(opened_as<list_of_orders, tree>() == "invalid value at byte 5");
+
+    CHECK(opened_as<tree, tree>() == "opens");
     CHECK(opened_as<std::int64_t, seconds>() == "opens");
     CHECK(opened_as<std::vector<int>, std::set<int>>() == "opens");
     CHECK(opened_as<std::pair<int, bool>, std::tuple<int, bool>>() == "opens");
@@ -324,11 +347,14 @@ TEST_CASE("fields: an envelope has version 4 only for what version 3 cannot desc
         coterie::writer(bytes).fixed(coterie::crc32c(bytes));
         return bytes;
     };
-    CHECK(seal(orders()) == with_checksum("43524454 04 06 75026e6466 67 00 000000"));
+    CHECK(seal(orders()) == with_checksum("43524454 04 06 75026e6466 67 000000"));
     CHECK(seal(coterie::crdt::or_set<colour, int>()) ==
           with_checksum("43524454 03 06 64 67 000000"));
     CHECK(open<coterie::crdt::or_set<signed_order, int>>(seal(orders())).error().code ==
           decode_errc::invalid_value);
+    CHECK(open<orders>(with_checksum("43524454 04 7f020000 06 60 67 000000")) == orders());
+    CHECK(open<orders>(with_checksum("43524454 03 06 75026e6466 67 000000")).error().code ==
+          decode_errc::unsupported_version);
     // 0.2.0 called a struct opaque.
     CHECK(open<orders>(with_checksum("43524454 03 06 60 67 000000")) == orders());
     CHECK(open<orders>(with_checksum("43524454 04 06 75ffffffff0f")).error().code ==
@@ -345,6 +371,26 @@ TEMPLATE_LIST_TEST_CASE("fields: keyed_hash is equal for equal values, also insi
     };
     for (int n = 0; n < 8; ++n) CHECK(hash(n, 0) == hash(n, 1));
     CHECK((hash(5, 0) == hash(6, 0)) == std::is_same_v<TestType, coterie::test::constant_hash>);
+}
+
+TEST_CASE("fields: keyed_hash finds a hash of its own inside a hash table") {
+    const auto hash = [](const char* first, const char* second) {
+        mailing_list list;
+        for (const char* const name : {first, second}) list.members[{name}] = {1, 2};
+        return coterie::keyed_hash<mailing_list>({1, 2})(list);
+    };
+    CHECK(hash("Ann", "Bob") == hash("BOB", "ann"));
+    CHECK(hash("Ann", "Bob") != hash("Ann", "Cem"));
+}
+
+TEST_CASE("fields: a std::hash can be built on keyed_hash, and a table keeps its key") {
+    const coterie::keyed_hash<ticket> hash({1, 2});
+    const std::size_t outside = hash({7});
+    CHECK(hash({8}) != outside);
+    const coterie::hash_key other{3, 4};
+    const coterie::hash_key_scope scope(other);
+    CHECK(hash({7}) == outside);
+    CHECK(std::unordered_set<ticket>{{7}, {8}, {7}}.size() == 2);
 }
 
 TEST_CASE("fields: types that would lose data have no codec") {

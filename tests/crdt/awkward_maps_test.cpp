@@ -61,3 +61,32 @@ TEMPLATE_TEST_CASE("anti-entropy goes on after an awkward value", "", double, te
         if (n % 10 == 5) pair.restart(1, pair.nodes[1].state());
     }
 }
+
+TEST_CASE("anti-entropy repeats a lost delta, whichever copy throws meanwhile") {
+    using use = or_map_of_itself<test::copy_only>;
+    for (int copies = 0;; ++copies) {
+        CAPTURE(copies);
+        test::replica_pair<use::state> pair;
+        pair.run();
+        pair.disturb = [](auto& packets) { packets.clear(); };
+        auto& node = pair.nodes[0];
+        const test::copy_only x(1);
+        REQUIRE(node.update(pair.now, [&](auto& s) { return use::add(s, node.own_id(1), 1, x); }));
+        pair.run(2);
+        pair.disturb = [](auto& /*packets*/) {};
+
+        bool has_thrown = false;
+        test::copy_only::copies_left = copies;
+        try {
+            pair.run();
+        } catch (const test::copy_failed&) {
+            has_thrown = true;
+            pair.out.clear();
+        }
+        test::copy_only::copies_left.reset();
+        pair.run();
+        REQUIRE(use::read(pair.nodes[1].state()) == numbers{1});
+        REQUIRE(pair.has_converged());
+        if (!has_thrown) break;
+    }
+}

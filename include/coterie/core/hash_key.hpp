@@ -265,14 +265,11 @@ concept hashed_field_by_field =
     Rule == hashed_by::equality && encoding<T>::template is_by<fields_codec<T>> &&
     has_own_hash_inside<T>();
 
-template <class Field>
-concept hashed_by_own_hash = has_own_hash_inside<Field>() && has_keyed_hash<Field>();
-
 template <hashed_by Rule, class T>
 void absorb_fields(word_hash& h, const hash_key& key, const T& x) {
     if constexpr (hashed_field_by_field<T, Rule>) {
         const auto absorb_field = [&]<class Field>(const Field& field) {
-            if constexpr (hashed_by_own_hash<Field>) {
+            if constexpr (has_own_hash_inside<Field>()) {
                 absorb<Rule>(h, key, field);
             } else {
                 absorb_encoding(h, key, field);
@@ -312,13 +309,37 @@ constexpr void absorb_parts(word_hash& h, const hash_key& key, const T& x) {
         if (!x.valueless_by_exception()) visit([&](const auto& y) { absorb<Rule>(h, key, y); }, x);
     } else if constexpr (hashed_wide<T>) {
         h.absorb(std::hash<T>::wide(x));
+    } else if constexpr (Rule == hashed_by::equality && hashed_in_any_order<T>) {
+        // Equal hash tables can differ in their order, which a sum ignores.
+        std::uint64_t sum = 0;
+        for (const auto& element : x) sum += hash_by_equality(key, element);
+        h.absorb(sum);
+    } else if constexpr (Rule == hashed_by::equality && !hashable<T>) {
+        // This is a part of a field, so it has a codec.
+        absorb_encoding(h, key, x);
     } else {
         h.absorb(std::hash<T>()(x));
     }
 }
 
+/// Whether this thread is inside the std::hash of a T.
+template <class T>
+inline constinit thread_local bool is_in_std_hash = false;
+
+/// A user's std::hash may itself be built on `keyed_hash` of the same type. That inner call hashes the parts, and by
+/// default with the key of the outer one, so that it stays the same for the life of a table.
+template <class T>
+void absorb_std_hash(word_hash& h, const hash_key& key, const T& x) {
+    if constexpr (has_keyed_hash<T>()) {
+        if (is_in_std_hash<T>) return absorb_parts<hashed_by::equality>(h, key, x);
+    }
+    const scoped_flag inside(is_in_std_hash<T>, true);
+    const hash_key_scope scope(key);
+    h.absorb(std::hash<T>()(x));
+}
+
 template <class T, hashed_by Rule>
-concept hashed_by_own_std_hash = Rule == hashed_by::equality && has_own_std_hash<T>;
+concept hashed_by_own_std_hash = Rule == hashed_by::equality && has_parts<T> && has_own_std_hash<T>;
 
 template <hashed_by Rule, class T>
 constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
@@ -335,7 +356,7 @@ constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
         // The library's tables take all NaNs for one key.
         h.absorb(detail::has_nan(x) ? 1 : std::hash<T>()(x));
     } else if constexpr (hashed_by_own_std_hash<T, Rule>) {
-        h.absorb(std::hash<T>()(x));
+        absorb_std_hash(h, key, x);
     } else {
         absorb_parts<Rule>(h, key, x);
     }

@@ -377,7 +377,7 @@ private:
 
     template <class Delta>
     void send(peer& p, Delta&& delta, std::uint64_t since, steady_time now, output& out);
-    [[nodiscard]] static bool is_readable_in_message(std::span<const std::byte> delta);
+    [[nodiscard]] static bool is_readable_only_in_parts(std::span<const std::byte> delta);
     [[nodiscard]] bool must_go_in_parts(peer& p, const State& delta, std::uint64_t since,
                                         output& out);
     void send_part(peer& p, anti_entropy_part part, std::uint64_t since, output& out);
@@ -722,13 +722,14 @@ void anti_entropy<State, Address>::send(peer& p, Delta&& delta, std::uint64_t si
                             .via = p.via()});
 }
 
-/// Returns whether the default limits admit a delta in a message. Parts are decoded with the limits of stored values.
+/// Returns whether a delta exceeds the default limits of a message, but not those of parts, which admit any stored value.
 template <delta_lattice State, std::regular Address>
-bool anti_entropy<State, Address>::is_readable_in_message(std::span<const std::byte> delta) {
-    if (detail::is_flat<State>) return true;
+bool anti_entropy<State, Address>::is_readable_only_in_parts(std::span<const std::byte> delta) {
+    if (detail::is_flat<State>) return false;
     decode_limits limits;
     limits.max_depth -= 4;  // The message and the packet of a host enclose the delta.
-    return decode<State>(delta, limits).has_value();
+    return !decode<State>(delta, limits).has_value() &&
+           decode<State>(delta, coterie::detail::stored_limits()).has_value();
 }
 
 /// Begins the transfer of a large or deeply nested delta. Returns: false if the caller is to send the delta in one message.
@@ -737,7 +738,8 @@ bool anti_entropy<State, Address>::must_go_in_parts(peer& p, const State& delta,
                                                     std::uint64_t since, output& out) {
     if constexpr (encodable<State>) {
         std::vector<std::byte> bytes = encode(delta);
-        if (bytes.size() <= options_.max_part_bytes && is_readable_in_message(bytes)) return false;
+        if (bytes.size() <= options_.max_part_bytes && !is_readable_only_in_parts(bytes))
+            return false;
         if (p.reads_parts) {
             p.outgoing.emplace(since, std::move(bytes));
             send_part(p, p.outgoing->next(0, options_.max_part_bytes), since, out);
@@ -775,14 +777,17 @@ void anti_entropy<State, Address>::send_news(peer& p, steady_time now, output& o
 /// Sends all that a peer is not known to have, under a number that nothing else has.
 template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::repeat(peer& p, steady_time now, output& out) {
+    if (!p.lacks_state() && p.acknowledged <= forgotten_) p.state_from = p.sent + 1;
+    // The join may throw. It comes first, or the peer's reports of the gap would be taken for outdated ones.
+    std::optional<State> missing;
+    if (!p.lacks_state()) missing.emplace(join_from(p.acknowledged, p).value_or(State()));
     p.repeated = ++next_;
     p.repeat_at = p.ask_at = after_interval(now);
     p.lost = 0;
     wake(p.ask_at);
-    if (!p.lacks_state() && p.acknowledged <= forgotten_) p.state_from = p.sent + 1;
-    if (!p.lacks_state()) {
+    if (missing.has_value()) {
         ++counts_.deltas_sent;
-        return send(p, join_from(p.acknowledged, p).value_or(State()), p.confirmed, now, out);
+        return send(p, *std::move(missing), p.confirmed, now, out);
     }
     // The first state may still arrive, and then it lacks the deltas since that one.
     if (!p.is_state_sent()) p.acknowledged = next_;

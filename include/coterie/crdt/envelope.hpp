@@ -48,7 +48,7 @@ concept sealable = lattice<L> && encodable<L> && requires {
 /// Returns the bytes of a value, with its type and a checksum.
 ///
 /// A value that takes more memory than `open` allows for its bytes is padded. Requires: it nests at most 1,024 values
-/// deep, which is a tree of about 500 levels. Complexity: linear. A large value is also decoded once, unless it holds
+/// deep, which is a tree of about 500 levels. Complexity: linear. The value is also decoded once, unless it holds
 /// only numbers, ids and strings.
 template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal(const L& value);
@@ -67,7 +67,7 @@ template <sealable L>
 
 /// Returns the bytes of a value in the envelope of version 1 or 2, for a reader that is not yet upgraded.
 ///
-/// `open` cannot check the types of elements in such bytes. Complexity: linear.
+/// `open` cannot check the types of elements in such bytes, and they are not padded. Complexity: linear.
 template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal_without_signature(const L& value);
 
@@ -101,6 +101,7 @@ concept has_later_envelope = requires { codec<L>::envelope_version; };
 
 inline constexpr std::uint8_t version_with_signature = 3;
 inline constexpr std::uint8_t version_with_padding = 4;
+inline constexpr std::uint8_t padding_tag = 127;  // No type has this number.
 inline constexpr std::size_t memory_per_byte = 128;
 
 template <class L>
@@ -124,8 +125,11 @@ std::vector<std::byte> seal_as(std::uint8_t version, std::span<const std::byte> 
     writer w(bytes);
     w.raw(envelope_magic);
     w.version(version);
+    if (padding != 0) {
+        w.fixed(padding_tag);
+        w.bytes(std::vector<std::byte>(padding));
+    }
     w.raw(type);
-    if (version == version_with_padding) w.bytes(std::vector<std::byte>(padding));
     encode_to(w, value);
     w.fixed(crc32c(bytes));
     return bytes;
@@ -158,13 +162,22 @@ std::expected<L, decode_error> read_envelope(reader& r) {
     }
     const std::uint8_t version = r.version(version_with_padding);
     if (version >= version_with_signature) {
+        const std::size_t begin = r.offset();
+        const bool is_padded = reader(r).fixed<std::uint8_t>() == padding_tag;
+        if (is_padded) {
+            (void)r.fixed<std::uint8_t>();
+            (void)r.bytes();
+        }
         check_signature(r, signature_bytes<L>());
+        // The writer takes version 4 only for what needs it, so a value has one envelope.
+        const bool needs_version_4 = is_padded || has_tag_of_version_4(r.read_since(begin));
+        if (r.ok() && needs_version_4 != (version == version_with_padding))
+            return std::unexpected(decode_error{decode_errc::unsupported_version, begin - 1});
     } else if (version == 0 || version > version_without_signature<L>) {
         r.fail(decode_errc::unsupported_version);
     } else if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
         r.fail(decode_errc::invalid_value);
     }
-    if (version == version_with_padding) (void)r.bytes();
     if constexpr (has_later_envelope<L>) {
         if (r.ok() && codec<L>::has_version(r) != (version > 1))
             return std::unexpected(decode_error{decode_errc::invalid_value, r.offset()});
@@ -190,10 +203,7 @@ std::expected<void, decode_error> make_openable(std::vector<std::byte>& bytes, c
 template <sealable L>
 std::vector<std::byte> seal(const L& value) {
     std::vector<std::byte> bytes = detail::seal_with_signature(value);
-    // A level of a recursive type takes a byte for every few values, so a small value cannot reach a limit.
-    constexpr std::size_t small = 256;
     if constexpr (!detail::is_flat<L>) {
-        if (bytes.size() <= small) return bytes;
         const auto read_back = detail::make_openable(bytes, value);
         const bool is_too_deep_to_open =
             !read_back.has_value() && read_back.error().code == decode_errc::limit_exceeded;

@@ -87,6 +87,20 @@ concept hashed_as_range = has_plain_traits<T> && requires(const T& x) {
     x.begin() != x.end();
 } && !requires(const T& x) { x.hash_function(); };
 
+/// A hash table.
+template <class T>
+concept hashed_in_any_order = requires(const T& x) {
+    typename T::value_type;
+    x.hash_function();
+    x.begin() != x.end();
+};
+
+/// A type that can be hashed without its std::hash.
+template <class T>
+concept has_parts =
+    hashed_by_its_fields<T> || hashed_by_its_bytes<T> || hashed_as_bytes<T> || hashed_as_range<T> ||
+    hashed_as_tuple<T> || hashed_as_optional<T> || hashed_as_variant<T> || hashed_in_any_order<T>;
+
 /// A type of this library, whose std::hash has all 64 bits on every platform as `wide`.
 template <class T>
 concept hashed_wide = requires(const T& x) {
@@ -146,7 +160,7 @@ consteval bool has_own_hash_inside() {
     } else if constexpr (hashed_by_its_fields<T>) {
         using fields = own_hash_in_fields<T, Outer...>;
         return decltype(std::declval<const T&>().coterie_fields()(fields()))::value;
-    } else if constexpr (hashed_as_range<T>) {
+    } else if constexpr (hashed_as_range<T> || hashed_in_any_order<T>) {
         return has_own_hash_inside<typename T::value_type, T, Outer...>();
     } else {
         return has_own_hash_in_arguments<T, Outer...>;

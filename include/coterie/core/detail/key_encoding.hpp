@@ -13,17 +13,23 @@ namespace coterie::inline v0::detail {
 // It is no member of a writer, because a user's `token_of` or `hash` calls `encode`, which makes a writer of its own.
 COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local bool is_encoding_key = false;
 
-/// While this exists, structs omit all trailing fields that have their default value; with false, they do not.
-class key_encoding {
+/// Sets a flag of this thread, while it exists.
+class scoped_flag {
 public:
-    explicit key_encoding(bool is_on = true) noexcept
-        : before_(std::exchange(is_encoding_key, is_on)) {}
-    key_encoding(const key_encoding&) = delete;
-    key_encoding& operator=(const key_encoding&) = delete;
-    ~key_encoding() { is_encoding_key = before_; }
+    scoped_flag(bool& flag, bool value) noexcept
+        : flag_(&flag), before_(std::exchange(flag, value)) {}
+    scoped_flag(const scoped_flag&) = delete;
+    scoped_flag& operator=(const scoped_flag&) = delete;
+    ~scoped_flag() { *flag_ = before_; }
 
 private:
+    bool* flag_;
     bool before_;
+};
+
+/// While this exists, structs omit all trailing fields that have their default value; with false, they do not.
+struct key_encoding : scoped_flag {
+    explicit key_encoding(bool is_on = true) noexcept : scoped_flag(is_encoding_key, is_on) {}
 };
 
 }  // namespace coterie::inline v0::detail

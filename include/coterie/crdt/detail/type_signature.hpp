@@ -85,6 +85,7 @@ enum class type_tag : std::uint8_t {
     fields = 117,
     variant = 118,
     duration = 119,
+    enclosing = 120,
 };
 
 static_assert(!is_assigned(wire_type{std::to_underlying(type_tag::opaque)}));
@@ -121,7 +122,7 @@ struct type_node {
     [[nodiscard]] constexpr bool has_number() const noexcept {
         using enum type_tag;
         return tag == named || tag == fixed_unsigned || tag == fixed_bytes || tag == array ||
-               tag == duration;
+               tag == duration || tag == enclosing;
     }
     /// Whether `number` counts the children. A later version of the type may append some.
     [[nodiscard]] constexpr bool is_extensible() const noexcept {
@@ -134,7 +135,7 @@ struct type_node {
         if (is_crdt()) return child_count(wire_type{std::to_underlying(tag)});
         if (is_extensible()) return static_cast<std::size_t>(number);
         if (tag == type_tag::pair || tag == type_tag::dotted_version_vector_set) return 2;
-        return tag >= type_tag::list ? 1 : 0;
+        return tag >= type_tag::list && tag != type_tag::enclosing ? 1 : 0;
     }
 
     void write(writer& w) const {
@@ -144,7 +145,7 @@ struct type_node {
     }
     static type_node read(reader& r) noexcept {
         type_node node{type_tag{r.fixed<std::uint8_t>()}};
-        const bool is_known = node.tag >= type_tag::opaque && node.tag <= type_tag::duration;
+        const bool is_known = node.tag >= type_tag::opaque && node.tag <= type_tag::enclosing;
         if (!is_known && !node.is_crdt()) (void)r.fail(decode_errc::invalid_value);
         if (node.has_number()) node.number = r.varint();
         if (node.is_extensible()) node.number = r.count();
@@ -235,8 +236,11 @@ concept is_encoded_by = encodable<T> && std::is_base_of_v<Codec<T>, codec<T>>;
 template <class T, class... Outer>
 void write_codec_signature(writer& w) {
     if constexpr ((std::same_as<T, Outer> || ...)) {
-        // The enclosing node has described this struct already.
-        type_node{type_tag::opaque}.write(w);
+        // An enclosing node describes this struct. The number counts the other structs between the two.
+        constexpr std::array is_this_struct{std::same_as<T, Outer>...};
+        std::size_t between = 0;
+        while (!is_this_struct[between]) ++between;
+        type_node{type_tag::enclosing, between}.write(w);
     } else if constexpr (is_encoded_by<T, coterie::detail::fields_codec>) {
         using fields = decltype(std::declval<const T&>().coterie_fields()(fields_signature()));
         fields::template write<T, Outer...>(w);
