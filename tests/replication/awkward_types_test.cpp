@@ -18,6 +18,7 @@
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/detail/leaderless/key_hash.hpp>
 #include <coterie/replication/lattice_value.hpp>
 #include <coterie/replication/memory_store.hpp>
@@ -84,7 +85,7 @@ private:
 };
 
 /// One field of each awkward type. A map of each type alone would take minutes to compile.
-struct all_awkward {
+struct all_awkward {  // NOLINT(bugprone-exception-escape): its move is meant to throw
     test::equal_by_id event;
     test::any_case name;
     test::constant_hash constant;
@@ -166,6 +167,19 @@ TEMPLATE_LIST_TEST_CASE("a memory store replaces the value of an awkward key", "
         replication::stored<value> row;
         REQUIRE(store.get(1, awkward<T>::make(n, 0), row).value());
         CHECK(awkward<T>::number(row.value.values().at(0)) == n + 1);
+    }
+}
+
+TEMPLATE_LIST_TEST_CASE("the receiver of an awkward key finds the sender's place on the ring", "",
+                        test::awkward_types) {
+    std::vector<placement::node> nodes;
+    nodes.reserve(20);
+    for (int i = 0; i < 20; ++i) nodes.push_back({.name = std::to_string(i)});
+    const auto ring = placement::hash_ring::make(nodes).value();
+    for (int n = 0; n < 16; ++n) {
+        const auto sent = encode(awkward<TestType>::make(n / 2, n % 2));
+        const TestType received = decode<TestType>(sent).value();
+        CHECK(ring.owner_of_key(encode(received)) == ring.owner_of_key(sent));
     }
 }
 
