@@ -5589,11 +5589,15 @@ constexpr void absorb_parts(word_hash& h, const hash_key& key, const T& x) {
 }
 
 template <class T>
+concept has_hashable_parts =
+    !requires { requires std::same_as<typename T::value_type, T>; } && has_keyed_hash<T>();
+
+template <class T>
 inline constinit thread_local bool is_in_std_hash = false;
 
 template <class T>
 void absorb_std_hash(word_hash& h, const hash_key& key, const T& x) {
-    if constexpr (has_keyed_hash<T>()) {
+    if constexpr (has_hashable_parts<T>) {
         if (is_in_std_hash<T>) return absorb_parts<hashed_by::equality>(h, key, x);
     }
     const scoped_flag inside(is_in_std_hash<T>, true);

@@ -146,6 +146,17 @@ struct mailing_list {
     COTERIE_FIELDS(members)
 };
 
+/// As a JSON value, it is a range of its own type and has a std::hash.
+struct json_like {
+    using value_type = json_like;
+    [[nodiscard]] const json_like* begin() const { return this; }
+    [[nodiscard]] const json_like* end() const { return this + 1; }
+    [[nodiscard]] static std::size_t size() { return 1; }
+    bool operator==(const json_like&) const = default;
+
+    int number = 0;
+};
+
 struct ticket {
     int number = 0;
     COTERIE_FIELDS(number)
@@ -156,6 +167,10 @@ struct ticket {
 
 template <>
 struct std::hash<ticket> : coterie::keyed_hash<ticket> {};
+template <>
+struct std::hash<json_like> {
+    std::size_t operator()(json_like x) const { return std::hash<int>()(x.number); }
+};
 
 template <>
 struct coterie::codec<own_enum> {
@@ -391,6 +406,11 @@ TEST_CASE("fields: a std::hash can be built on keyed_hash, and a table keeps its
     const coterie::hash_key_scope scope(other);
     CHECK(hash({7}) == outside);
     CHECK(std::unordered_set<ticket>{{7}, {8}, {7}}.size() == 2);
+}
+
+TEST_CASE("fields: a range of its own type is hashed by its std::hash") {
+    const coterie::keyed_hash<json_like> hash({1, 2});
+    CHECK(hash({7}) != hash({8}));
 }
 
 TEST_CASE("fields: types that would lose data have no codec") {

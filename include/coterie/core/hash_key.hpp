@@ -322,6 +322,11 @@ constexpr void absorb_parts(word_hash& h, const hash_key& key, const T& x) {
     }
 }
 
+/// A JSON value is a range of JSON values, for which `has_keyed_hash` would never come to an end.
+template <class T>
+concept has_hashable_parts =
+    !requires { requires std::same_as<typename T::value_type, T>; } && has_keyed_hash<T>();
+
 /// Whether this thread is inside the std::hash of a T.
 template <class T>
 inline constinit thread_local bool is_in_std_hash = false;
@@ -330,7 +335,7 @@ inline constinit thread_local bool is_in_std_hash = false;
 /// default with the key of the outer one, so that it stays the same for the life of a table.
 template <class T>
 void absorb_std_hash(word_hash& h, const hash_key& key, const T& x) {
-    if constexpr (has_keyed_hash<T>()) {
+    if constexpr (has_hashable_parts<T>) {
         if (is_in_std_hash<T>) return absorb_parts<hashed_by::equality>(h, key, x);
     }
     const scoped_flag inside(is_in_std_hash<T>, true);
