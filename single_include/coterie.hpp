@@ -7898,7 +7898,7 @@ struct fields_signature {
 };
 
 template <class T, template <class> class Codec>
-concept is_encoded_by = encodable<T> && std::is_base_of_v<Codec<T>, codec<T>>;
+concept is_encoded_by = encodable<T> && coterie::detail::encoding<T>::template is_by<Codec<T>>;
 
 template <class T, class... Outer>
 void write_codec_signature(writer& w) {
@@ -46766,8 +46766,8 @@ bool heartbeat_monitor<Node, Detector>::watch(const Node& node, steady_time now)
     if (row_of(node)) return true;
     if (nodes_.size() >= max_nodes_) return false;
     make_room();
-    nodes_.push_back(
-        {node, detector_});
+
+    nodes_.push_back({node, detector_});
     index_.insert(hash(node), nodes_.size() - 1, [](std::uint64_t) { return false; });
     nodes_.back().detector.restart(now);
     due_.push(nodes_.back().detector.suspect_at().value_or(steady_time::max()));
@@ -57388,14 +57388,15 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
         on_fetch(m, *fetch, from, out);
     } else if (const auto* read = std::get_if<read_request<Key>>(&m.what)) {
         ++counts_.reads;
+        const std::uint64_t token = detail::token_for(identity_, read->key);
         ask({.action = store_action::read,
-             .token = detail::token_for(identity_, read->key),
+             .token = token,
              .key = read->key,
              .forgotten = surely_forgotten_before(now)},
             {.what = read->only_fingerprint ? purpose::fingerprint : purpose::value,
              .request = m.request,
              .from = from,
-             .key = {detail::token_for(identity_, read->key), Key()},
+             .key = {token, Key()},
              .age = read->wants_age ? age_of(read->key, now) : std::nullopt},
             out);
     } else if (const auto* write = std::get_if<write_request<Key, Value>>(&m.what)) {
@@ -57439,18 +57440,19 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
 
         constexpr std::uint64_t low = 0xFFFF'FFFF;
         const std::uint64_t life = (life_ & ~low) | (++lives_ & low);
+        const std::uint64_t token = detail::token_for(identity_, update->key);
         ask({.action = store_action::update,
-             .token = detail::token_for(identity_, update->key),
+             .token = token,
              .key = update->key,
              .update = update->update,
              .stamp = {.time = *time,
                        .writer = {.id = number_of(identity_.name), .incarnation = life}},
              .forgotten = forgotten_before(now),
-             .is_held = !is_ours(detail::token_for(identity_, update->key))},
+             .is_held = !is_ours(token)},
             {.what = purpose::update,
              .request = m.request,
              .from = from,
-             .key = {detail::token_for(identity_, update->key), update->key}},
+             .key = {token, update->key}},
             out);
     }
     return {};

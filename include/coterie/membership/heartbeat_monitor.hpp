@@ -158,8 +158,8 @@ bool heartbeat_monitor<Node, Detector>::watch(const Node& node, steady_time now)
     if (row_of(node)) return true;
     if (nodes_.size() >= max_nodes_) return false;
     make_room();
-    nodes_.push_back(
-        {node, detector_});  // The copy may throw, so the index learns of it afterwards.
+    // The copy may throw, so the index learns of the node afterwards.
+    nodes_.push_back({node, detector_});
     index_.insert(hash(node), nodes_.size() - 1, [](std::uint64_t) { return false; });
     nodes_.back().detector.restart(now);
     due_.push(nodes_.back().detector.suspect_at().value_or(steady_time::max()));

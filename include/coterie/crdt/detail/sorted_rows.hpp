@@ -53,7 +53,8 @@ struct itself {
 
 /// Rows by key, each key once. `KeyOf()(row)` is the key of a row. A regular type.
 ///
-/// Requires: moving a row does not throw. Complexity: find, insert and erase logarithmic, plus a chunk. A change invalidates iterators and pointers.
+/// Requires: moving a row does not throw.
+/// Complexity: find, insert and erase logarithmic, plus a chunk. A change invalidates iterators and pointers.
 template <class Row, class KeyOf = itself>
 class sorted_rows {
 public:

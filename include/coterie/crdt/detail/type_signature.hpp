@@ -230,7 +230,7 @@ struct fields_signature {
 };
 
 template <class T, template <class> class Codec>
-concept is_encoded_by = encodable<T> && std::is_base_of_v<Codec<T>, codec<T>>;
+concept is_encoded_by = encodable<T> && coterie::detail::encoding<T>::template is_by<Codec<T>>;
 
 /// Writes the signature of what the codec of a type writes.
 template <class T, class... Outer>

@@ -150,14 +150,15 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
         on_fetch(m, *fetch, from, out);
     } else if (const auto* read = std::get_if<read_request<Key>>(&m.what)) {
         ++counts_.reads;
+        const std::uint64_t token = detail::token_for(identity_, read->key);
         ask({.action = store_action::read,
-             .token = detail::token_for(identity_, read->key),
+             .token = token,
              .key = read->key,
              .forgotten = surely_forgotten_before(now)},
             {.what = read->only_fingerprint ? purpose::fingerprint : purpose::value,
              .request = m.request,
              .from = from,
-             .key = {detail::token_for(identity_, read->key), Key()},
+             .key = {token, Key()},
              .age = read->wants_age ? age_of(read->key, now) : std::nullopt},
             out);
     } else if (const auto* write = std::get_if<write_request<Key, Value>>(&m.what)) {
@@ -201,18 +202,19 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
         // A number that no life of this replica has had: this start of the node, and a count.
         constexpr std::uint64_t low = 0xFFFF'FFFF;
         const std::uint64_t life = (life_ & ~low) | (++lives_ & low);
+        const std::uint64_t token = detail::token_for(identity_, update->key);
         ask({.action = store_action::update,
-             .token = detail::token_for(identity_, update->key),
+             .token = token,
              .key = update->key,
              .update = update->update,
              .stamp = {.time = *time,
                        .writer = {.id = number_of(identity_.name), .incarnation = life}},
              .forgotten = forgotten_before(now),
-             .is_held = !is_ours(detail::token_for(identity_, update->key))},
+             .is_held = !is_ours(token)},
             {.what = purpose::update,
              .request = m.request,
              .from = from,
-             .key = {detail::token_for(identity_, update->key), update->key}},
+             .key = {token, update->key}},
             out);
     }
     return {};
