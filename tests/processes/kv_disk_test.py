@@ -95,9 +95,13 @@ class DiskTest(unittest.TestCase):
         self.kill(late)
         self.start(late, "--state-on-disk")
         self.insist(leader, OK, "KV", "ADD", late)
-        state = self.folder / f"{late}.data/keys.state"
+
+        def state_files():
+            # The leader can add the node before that has created its folder.
+            return {file.name for file in self.folder.glob(f"{late}.data/keys.state/*")}
+
         for victim in late, leader:
-            wait_until(lambda: {"copy.sqlite", "state-2.sqlite"} & set(os.listdir(state)), "a transfer began")
+            wait_until(lambda: {"copy.sqlite", "state-2.sqlite"} & state_files(), "a transfer began")
             time.sleep(random.uniform(0, 0.1))
             self.kill(victim)
             self.start(victim)  # The folder says that the keys are on disk.
@@ -105,7 +109,8 @@ class DiskTest(unittest.TestCase):
         wait_until(lambda: len(acknowledged) > 20, "members were added")
         stops.set()
         writer.join()
-        self.assertNotIn("state-1.sqlite", os.listdir(state))
+        # The store's thread deletes the old files while the new state already serves reads.
+        wait_until(lambda: not {"state-1.sqlite", "state-1.sqlite-wal"} & state_files(), "the old state was deleted")
 
         for name in NAMES:
             self.kill(name)
