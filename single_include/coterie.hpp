@@ -8182,7 +8182,13 @@ std::vector<std::byte> seal(const L& value) {
         const auto read_back = detail::make_openable(bytes, value);
         const bool is_too_deep_to_open =
             !read_back.has_value() && read_back.error().code == decode_errc::limit_exceeded;
-        COTERIE_ASSERT(!is_too_deep_to_open);
+
+        if (is_too_deep_to_open) {
+            std::fputs(
+                "coterie: crdt::seal wrote a value that opens only with a larger "
+                "decode_limits::max_depth; call crdt::try_seal with the reader's limits\n",
+                stderr);
+        }
     }
     return bytes;
 }

@@ -5,6 +5,7 @@
 
 #include <array>
 #include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -29,6 +30,7 @@
 #include "support/awkward_types.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
+#include "support/stderr_of.hpp"
 
 // The macro makes this file a translation unit of its own: see fields_test.cpp.
 #define CHECK_HEX(bytes, hex) CHECK(test::to_hex(bytes) == test::to_hex(test::from_hex(hex)))
@@ -201,12 +203,23 @@ TEST_CASE("small deques count for the memory that they take") {
     CHECK(try_encode(lists, {.max_memory = 1 << 20}).error().code == decode_errc::memory_exceeded);
 }
 
-TEST_CASE("seal refuses a value that nests deeper than open reads") {
+TEST_CASE("the writer is told of a value that nests deeper than open reads, and keeps its bytes") {
     const auto deep = register_of(test::tree_of(1, 600));
-    CHECK(test::broken_precondition([&] { (void)crdt::seal(deep); }) == "!is_too_deep_to_open");
-    CHECK(crdt::try_seal(deep).error().code == decode_errc::limit_exceeded);
-
-    const decode_limits deeper{.max_depth = 2000};
     using stored = std::remove_const_t<decltype(deep)>;
-    CHECK(crdt::open<stored>(crdt::try_seal(deep, deeper).value(), deeper) == deep);
+    const decode_limits deeper{.max_depth = 2000};
+
+    std::vector<std::byte> bytes;
+    CHECK(test::stderr_of([&] { bytes = crdt::seal(deep); }).contains("try_seal"));
+    CHECK(crdt::open<stored>(bytes).error().code == decode_errc::limit_exceeded);
+    CHECK(crdt::open<stored>(bytes, deeper) == deep);
+
+    CHECK(crdt::try_seal(deep).error().code == decode_errc::limit_exceeded);
+    CHECK(crdt::try_seal(deep, deeper) == bytes);
+}
+
+TEST_CASE("seal says nothing of a deep value that opens") {
+    const auto deep = register_of(test::tree_of(1, 400));
+    std::vector<std::byte> bytes;
+    CHECK(test::stderr_of([&] { bytes = crdt::seal(deep); }).empty());
+    CHECK(crdt::open<std::remove_const_t<decltype(deep)>>(bytes) == deep);
 }

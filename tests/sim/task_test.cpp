@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/sim/task.hpp>
 
-#include <unistd.h>
-
 #include <array>
 #include <chrono>
 #include <cstdint>
-#include <cstdio>
 #include <expected>
 #include <optional>
 #include <stdexcept>
@@ -24,6 +21,7 @@
 
 #include "support/catch.hpp"
 #include "support/seed.hpp"
+#include "support/stderr_of.hpp"
 
 using namespace std::chrono_literals;
 using namespace coterie;
@@ -76,25 +74,6 @@ struct waiting_world {
     int went_on = 0;
 };
 
-/// What is written on stderr meanwhile.
-template <class F>
-std::string stderr_of(F&& f) {
-    std::FILE* const file = std::tmpfile();
-    REQUIRE(file != nullptr);
-    std::fflush(stderr);
-    const int before = ::dup(2);
-    ::dup2(::fileno(file), 2);
-    std::forward<F>(f)();
-    std::fflush(stderr);
-    ::dup2(before, 2);
-    ::close(before);
-    std::rewind(file);
-    std::string text(1000, '\0');
-    text.resize(std::fread(text.data(), 1, text.size(), file));
-    std::fclose(file);
-    return text;
-}
-
 /// Throws when it is asked to.
 struct thrower : protocol_defaults {
     using address = std::string;
@@ -123,7 +102,7 @@ void check_reported(Program program) {
     trace::trace recorder;
     world.record_to(&recorder);
     const auto n = world.add("thrower", std::move(program));
-    const std::string text = stderr_of([&] { CHECK_THROWS_AS(world.run_for(10s), int); });
+    const std::string text = test::stderr_of([&] { CHECK_THROWS_AS(world.run_for(10s), int); });
     CHECK(text == "exception out of thrower at 1500ms, seed 42\n");
     CHECK(world.now() == steady_time(1500ms));
     CHECK(world.at(n).state() == sim::node_state::down);
@@ -260,9 +239,9 @@ TEST_CASE("an exception out of a protocol is reported by its host, one at the st
     sim::world world(42);
     sim::host_network net(world);
     net.add("a", run_thrower);
-    CHECK(stderr_of([&] { CHECK_THROWS_AS(world.run_for(2s), int); }) ==
+    CHECK(test::stderr_of([&] { CHECK_THROWS_AS(world.run_for(2s), int); }) ==
           "exception out of a at 1s, seed 42\n");
-    CHECK(stderr_of([&] {
+    CHECK(test::stderr_of([&] {
               CHECK_THROWS_AS(world.add("m",
                                         [](sim::node& self) -> sim::task<> {
                                             if (self.incarnation() == 1) throw 5;
@@ -271,7 +250,7 @@ TEST_CASE("an exception out of a protocol is reported by its host, one at the st
                               int);
           }) == "exception out of m at 1s, seed 42\n");
     world.after(1s, [] { throw 5; });
-    CHECK(stderr_of([&] { CHECK_THROWS_AS(world.run_for(1s), int); }) ==
+    CHECK(test::stderr_of([&] { CHECK_THROWS_AS(world.run_for(1s), int); }) ==
           "exception out of the simulation at 2s, seed 42\n");
 }
 
@@ -290,7 +269,7 @@ TEST_CASE("who awaits a task may catch its exception") {
             }
         }
     });
-    CHECK(stderr_of([&] { world.run_for(1s); }).empty());
+    CHECK(test::stderr_of([&] { world.run_for(1s); }).empty());
     CHECK(caught == "nono");
 }
 

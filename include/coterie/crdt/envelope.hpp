@@ -11,9 +11,9 @@
 //   bytes   0-3  "CRDT"     4  version     5  type     6-  signature, then the value     last 4  CRC-32C of the rest
 //
 // The signature says how elements, keys, timestamps and replicas are encoded. Types with one encoding open as each
-// other, such as std::uint32_t and std::uint64_t, and so does a struct with more or fewer trailing fields. A type with a codec of your own matches any type, unless the codec
-// has a `static constexpr std::string_view name_on_wire`. CRDTs of your own have numbers from 128 to 255: see
-// wire_type.hpp.
+// other, such as std::uint32_t and std::uint64_t, and so does a struct with more or fewer trailing fields. A type with
+// a codec of your own matches any type, unless the codec has a `static constexpr std::string_view name_on_wire`. CRDTs
+// of your own have numbers from 128 to 255: see wire_type.hpp.
 //
 // The version is 4 if the signature describes a struct, a variant or a duration, or if the value needs padding.
 // Otherwise it is 3. Envelopes of the versions 1 and 2 open too. They have no signature, so only their type is checked.
@@ -22,11 +22,11 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
 #include <expected>
 #include <span>
 #include <vector>
 
-#include <coterie/core/assert.hpp>
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/flat_state.hpp>
@@ -47,9 +47,11 @@ concept sealable = lattice<L> && encodable<L> && requires {
 
 /// Returns the bytes of a value, with its type and a checksum.
 ///
-/// A value that takes more memory than `open` allows for its bytes is padded. Requires: it nests at most 1,024 values
-/// deep, which is a tree of about 500 levels. Complexity: linear. The value is also decoded once, unless it holds
-/// only numbers, ids and strings.
+/// A value that takes more memory than `open` allows for its bytes is padded. A value that nests more than 1,024 deep,
+/// which is a tree of about 500 levels, opens only with a larger `max_depth`. A line on stderr then says so, and
+/// `try_seal` returns it as an error.
+///
+/// Complexity: linear. The value is also decoded once, unless it holds only numbers, ids and strings.
 template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal(const L& value);
 
@@ -207,7 +209,13 @@ std::vector<std::byte> seal(const L& value) {
         const auto read_back = detail::make_openable(bytes, value);
         const bool is_too_deep_to_open =
             !read_back.has_value() && read_back.error().code == decode_errc::limit_exceeded;
-        COTERIE_ASSERT(!is_too_deep_to_open);
+        // The program may open with limits of its own, so this is no broken precondition.
+        if (is_too_deep_to_open) {
+            std::fputs(
+                "coterie: crdt::seal wrote a value that opens only with a larger "
+                "decode_limits::max_depth; call crdt::try_seal with the reader's limits\n",
+                stderr);
+        }
     }
     return bytes;
 }
