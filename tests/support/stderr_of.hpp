@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
+#include <stdio.h>  // NOLINT(modernize-deprecated-headers): POSIX declares fileno here.
 #include <unistd.h>
 
 #include <cstdio>
@@ -23,7 +24,7 @@ std::string stderr_of(F&& f) {
     std::fflush(stderr);
     ::dup2(before, 2);
     ::close(before);
-    std::rewind(file);
+    REQUIRE(std::fseek(file, 0, SEEK_SET) == 0);
     std::string text(1000, '\0');
     text.resize(std::fread(text.data(), 1, text.size(), file));
     std::fclose(file);
