@@ -4858,8 +4858,7 @@ concept hashes_itself = requires(const T& x, const hash_key& key) {
 };
 
 template <class T>
-concept hashed_by_its_fields =
-    std::same_as<decltype(&T::coterie_check_fields), void (T::*)() const>;
+concept has_fields = std::same_as<decltype(&T::coterie_check_fields), void (T::*)() const>;
 
 template <class T>
 concept hashed_by_its_bytes = requires(const T& x) {
@@ -4897,7 +4896,7 @@ concept hashed_in_any_order = requires(const T& x) {
 
 template <class T>
 concept has_parts =
-    hashed_by_its_fields<T> || hashed_by_its_bytes<T> || hashed_as_bytes<T> || hashed_as_range<T> ||
+    has_fields<T> || hashed_by_its_bytes<T> || hashed_as_bytes<T> || hashed_as_range<T> ||
     hashed_as_tuple<T> || hashed_as_optional<T> || hashed_as_variant<T> || hashed_in_any_order<T>;
 
 template <class T>
@@ -4949,7 +4948,7 @@ consteval bool has_own_hash_inside() {
         return false;
     } else if constexpr (hashes_itself<T> || has_own_std_hash<T>) {
         return true;
-    } else if constexpr (hashed_by_its_fields<T>) {
+    } else if constexpr (has_fields<T>) {
         using fields = own_hash_in_fields<T, Outer...>;
         return decltype(std::declval<const T&>().coterie_fields()(fields()))::value;
     } else if constexpr (hashed_as_range<T> || hashed_in_any_order<T>) {
@@ -5482,7 +5481,7 @@ inline constexpr bool has_portable_alternatives<Variant<T...>> = (has_portable_h
 
 template <class T, bool Portable>
 constexpr bool has_keyed_hash() {
-    if constexpr (hashed_as_word<T> || hashes_itself<T> || hashed_by_its_fields<T> ||
+    if constexpr (hashed_as_word<T> || hashes_itself<T> || has_fields<T> ||
                   hashed_by_its_bytes<T> || hashed_as_bytes<T> ||
                   (hashed_as_variant<T> && !Portable)) {
         return true;
@@ -5549,7 +5548,7 @@ void absorb_fields(word_hash& h, const hash_key& key, const T& x) {
 
 template <hashed_by Rule, class T>
 constexpr void absorb_parts(word_hash& h, const hash_key& key, const T& x) {
-    if constexpr (hashed_by_its_fields<T>) {
+    if constexpr (has_fields<T>) {
         absorb_fields<Rule>(h, key, x);
     } else if constexpr (hashed_by_its_bytes<T>) {
         absorb<Rule>(h, key, x.bytes());
@@ -12072,8 +12071,8 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
             if (!(e.value() <= value)) value.merge(e.value());
         }
         describe(key, rows, *event, value, delta);
-        detail::held<Value>&& own =
-            std::move(value);
+
+        detail::held<Value>&& own = std::move(value);
         replace(key, found, rows, *event, std::move(own), delta);
     }
     return std::nullopt;
@@ -13886,8 +13885,8 @@ private:
                                                              detail::held<T>&& x) {
         std::expected<or_set, crdt_errc> delta;
         auto& change = delta->state_;
-        change.store().insert_first(event,
-                                    detail::value_in(x));
+
+        change.store().insert_first(event, detail::value_in(x));
         change.context.insert(event);
         this->state_.store().replace(event, std::move(x), [&](const causality::dot<Replica>& d) {
             change.context.insert(d);

@@ -24,6 +24,7 @@
 #include <type_traits>
 
 #include <coterie/core/detail/fields_codec.hpp>
+#include <coterie/core/detail/hash_traits.hpp>
 #include <coterie/core/detail/standard_codecs.hpp>
 #include <coterie/core/wire.hpp>  // IWYU pragma: export
 

@@ -215,7 +215,7 @@ inline constexpr bool has_portable_alternatives<Variant<T...>> = (has_portable_h
 
 template <class T, bool Portable>
 constexpr bool has_keyed_hash() {
-    if constexpr (hashed_as_word<T> || hashes_itself<T> || hashed_by_its_fields<T> ||
+    if constexpr (hashed_as_word<T> || hashes_itself<T> || has_fields<T> ||
                   hashed_by_its_bytes<T> || hashed_as_bytes<T> ||
                   (hashed_as_variant<T> && !Portable)) {
         return true;
@@ -283,7 +283,7 @@ void absorb_fields(word_hash& h, const hash_key& key, const T& x) {
 
 template <hashed_by Rule, class T>
 constexpr void absorb_parts(word_hash& h, const hash_key& key, const T& x) {
-    if constexpr (hashed_by_its_fields<T>) {
+    if constexpr (has_fields<T>) {
         absorb_fields<Rule>(h, key, x);
     } else if constexpr (hashed_by_its_bytes<T>) {
         absorb<Rule>(h, key, x.bytes());

@@ -150,7 +150,8 @@ public:
     ///
     /// A value over dots has the causal context of the map. So merge it only with values of the same key.
     /// Complexity: it shares that context with this map, and a set or map also its elements. They are copied only if
-    /// either of the two changes them while both exist. A g_set, two_phase_set or lww_map with concurrent updates is merged on each call.
+    /// either of the two changes them while both exist. A g_set, two_phase_set or lww_map with concurrent updates
+    /// is merged on each call.
     [[nodiscard]] std::optional<Value> find(const Key& key) const {
         const auto* const entry = this->state_.store().find_entry(key);
         if (entry == nullptr) return std::nullopt;
@@ -440,8 +441,8 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
             if (!(e.value() <= value)) value.merge(e.value());
         }
         describe(key, rows, *event, value, delta);
-        detail::held<Value>&& own =
-            std::move(value);  // This may copy, so it is before all changes.
+        // This may copy, so it is before all changes.
+        detail::held<Value>&& own = std::move(value);
         replace(key, found, rows, *event, std::move(own), delta);
     }
     return std::nullopt;

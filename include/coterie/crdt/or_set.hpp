@@ -116,8 +116,8 @@ private:
                                                              detail::held<T>&& x) {
         std::expected<or_set, crdt_errc> delta;
         auto& change = delta->state_;
-        change.store().insert_first(event,
-                                    detail::value_in(x));  // This copy is before all changes.
+        // The copy that may throw is before all changes.
+        change.store().insert_first(event, detail::value_in(x));
         change.context.insert(event);
         this->state_.store().replace(event, std::move(x), [&](const causality::dot<Replica>& d) {
             change.context.insert(d);

@@ -3,7 +3,6 @@
 
 // The codec of a struct with COTERIE_FIELDS. core/fields.hpp describes it, and includes this header.
 
-#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -17,10 +16,6 @@
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline v0::detail {
-
-/// A struct with a COTERIE_FIELDS of its own. An inherited one would miss the members of the derived struct.
-template <class T>
-concept has_fields = std::same_as<decltype(&T::coterie_check_fields), void (T::*)() const>;
 
 template <class T>
 concept has_constant_default = requires { typename std::bool_constant<((void)T(), true)>; };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// What a type offers to be hashed by: a hash of its own, fields, bytes or elements. For core/hash_key.hpp.
+// What a type offers to be hashed by: a hash of its own, fields, bytes or elements.
 
 #include <concepts>
 #include <cstddef>
@@ -54,10 +54,9 @@ concept hashes_itself = requires(const T& x, const hash_key& key) {
     { x.hash(key) } -> std::same_as<std::uint64_t>;
 };
 
-/// A struct with COTERIE_FIELDS.
+/// A struct with a COTERIE_FIELDS of its own. An inherited one would miss the members of the derived struct.
 template <class T>
-concept hashed_by_its_fields =
-    std::same_as<decltype(&T::coterie_check_fields), void (T::*)() const>;
+concept has_fields = std::same_as<decltype(&T::coterie_check_fields), void (T::*)() const>;
 
 template <class T>
 concept hashed_by_its_bytes = requires(const T& x) {
@@ -98,7 +97,7 @@ concept hashed_in_any_order = requires(const T& x) {
 /// A type that can be hashed without its std::hash.
 template <class T>
 concept has_parts =
-    hashed_by_its_fields<T> || hashed_by_its_bytes<T> || hashed_as_bytes<T> || hashed_as_range<T> ||
+    has_fields<T> || hashed_by_its_bytes<T> || hashed_as_bytes<T> || hashed_as_range<T> ||
     hashed_as_tuple<T> || hashed_as_optional<T> || hashed_as_variant<T> || hashed_in_any_order<T>;
 
 /// A type of this library, whose std::hash has all 64 bits on every platform as `wide`.
@@ -157,7 +156,7 @@ consteval bool has_own_hash_inside() {
         return false;
     } else if constexpr (hashes_itself<T> || has_own_std_hash<T>) {
         return true;
-    } else if constexpr (hashed_by_its_fields<T>) {
+    } else if constexpr (has_fields<T>) {
         using fields = own_hash_in_fields<T, Outer...>;
         return decltype(std::declval<const T&>().coterie_fields()(fields()))::value;
     } else if constexpr (hashed_as_range<T> || hashed_in_any_order<T>) {
