@@ -13,10 +13,12 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/error.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/nothing.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/core/text.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/latency.hpp>
 #include <coterie/sim/world.hpp>
@@ -63,6 +65,22 @@ private:
 };
 
 void add_promiser(host& node) { (void)node.add("promises", promiser()); }
+
+/// Refuses a snapshot or a record that holds one number.
+struct picky_promiser : promiser {
+    std::uint64_t refused = 0;
+
+    std::expected<void, int> restore(persist_token token, const snapshot& s) {
+        if (s == refused) return std::unexpected(1);
+        promiser::restore(token, s);
+        return {};
+    }
+    std::expected<void, parse_errc> replay(persist_token token, const record& r) {
+        if (r == refused) return std::unexpected(parse_errc::out_of_range);
+        promiser::replay(token, r);
+        return {};
+    }
+};
 
 /// Writes down all that it is sent, and tells nobody.
 struct archive : test::quiet_protocol {
@@ -223,6 +241,33 @@ TEST_CASE("a value that names its version is sent and stored in that version") {
     }
     nodes.restart("b");
     CHECK(nodes.at("b").find<version_notes>("notes")->protocol().replayed == std::vector{2, 1});
+}
+
+TEST_CASE("a protocol that refuses its snapshot or a record is not added") {
+    world_cluster nodes;
+    picky_promiser picky;
+    std::string error;
+    nodes.start("a", [&](host& node) {
+        const auto added = node.add("promises", picky);
+        error = added.has_value() ? "" : to_string(added.error());
+    });
+    // The snapshot covers 8 promises, and two records follow it.
+    for (int i = 0; i < 10; ++i) {
+        nodes.at("a").find<picky_promiser>("promises")->call([](auto& p, auto now, auto& out) {
+            REQUIRE(p.receive("a", parcel(), now, out).has_value());
+        });
+        nodes.world().run_for(1s);
+    }
+    const auto restart_refusing = [&](std::uint64_t number) {
+        picky.refused = number;
+        nodes.restart("a");
+        return error;
+    };
+    CHECK(restart_refusing(8) == "cannot decode what is stored: restore failed");
+    CHECK(restart_refusing(9) ==
+          "cannot decode what is stored: record 9: replay failed: out of range");
+    REQUIRE(restart_refusing(0).empty());
+    CHECK(nodes.at("a").find<picky_promiser>("promises")->protocol().promised == 10);
 }
 
 TEST_CASE("the trace says that a record was too large for the log") {

@@ -33,6 +33,7 @@
 #include <coterie/core/callback_slot.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/failure_of.hpp>
 #include <coterie/core/detail/host_observer.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/error.hpp>
@@ -308,7 +309,10 @@ std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
             const auto restored = protocol_.try_restore(log.covered(), *found);
             if (!restored.has_value()) return refuse("state in the snapshot", restored.error());
         } else {
-            protocol_.restore(log.covered(), *found);
+            auto why = detail::failure_of("restore", [&]() -> decltype(auto) {
+                return protocol_.restore(log.covered(), *found);
+            });
+            if (why) return std::unexpected(host_error{host_errc::bad_record, *std::move(why)});
         }
     }
     std::optional<host_error> bad;
@@ -320,8 +324,10 @@ std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
             bad = refuse("record " + std::to_string(number), why).error();
             return false;
         }
-        protocol_.replay(number, *found);
-        return true;
+        const auto why = detail::failure_of(
+            "replay", [&]() -> decltype(auto) { return protocol_.replay(number, *found); });
+        if (why) bad = {host_errc::bad_record, "record " + std::to_string(number) + ": " + *why};
+        return !why;
     });
     if (bad.has_value()) return std::unexpected(*std::move(bad));
     if (!read.has_value()) return std::unexpected(storage_error(read.error()));

@@ -189,7 +189,8 @@ concept persistent_protocol =
 /// A persistent protocol that its driver can rebuild from its records.
 ///
 /// After a restart a new object gets the latest snapshot, if there is one, and then each record after it, in order.
-/// Then it is started.
+/// Then it is started. If `restore` or `replay` returns an error as a std::expected, a std::error_code or a std::errc,
+/// `host::add` fails with bad_record.
 template <class P>
 concept recoverable_protocol =
     persistent_protocol<P> &&
