@@ -6,11 +6,13 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include <coterie/consensus/raft_event.hpp>
@@ -48,6 +50,12 @@ struct memory_ledger {
     COTERIE_FIELDS(rows, count)
 };
 
+/// The functions of a `stored_ledger` that return an error.
+struct ledger_faults {
+    bool reload = false;
+    bool import_state = false;
+};
+
 template <class Store>
 struct stored_ledger {
     using command = memory_ledger::command;
@@ -65,13 +73,22 @@ struct stored_ledger {
     }
     void prefetch(const command& c) { rows.prefetch(c.first); }
     consensus::state_store* store() { return &rows; }
-    void reload() { count = std::stoull(rows.get("count").value_or("0")); }
-    void import_state(const in_memory& old) {
-        for (const auto& [key, value] : old.rows) rows.put(key, value);
+    std::errc reload() {
+        if (faults.reload) return std::errc::bad_message;
+        count = std::stoull(rows.get("count").value_or("0"));
+        return {};
+    }
+    std::expected<void, std::string> import_state(const in_memory& old) {
+        for (const auto& [key, value] : old.rows) {
+            rows.put(key, value);
+            if (faults.import_state) return std::unexpected("an old row is invalid");
+        }
+        return {};
     }
 
     Store rows;
     std::uint64_t count = 0;
+    ledger_faults faults{};
 };
 
 /// Three nodes "a", "b" and "c". Each keeps its state in the store that `open` returns, or in memory without one.
@@ -180,6 +197,7 @@ public:
     std::map<std::uint64_t, memory_ledger::command> acknowledged;
     std::map<std::string, std::string> errors;  ///< of `host::add`, at the last start of each node
     std::map<consensus::replicated_event_kind, int> events;
+    ledger_faults faults;  ///< of the nodes that start from now on
     sim::world world;
 
 private:
@@ -193,7 +211,7 @@ private:
         std::optional<Store> store = open_(node);
         is_on_disk_[node.name()] = store.has_value();
         if (store.has_value())
-            watch(node.add("ledger", on_disk(identity, options_, {*std::move(store)})));
+            watch(node.add("ledger", on_disk(identity, options_, {*std::move(store), 0, faults})));
         else
             watch(node.add("ledger", in_memory(identity, options_)));
     }

@@ -10,6 +10,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <system_error>
 
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/simulated_state.hpp>
@@ -211,6 +212,54 @@ TEST_CASE("a follower on disk takes the snapshot of a leader in memory") {
     c.restart(c.late);
     c.check_converges();
     CHECK(c.status(c.late).snapshots_installed == 1);
+    c.restart(c.late);
+    c.check_converges();
+}
+
+TEST_CASE("a node does not start if it fails to import its own snapshot") {
+    stored_cluster c(1, small_limits, {"a", "b", "c"});
+    c.write(c.first, 30, 20, 100);
+    c.world.run_for(seconds(1));
+    c.without_store.erase(c.name(c.late));
+    c.faults.import_state = true;
+    c.restart(c.late);
+    CHECK(c.errors[c.name(c.late)] ==
+          "cannot read what is stored: import_state failed: an old row is invalid");
+    c.faults = {};
+    c.restart(c.late);
+    c.check_converges();
+}
+
+TEST_CASE("a follower stops if it fails to import the snapshot of its leader") {
+    stored_cluster c(1, small_limits, {"a", "b", "c"});
+    c.world.crash(c.late);
+    c.write(c.first, 60, 20, 100);
+    c.without_store.erase(c.name(c.late));
+    c.faults.import_state = true;
+    c.restart(c.late);
+    c.world.run_for(seconds(10));
+    CHECK(c.events[event_kind::storage_failed] == 1);
+    CHECK(c.status(c.late).snapshots_installed == 0);
+    c.faults = {};
+    c.restart(c.late);
+    c.check_converges();
+}
+
+TEST_CASE("a node stops if it fails to reload its cache") {
+    stored_cluster c;
+    c.write(c.first, 30, 20, 100);
+    c.faults.reload = true;
+    c.restart(c.late);
+    c.world.run_for(seconds(1));
+    CHECK(c.events[event_kind::storage_failed] == 1);
+    const auto failure = [](auto& h) -> std::string {
+        if constexpr (requires { h.protocol().machine().rows.failure(); })
+            return h.protocol().machine().rows.failure();
+        return {};
+    };
+    CHECK(c.with(c.late, failure) ==
+          "reload failed: " + std::make_error_code(std::errc::bad_message).message());
+    c.faults = {};
     c.restart(c.late);
     c.check_converges();
 }

@@ -27,6 +27,7 @@
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/state_store.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/failure_of.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline v0::consensus::detail {
@@ -88,6 +89,16 @@ private:
     template <class R>
     [[nodiscard]] static state_store& store_of(R& r) {
         return *r.machine_.store();
+    }
+    /// Calls a function of the machine. An error that it returns becomes a failure of the store, which stops the node.
+    template <class R, class Call>
+    static void call_machine(R& r, const char* name, Call call) {
+        if (auto why = coterie::detail::failure_of(name, call)) store_of(r).fail(*std::move(why));
+    }
+    template <class R>
+    static void reload(R& r) {
+        if constexpr (requires { r.machine_.reload(); })
+            call_machine(r, "reload", [&]() -> decltype(auto) { return r.machine_.reload(); });
     }
     template <class R>
     [[nodiscard]] static raft_snapshot header_of(R& r);
@@ -175,7 +186,7 @@ template <class R>
 void disk_state::load(R& r, const raft_snapshot& header) {
     if (auto sessions = decode<decltype(R::sessions_)>(header.state, no_limits))
         r.sessions_ = *std::move(sessions);
-    if constexpr (requires { r.machine_.reload(); }) r.machine_.reload();
+    reload(r);
 }
 
 // From now on the node starts no election, until `install_snapshot`.
@@ -211,8 +222,10 @@ std::expected<void, decode_error> disk_state::import_state(R& r, std::span<const
         if (!decoded.has_value()) return std::unexpected(decoded.error());
         store_of(r).erase_all();
         r.sessions_ = std::move(decoded->first);
-        r.machine_.import_state(std::as_const(decoded->second));
-        if constexpr (requires { r.machine_.reload(); }) r.machine_.reload();
+        call_machine(r, "import_state", [&]() -> decltype(auto) {
+            return r.machine_.import_state(std::as_const(decoded->second));
+        });
+        reload(r);
         return {};
     } else {
         return reader(state).fail(decode_errc::unsupported_version);
@@ -275,6 +288,7 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
     const store_progress progress = store.poll();
     if (progress.is_replaced && installing_) {
         load(r, *installing_);
+        if (!store.failure().empty()) return stop(r, out);
         installing_.reset();
         checkpoint_.reset();
         r.applied_bytes_ = 0;
@@ -289,6 +303,8 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
     prefetch(r);
     const bool may_write = progress.is_writable && !installing_;
     if (may_write) apply(r, now, out);
+    // The engine may not know of a failure of the machine, and would commit the rows of half an import.
+    if (!store.failure().empty()) return stop(r, out);
     const bool begins_checkpoint =
         !checkpoint_ && may_write &&
         (r.has_used_options_ ||
@@ -352,6 +368,7 @@ void disk_state::apply(R& r, steady_time now, typename R::output& out) {
             ++r.unreadable_snapshots_;
             return raft.refuse_snapshot();
         }
+        if (!store_of(r).failure().empty()) return;
         checkpoint_.reset();
         raft.install_snapshot(now, out);
         r.finish_known(out);
