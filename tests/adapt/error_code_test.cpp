@@ -120,7 +120,7 @@ TEST_CASE("error_code: every error enum has a category, and no error has the val
     check_enum("coterie::quorum::search_errc", quorum::search_errc::invalid_workload);
     check_enum("coterie::quorum::syntax_errc", quorum::syntax_errc::too_deep);
     check_enum("coterie::quorum::system_errc", quorum::system_errc::too_complex);
-    check_enum("coterie::record_log_errc", record_log_errc::bad_option);
+    check_enum("coterie::record_log_errc", record_log_errc::visit_failed);
     check_enum("coterie::replication::leader_follower_errc",
                replication::leader_follower_errc::contradiction);
     check_enum("coterie::replication::not_sent", replication::not_sent::refused);

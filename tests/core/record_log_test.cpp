@@ -3,8 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <span>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include <coterie/core/error.hpp>
@@ -297,4 +299,27 @@ TEST_CASE("preconditions of a snapshot") {
     CHECK(test::broken_precondition([&] { (void)l.begin_snapshot(0); }) == covers);
     CHECK(test::broken_precondition([&] { (void)l.add_to_snapshot({}); }) == "begun_.has_value()");
     CHECK(test::broken_precondition([&] { (void)l.finish_snapshot(); }) == "begun_.has_value()");
+}
+
+TEST_CASE("a replay ends with an error when its visitor returns one") {
+    simulated machine;
+    disk_log l = opened(machine.disk);
+    for (int i = 0; i < 3; ++i) REQUIRE(l.append(std::vector<std::byte>(1)).has_value());
+    const auto check = [&l](auto success, auto failure) {
+        std::uint64_t last = 0;
+        const auto replay_failing_at = [&](std::uint64_t bad) {
+            return l.replay([&](std::uint64_t number, std::span<const std::byte>) {
+                last = number;
+                return number == bad ? failure : success;
+            });
+        };
+        const auto failed = replay_failing_at(2);
+        CHECK(last == 2);
+        CHECK((!failed.has_value() && failed.error().code == record_log_errc::visit_failed));
+        CHECK(replay_failing_at(0).has_value());
+        CHECK(last == 3);
+    };
+    check(std::expected<void, int>(), std::expected<void, int>(std::unexpect, 1));
+    check(std::error_code(), std::make_error_code(std::errc::io_error));
+    check(std::errc(), std::errc::io_error);
 }

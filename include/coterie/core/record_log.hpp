@@ -31,6 +31,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <system_error>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -42,6 +43,7 @@
 #include <coterie/core/detail/log_progress.hpp>
 #include <coterie/core/detail/record_frame.hpp>
 #include <coterie/core/detail/segment_reader.hpp>
+#include <coterie/core/detail/succeeds.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/record_log_error.hpp>
@@ -126,7 +128,8 @@ public:
     /// Calls `visit(number, std::span<const std::byte>)` for each record after the snapshot, in order. A `visit` that
     /// returns a bool stops with false. It must not call the log.
     ///
-    /// Errors: as write; damaged, if that happened after the log was opened.
+    /// Errors: as write; damaged, if that happened after the log was opened; visit_failed, if `visit` returns an error as
+    /// a std::expected, a std::error_code or a std::errc.
     /// Complexity: linear. The memory holds one record, or 256 KiB.
     template <class Visit>
     result<void> replay(Visit&& visit);
@@ -352,7 +355,14 @@ auto record_log<Files>::replay(Visit&& visit) -> result<void> {
             if constexpr (std::is_void_v<decltype(visit(number, *record))>) {
                 visit(number, *record);
             } else {
-                if (!visit(number, *record)) return {};
+                auto&& visited = visit(number, *record);
+                if (!detail::succeeds([&visited]() -> auto& { return visited; }))
+                    return detail::log_error(record_log_errc::visit_failed, path(segments_[i]));
+                // An error code converts to false when it means success.
+                using type = std::remove_cvref_t<decltype(visited)>;
+                if constexpr (!std::is_same_v<type, std::error_code> &&
+                              !std::is_same_v<type, std::errc>)
+                    if (!visited) return {};
             }
         }
     }

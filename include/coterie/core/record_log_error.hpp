@@ -38,6 +38,9 @@ enum class record_log_errc : std::uint8_t {
     too_much_collected,
     /// An option is invalid. To do: correct the one that record_log_error::option names.
     bad_option,
+    /// The function that was passed to replay() returned an error. The log is intact. To do: correct the cause, and
+    /// replay again.
+    visit_failed,
 };
 
 [[nodiscard]] constexpr const char* describe(record_log_errc code) noexcept {
@@ -54,6 +57,7 @@ enum class record_log_errc : std::uint8_t {
         case record_log_errc::too_much_collected:
             return "too many bytes are buffered, call write()";
         case record_log_errc::bad_option: return "bad option";
+        case record_log_errc::visit_failed: return "the visitor of a record returned an error";
     }
     return "unknown record log error";
 }
