@@ -6,6 +6,7 @@
 #include <expected>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
@@ -113,6 +114,22 @@ TEST_CASE("an update of a key keeps the other keys, whatever its function return
     SECTION("a changed copy is returned") {
         CHECK(after_update(m, [&](tags&) { return copy; }) == "home: b;news: news;");
     }
+}
+
+TEST_CASE("an update is rolled back if its function returns an error code") {
+    tags_by_page m = two_pages();
+    const auto add_and_return = [&m](auto code) {
+        return m.update(here, "home", [code](tags& t) {
+            REQUIRE(t.add(here, "new").has_value());
+            return code;
+        });
+    };
+    for (const auto& failed : {add_and_return(std::make_error_code(std::errc::io_error)),
+                               add_and_return(std::errc::io_error)})
+        CHECK((!failed.has_value() && failed.error() == crdt_errc::function_failed));
+    CHECK(listed(m) == "home: home;news: news;");
+    CHECK(add_and_return(std::error_code()).has_value());
+    CHECK(listed(m) == "home: home new;news: news;");
 }
 
 TEST_CASE("an update refuses a value that is no current copy of its own") {

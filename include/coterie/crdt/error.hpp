@@ -29,6 +29,9 @@ enum class crdt_errc : std::uint8_t {
     /// The function of an update changed the map or the replica that had called it, or copied or encoded a map whose
     /// value it had. To do: do that after the update.
     update_in_progress,
+    /// The function of an update returned a std::error_code or a std::errc that is set. To do: keep that code in a
+    /// variable, if you need it.
+    function_failed,
 };
 
 [[nodiscard]] constexpr const char* describe(crdt_errc code) noexcept {
@@ -40,6 +43,7 @@ enum class crdt_errc : std::uint8_t {
         case crdt_errc::invalid_amount: return "amount is negative, fractional or too large";
         case crdt_errc::foreign_value: return "value is not from this key of this map";
         case crdt_errc::update_in_progress: return "changed from inside its own update";
+        case crdt_errc::function_failed: return "the function of the update returned an error";
     }
     return "unknown crdt error";
 }

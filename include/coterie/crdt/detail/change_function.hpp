@@ -10,6 +10,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <coterie/core/detail/succeeds.hpp>
 #include <coterie/crdt/error.hpp>
 
 namespace coterie::inline v0::crdt::detail {
@@ -51,8 +52,8 @@ std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
     } else if constexpr (is_optional_error<result>) {
         return f(value);
     } else {
-        (void)f(value);
-        return {};
+        if (coterie::detail::succeeds([&]() -> decltype(auto) { return f(value); })) return {};
+        return crdt_errc::function_failed;
     }
 }
 
