@@ -2,14 +2,19 @@
 
 // The stores that need nothing but the library. Those on databases are in tests/adapt.
 
+#include <cstdint>
+#include <expected>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include <coterie/core/hash_key.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/logged_store.hpp>
 #include <coterie/replication/memory_store.hpp>
+#include <coterie/replication/store_operation.hpp>
 #include <coterie/sim/disk.hpp>
 
 #include "support/catch.hpp"
@@ -17,15 +22,62 @@
 #include "support/store_suite.hpp"
 
 using namespace coterie;
-using value = replication::last_writer_wins<std::string>;
+using text_value = replication::last_writer_wins<std::string>;
+
+namespace {
+
+/// Fails each read, and may have no room for a mark.
+struct rotten_store : replication::memory_store<std::string, text_value> {
+    using store_errc = replication::store_errc;
+
+    static std::expected<bool, store_errc> get(std::uint64_t, const std::string&,
+                                               replication::stored<text_value>&) {
+        return std::unexpected(store_errc::failed);
+    }
+    std::expected<void, store_errc> set_mark(std::uint64_t n) {
+        if (is_full) return std::unexpected(store_errc::no_space);
+        return memory_store::set_mark(n);
+    }
+    std::vector<std::uint64_t> drop_damaged() { return std::exchange(damaged, {}); }
+
+    std::vector<std::uint64_t> damaged{7};
+    bool is_full = false;
+};
+
+}  // namespace
+
+TEST_CASE("a damaged row is erased only together with the mark of its store", "[stores]") {
+    rotten_store store;
+    REQUIRE(store.set_mark(5).has_value());
+    replication::store_result<std::string, text_value> result;
+    const auto read = [&] {
+        replication::carry_out<std::string, text_value>(store, {.token = 7, .drops_damaged = true},
+                                                        hash_key(), result);
+        CHECK(!result.outcome.has_value());
+    };
+    // The next commit would complete the erasure, in a store that still claims to have all keys.
+    store.is_full = true;
+    read();
+    CHECK(store.damaged.size() == 1);
+
+    store.is_full = false;
+    read();
+    CHECK(result.damaged == std::vector<std::uint64_t>{7});
+    CHECK(store.mark() != 5);
+
+    // A failure without damage leaves the mark as it is.
+    REQUIRE(store.set_mark(5).has_value());
+    read();
+    CHECK(store.mark() == 5);
+}
 
 TEST_CASE("a memory store does what stores do", "[stores]") {
-    using store = replication::memory_store<std::string, value>;
+    using store = replication::memory_store<std::string, text_value>;
     test::check_store(store(), test::seed(), [](store old) { return old; });
 }
 
 TEST_CASE("a logged store does what stores do", "[stores]") {
-    using store = replication::logged_store<std::string, value, sim::disk>;
+    using store = replication::logged_store<std::string, text_value, sim::disk>;
     sim::disk disk{rng(test::seed())};
     test::check_store(store::open(disk, "copies").value(), test::seed(), [&](store old) {
         {

@@ -317,9 +317,14 @@ std::expected<void, store_errc> scan_tokens(Store& store, const store_operation<
 template <class Store>
 std::vector<std::uint64_t> drop_damaged([[maybe_unused]] Store& store) {
     if constexpr (requires { store.drop_damaged(); }) {
+        // The mark comes first, because an erasure cannot be taken out of the batch if the store refuses the mark.
+        const std::uint64_t mark = store.mark();
+        if (!store.set_mark(incomplete_mark).has_value()) return {};
         std::vector<std::uint64_t> tokens = store.drop_damaged();
-        if (!tokens.empty() && store.set_mark(incomplete_mark).has_value() &&
-            store.commit().has_value())
+        if (tokens.empty())
+            (void)store.set_mark(
+                mark);  // If this fails, a restart only compares more than it must.
+        else if (store.commit().has_value())
             return tokens;
     }
     return {};
@@ -364,7 +369,8 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
             if (result.outcome.has_value()) result.outcome = store.commit();
             break;
     }
-    if (o.drops_damaged) result.damaged = detail::drop_damaged(store);
+    const bool has_failed = !result.outcome.has_value() || result.tokens_done < o.tokens.size();
+    if (o.drops_damaged && has_failed) result.damaged = detail::drop_damaged(store);
 }
 
 }  // namespace coterie::inline v0::replication
