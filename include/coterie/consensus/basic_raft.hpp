@@ -118,7 +118,7 @@ public:
     result<void> forward(std::span<const Command> commands, steady_time now, output& out);
 
     /// Calls `f(index, const Command&)` for each command that is committed and not applied, in order. `f` must not call
-    /// this object.
+    /// this object. Its result is ignored: if applying can fail, read `log()` and call `set_applied`.
     template <std::invocable<std::uint64_t, const Command&> F>
     void apply(steady_time now, output& out, F&& f);
     /// Tells Raft that the application has applied all entries up to `index`. For an application that reads entries

@@ -79,7 +79,8 @@ public:
     /// not_leader, busy, too_large.
     result<std::uint64_t> append(std::span<const std::byte> command, steady_time now, output& out);
     /// Calls `f(index, std::span<const std::byte> command)` for each entry that can be applied and was not, in order.
-    /// Indexes have gaps where epochs begin. `f` must not call this object.
+    /// Indexes have gaps where epochs begin. `f` must not call this object. Its result is ignored: each entry counts as
+    /// applied.
     template <std::invocable<std::uint64_t, std::span<const std::byte>> F>
     void apply(F&& f);
     /// Tells, after `state_lost`, that the application's state is now that after the entry `index`. The application has
