@@ -31,7 +31,6 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <system_error>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -356,13 +355,12 @@ auto record_log<Files>::replay(Visit&& visit) -> result<void> {
                 visit(number, *record);
             } else {
                 auto&& visited = visit(number, *record);
-                if (!detail::succeeds([&visited]() -> auto& { return visited; }))
+                if (!detail::is_success(visited))
                     return detail::log_error(record_log_errc::visit_failed, path(segments_[i]));
                 // An error code converts to false when it means success.
-                using type = std::remove_cvref_t<decltype(visited)>;
-                if constexpr (!std::is_same_v<type, std::error_code> &&
-                              !std::is_same_v<type, std::errc>)
+                if constexpr (!detail::status_like<std::remove_cvref_t<decltype(visited)>>) {
                     if (!visited) return {};
+                }
             }
         }
     }

@@ -321,11 +321,12 @@ std::vector<std::uint64_t> drop_damaged([[maybe_unused]] Store& store) {
         const std::uint64_t mark = store.mark();
         if (!store.set_mark(incomplete_mark).has_value()) return {};
         std::vector<std::uint64_t> tokens = store.drop_damaged();
-        if (tokens.empty())
-            (void)store.set_mark(
-                mark);  // If this fails, a restart only compares more than it must.
-        else if (store.commit().has_value())
+        if (tokens.empty()) {
+            // If this fails, a restart only compares more than it must.
+            (void)store.set_mark(mark);
+        } else if (store.commit().has_value()) {
             return tokens;
+        }
     }
     return {};
 }

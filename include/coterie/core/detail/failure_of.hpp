@@ -28,7 +28,7 @@ void append_cause(std::string& out, [[maybe_unused]] const Error& error) {
         out.append(": ").append(error.message());
 }
 
-/// Calls `call()`. Returns: "<name> failed: <cause>" if the result is a failure, as `succeeds` defines it.
+/// Calls `call()`. Returns: "<name> failed: <cause>" if the result is a failure, as `is_success` defines it.
 template <class Call>
 [[nodiscard]] std::optional<std::string> failure_of([[maybe_unused]] const char* name, Call call) {
     if constexpr (std::is_void_v<decltype(call())>) {
@@ -36,9 +36,9 @@ template <class Call>
         return std::nullopt;
     } else {
         const auto& result = call();
-        if (detail::succeeds([&result]() -> const auto& { return result; })) return std::nullopt;
+        if (detail::is_success(result)) return std::nullopt;
         std::string text = std::string(name).append(" failed");
-        if constexpr (requires { typename std::remove_cvref_t<decltype(result)>::unexpected_type; })
+        if constexpr (is_std_expected<std::remove_cvref_t<decltype(result)>>)
             detail::append_cause(text, result.error());
         else
             detail::append_cause(text, result);

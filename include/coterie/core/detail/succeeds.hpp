@@ -16,20 +16,19 @@ inline constexpr bool is_std_expected = false;
 template <class T, class Error>
 inline constexpr bool is_std_expected<std::expected<T, Error>> = true;
 
-/// Calls `call()`. Returns: false for a std::expected without a value, and for a std::error_code or std::errc that is set.
-///
-/// Every other result counts as success, also a bool, which may mean "was new".
-template <class Call>
-constexpr bool succeeds(Call&& call) {
-    using result = std::remove_cvref_t<decltype(call())>;
-    if constexpr (is_std_expected<result>) {
-        return call().has_value();
-    } else if constexpr (std::is_same_v<result, std::error_code>) {
-        return !call();
-    } else if constexpr (std::is_same_v<result, std::errc>) {
-        return call() == std::errc{};
+/// A type that certainly says whether a call failed. A bool does not: it may mean "was new".
+template <class Result>
+concept status_like = is_std_expected<Result> || std::is_same_v<Result, std::error_code> ||
+                      std::is_same_v<Result, std::errc>;
+
+/// Returns false for a std::expected without a value, and for a std::error_code or std::errc that is set.
+template <class Result>
+constexpr bool is_success([[maybe_unused]] const Result& result) {
+    if constexpr (is_std_expected<Result>) {
+        return result.has_value();
+    } else if constexpr (status_like<Result>) {
+        return !static_cast<bool>(result);
     } else {
-        static_cast<void>(call());
         return true;
     }
 }

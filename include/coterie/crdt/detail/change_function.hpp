@@ -20,11 +20,6 @@ template <class Result>
 concept is_optional_error =
     !std::is_void_v<Result> && std::convertible_to<Result, std::optional<crdt_errc>>;
 
-template <class Result>
-inline constexpr bool is_expected = false;
-template <class T, class Error>
-inline constexpr bool is_expected<std::expected<T, Error>> = true;
-
 /// A lambda whose parameter is a copy of the value. A deduced `auto&` or `auto&&` does not fit these signatures.
 template <class F, class Result, class Value>
 concept takes_a_copy = requires { static_cast<Result (F::*)(Value) const>(&F::operator()); } ||
@@ -43,7 +38,7 @@ std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
         if (!returned.has_value()) return returned.error();
         take(std::move(*returned));
         return {};
-    } else if constexpr (is_expected<plain>) {
+    } else if constexpr (coterie::detail::is_std_expected<plain>) {
         static_assert(std::same_as<typename plain::error_type, crdt_errc>,
                       "the function of an update reports a failure as a crdt_errc");
         const plain returned = f(value);
@@ -51,9 +46,12 @@ std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
         return {};
     } else if constexpr (is_optional_error<result>) {
         return f(value);
-    } else {
-        if (coterie::detail::succeeds([&]() -> decltype(auto) { return f(value); })) return {};
+    } else if constexpr (coterie::detail::status_like<plain>) {
+        if (coterie::detail::is_success(f(value))) return {};
         return crdt_errc::function_failed;
+    } else {
+        (void)f(value);
+        return {};
     }
 }
 
