@@ -78,8 +78,9 @@ public:
         if (state_ == breaker_state::open && now >= open_until_) change(breaker_state::half_open);
         if (state_ == breaker_state::open) return std::nullopt;
         if (state_ == breaker_state::closed) return permit{period_, false, 0, now};
-        std::erase_if(probes_, [&](const probe& p) { return p.expires <= now; });
-        if (probes_.size() + results_.size() >= options_.half_open_calls) return std::nullopt;
+        const auto leased = static_cast<std::size_t>(std::count_if(
+            probes_.begin(), probes_.end(), [&](const probe& p) { return now < p.expires; }));
+        if (leased + results_.size() >= options_.half_open_calls) return std::nullopt;
         probes_.push_back({++last_probe_, now + options_.probe_lease});
         return permit{period_, true, last_probe_, now};
     }
@@ -87,7 +88,7 @@ public:
     void settle(const permit& p, steady_time now, bool failed) {
         if (p.period != period_) return;
         const result r{failed, now - p.began >= options_.slow_after};
-        if (p.is_probe && !take(p.probe, now)) return;
+        if (p.is_probe && !take(p.probe)) return;
         results_.push_back(r);
         const auto most = p.is_probe ? options_.half_open_calls : options_.window.calls;
         if (results_.size() > most) results_.pop_front();
@@ -108,7 +109,7 @@ public:
     }
 
     void release(const permit& p) {
-        if (p.period == period_ && p.is_probe) take(p.probe, p.began);
+        if (p.period == period_ && p.is_probe) take(p.probe);
     }
 
     breaker_state state(steady_time now) const {
@@ -125,8 +126,7 @@ private:
         steady_time expires;
     };
 
-    bool take(std::uint64_t number, steady_time now) {
-        std::erase_if(probes_, [&](const probe& p) { return p.expires <= now; });
+    bool take(std::uint64_t number) {
         return std::erase_if(probes_, [&](const probe& p) { return p.number == number; }) != 0;
     }
     void change(breaker_state s) {
@@ -239,20 +239,52 @@ TEMPLATE_TEST_CASE("probes that never return do not stick", "", circuit_breaker<
     TestType breaker(small);
     open(breaker, start);
     steady_time now = start + 5s;
-    std::vector<breaker_permit> lost;
     for (int round = 0; round < 100; ++round) {
-        for (int i = 0; i < 3; ++i) lost.push_back(breaker.try_acquire(now).value());
+        for (int i = 0; i < 3; ++i) REQUIRE(breaker.try_acquire(now).has_value());
         CHECK(!breaker.try_acquire(now).has_value());
         CHECK(!breaker.try_acquire(now + 1s - 1ns).has_value());
         now += 1s;  // the lease
     }
     const auto mine = breaker.try_acquire(now).value();
-    for (const auto& p : lost) breaker.on_failure(p, now);  // too late to be heard
-    CHECK(breaker.state(now) == breaker_state::half_open);
     for (int i = 0; i < 9; ++i) breaker.on_success(mine, now);  // counts once
     CHECK(breaker.state(now) == breaker_state::half_open);
     for (int i = 0; i < 2; ++i) call(breaker, now, true);
     CHECK(breaker.state(now) == breaker_state::closed);
+}
+
+TEMPLATE_TEST_CASE("a result counts once, however long after its lease it comes", "",
+                   circuit_breaker<>, atomic_circuit_breaker<>) {
+    auto options = small;
+    options.slow_after = 1h;
+    for (const int leases : {1, 5, 100}) {
+        for (const bool succeeds : {true, false}) {
+            TestType breaker(options);
+            open(breaker, start);
+            steady_time now = start + 5s;
+            std::vector<breaker_permit> probes;
+            for (int round = 0; round < leases; ++round, now += 1s)
+                for (int i = 0; i < 3; ++i) probes.push_back(breaker.try_acquire(now).value());
+            const auto report = [&](const breaker_permit& p) {
+                succeeds ? breaker.on_success(p, now) : breaker.on_failure(p, now);
+            };
+            for (int i = 0; i < 3; ++i) report(probes.back());
+            CHECK(breaker.state(now) == breaker_state::half_open);
+            report(probes[0]);
+            report(probes[1]);
+            CHECK(breaker.state(now) == (succeeds ? breaker_state::closed : breaker_state::open));
+        }
+    }
+}
+
+TEMPLATE_TEST_CASE("a cancelled call counts as slow after slow_after, and as nothing before", "",
+                   circuit_breaker<>, atomic_circuit_breaker<>) {
+    TestType breaker(small);
+    breaker.on_cancelled(breaker.try_acquire(start).value(), start + 2s - 1ns);
+    CHECK(breaker.tally(start) == call_tally{});
+    for (int i = 0; i < 4; ++i)
+        breaker.on_cancelled(breaker.try_acquire(start).value(), start + 2s);
+    CHECK(breaker.tally(start) == call_tally{4, 0, 4});
+    CHECK(breaker.state(start + 2s) == breaker_state::open);
 }
 
 TEMPLATE_TEST_CASE("a probe that was not made gives its place to another", "", circuit_breaker<>,

@@ -10,8 +10,8 @@
 //   if (!permit) return retry::error_class::refused;          // not to be retried: see pipeline.hpp
 //   call() ? breaker.on_success(*permit, later) : breaker.on_failure(*permit, later);
 //
-// A probe holds its place for `probe_lease` at most. The breaker ignores results that come after that, and results of
-// calls that began before the last change of state. watched_breaker.hpp has breakers that report each change.
+// A probe holds its place for `probe_lease` at most, and its result counts even after that. The breaker ignores results
+// of calls that began before the last change of state. watched_breaker.hpp has breakers that report each change.
 // Source: Nygard, "Release It!"; the windows and rates are those of resilience4j.
 
 #include <atomic>
@@ -49,7 +49,7 @@ struct breaker_options {
     std::chrono::nanoseconds open_for = std::chrono::seconds(60);
     /// The number of probes that decide whether the breaker closes.
     std::uint32_t half_open_calls = 10;
-    /// The longest time that a probe may hold its place.
+    /// After this time, another probe may start in place of one that has no result yet.
     std::chrono::nanoseconds probe_lease = std::chrono::seconds(60);
 
     /// Returns a message that names an invalid option, or null.
@@ -156,6 +156,15 @@ public:
     /// Reports a failure of the service. Report a refused bad request as a success.
     void on_failure(const breaker_permit& p, steady_time now) noexcept { settle(p, now, true); }
 
+    /// Reports that the caller stopped waiting. After `slow_after` the call counts as slow, and earlier as nothing.
+    void on_cancelled(const breaker_permit& p, steady_time now) noexcept {
+        if (is_slow(p, now)) {
+            settle(p, now, false);
+        } else {
+            release(p);
+        }
+    }
+
     /// Gives a permit back without a result: there was no call, or it says nothing about the service.
     void release(const breaker_permit& p) noexcept;
 
@@ -215,13 +224,16 @@ private:
         refuse_until_.store(t.time_since_epoch().count(), std::memory_order_relaxed);
     }
 
+    [[nodiscard]] bool is_slow(const breaker_permit& p, steady_time now) const noexcept {
+        return now >= saturating_add(p.began, options_.slow_after);
+    }
+
     template <class Change>
     auto locked(Change change) noexcept;
     void change_to(breaker_state next) noexcept;
     void open(steady_time now) noexcept;
     void settle(const breaker_permit& p, steady_time now, bool has_failed) noexcept;
-    void settle_probe(const breaker_permit& p, steady_time now, bool has_failed,
-                      bool is_slow) noexcept;
+    void settle_probe(const breaker_permit& p, steady_time now, bool has_failed) noexcept;
     std::expected<breaker_permit, breaker_errc> try_probe(steady_time now) noexcept;
     bool is_too_bad(const call_tally& t, std::uint32_t of) const noexcept;
 
@@ -301,9 +313,8 @@ void basic_circuit_breaker<Window, Sharing, Changes>::settle(const breaker_permi
                                                              bool has_failed) noexcept {
     const std::uint64_t word = word_.load(std::memory_order_acquire);
     if (generation_of(word) != p.generation) return;
-    const bool is_slow = now >= saturating_add(p.began, options_.slow_after);
-    if (p.lease != 0) return settle_probe(p, now, has_failed, is_slow);
-    const call_tally t = window_.record(period_of(p.generation), now, has_failed, is_slow);
+    if (p.lease != 0) return settle_probe(p, now, has_failed);
+    const call_tally t = window_.record(period_of(p.generation), now, has_failed, is_slow(p, now));
     if ((t.failures | t.slow) == 0 || t.calls < options_.minimum_calls) return;
     if (!is_too_bad(t, t.calls)) return;
     locked([&] {
@@ -314,14 +325,15 @@ void basic_circuit_breaker<Window, Sharing, Changes>::settle(const breaker_permi
 
 template <call_window Window, class Sharing, class Changes>
 void basic_circuit_breaker<Window, Sharing, Changes>::settle_probe(const breaker_permit& p,
-                                                                   steady_time now, bool has_failed,
-                                                                   bool is_slow) noexcept {
+                                                                   steady_time now,
+                                                                   bool has_failed) noexcept {
     locked([&] {
         if (generation_of(word_.load(std::memory_order_relaxed)) != p.generation) return 0;
         probe_slots& probes = probes_.write();
-        if (!probes.give_up(p.slot, p.lease, now)) return 0;
+        if (!probes.give_up(p.slot, p.lease)) return 0;
         call_tally& t = probes.results;
-        t = {t.calls + 1, t.failures + (has_failed ? 1U : 0U), t.slow + (is_slow ? 1U : 0U)};
+        t = {t.calls + 1, t.failures + (has_failed ? 1U : 0U),
+             t.slow + (is_slow(p, now) ? 1U : 0U)};
         if (is_too_bad(t, options_.half_open_calls)) {
             open(now);
         } else if (t.calls == options_.half_open_calls) {
@@ -363,7 +375,7 @@ void basic_circuit_breaker<Window, Sharing, Changes>::release(const breaker_perm
     locked([&] {
         if (generation_of(word_.load(std::memory_order_relaxed)) != p.generation) return false;
         refuse_until(steady_time::min());
-        return probes_.write().give_up(p.slot, p.lease, p.began);
+        return probes_.write().give_up(p.slot, p.lease);
     });
 }
 

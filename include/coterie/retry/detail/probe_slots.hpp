@@ -2,7 +2,8 @@
 #pragma once
 
 // The places of a half-open circuit breaker's probes. A place is leased: it is free again when its probe gives it
-// up, or when the lease is over. For the library's own headers.
+// up, or when the lease is over. A probe that outlasts its lease still reports its result. For the library's own
+// headers.
 
 #include <array>
 #include <chrono>
@@ -22,8 +23,8 @@ public:
 
     std::optional<std::uint32_t> try_lease(steady_time now, std::chrono::nanoseconds lease,
                                            std::uint32_t limit) noexcept;
-    /// Gives up a place. Returns: whether it was still held.
-    bool give_up(std::uint32_t at, std::uint64_t lease, steady_time now) noexcept;
+    /// Ends a probe, and frees its place unless another probe has it. Returns: false if the probe had ended before.
+    bool give_up(std::uint32_t at, std::uint64_t lease) noexcept;
     /// When the first of the leases that hold now is over.
     steady_time earliest_end(steady_time now, std::uint32_t limit) const noexcept;
     void clear() noexcept;
@@ -40,6 +41,8 @@ private:
 
     std::array<slot, capacity> slots_{};
     std::uint64_t last_lease_ = 0;
+    // Bit n says that the probe with the lease `last_lease_ - n` has ended.
+    std::uint64_t ended_ = 0;
 };
 
 inline std::optional<std::uint32_t> probe_slots::try_lease(steady_time now,
@@ -56,13 +59,18 @@ inline std::optional<std::uint32_t> probe_slots::try_lease(steady_time now,
     }
     if (held >= limit) return std::nullopt;
     slots_[free] = {++last_lease_, saturating_add(now, lease)};
+    ended_ <<= 1;
     return free;
 }
 
-inline bool probe_slots::give_up(std::uint32_t at, std::uint64_t lease, steady_time now) noexcept {
-    if (slots_[at].lease != lease) return false;
-    slots_[at].lease = 0;
-    return now < slots_[at].expires;
+inline bool probe_slots::give_up(std::uint32_t at, std::uint64_t lease) noexcept {
+    if (slots_[at].lease == lease) slots_[at].lease = 0;
+    // A probe that is older than the bits counts. Otherwise calls that take many leases would never close the breaker.
+    const std::uint64_t age = last_lease_ - lease;
+    const std::uint64_t bit = age < 64 ? std::uint64_t{1} << age : 0;
+    const bool had_ended = (ended_ & bit) != 0;
+    ended_ |= bit;
+    return !had_ended;
 }
 
 inline steady_time probe_slots::earliest_end(steady_time now, std::uint32_t limit) const noexcept {
