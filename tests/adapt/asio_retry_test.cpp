@@ -34,6 +34,7 @@
 #include <asio/steady_timer.hpp>
 #include <asio/this_coro.hpp>
 #include <asio/use_awaitable.hpp>
+#include <cstddef>
 #include <system_error>
 #endif
 
@@ -42,6 +43,7 @@
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
 
+#include "retry/call_scenarios.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -164,7 +166,99 @@ net::awaitable<void> call(service& s, policy p, returning operation) {
                            (may_be_done ? "?" : ""));
 }
 
+namespace calls = test::calls;
+
+/// Plays a scenario of retry/call_scenarios.hpp on an io_context.
+struct stage {
+    net::awaitable<calls::fate> attempt(retry::attempt a) {
+        const calls::fate f = s.attempts.at(static_cast<std::size_t>(seen.attempts++));
+        net::steady_timer timer(io, milliseconds(1));
+        if (f == calls::fate::cancelled_after_deadline)
+            timer.expires_after(a.until.remaining(steady_clock::now()));
+        co_await timer.async_wait(net::use_awaitable);
+        const bool hangs =
+            f == calls::fate::cancelled || f == calls::fate::cancelled_after_deadline;
+        is_to_cancel = hangs || s.cancels_backoff;
+        if (hangs) {
+            timer.expires_after(hours(24));
+            co_await timer.async_wait(net::use_awaitable);
+        }
+        co_return f;
+    }
+
+    /// Runs `call(options)`. A deadline that passes before the first attempt starts is doubled.
+    void run(const auto& gates, auto& budget, const auto& call) {
+        const bool has_deadline = s.attempts[0] == calls::fate::cancelled_after_deadline;
+        for (milliseconds limit(20); seen.attempts == 0; limit *= 2) {
+            const auto until =
+                has_deadline ? retry::deadline::in(limit, steady_clock::now()) : retry::deadline();
+            const adapt::retry_options options{
+                .until = until, .gates = gates, .budget = budget, .observer = seen};
+            const auto ignore_result = [](const std::exception_ptr&, const auto&) {};
+            // NOLINTNEXTLINE(misc-include-cleaner): the check asks for an internal header of Asio.
+            net::co_spawn(io, call(options),
+                          net::bind_cancellation_slot(signal.slot(), ignore_result));
+            io.restart();
+            while (io.run_one() > 0) {
+                if (!std::exchange(is_to_cancel, false)) continue;
+                io.poll();
+                signal.emit(net::cancellation_type::terminal);
+            }
+        }
+    }
+
+    const calls::scenario& s;
+    calls::outcome& seen;
+    net::cancellation_signal signal{};
+    net::io_context io{};
+    bool is_to_cancel = false;
+};
+
+net::awaitable<calls::response> respond(stage& here, retry::attempt a) {
+    co_return calls::respond(co_await here.attempt(a));
+}
+
+net::awaitable<int> respond_or_throw(stage& here, retry::attempt a) {
+    co_return calls::respond_or_throw(co_await here.attempt(a));
+}
+
+template <class Options>
+net::awaitable<bool> call_for_value(stage& here, calls::policy_type p, Options options) {
+    const auto operation = [&](retry::attempt a) { return respond(here, a); };
+    const auto result = co_await adapt::async_retry(p, operation, calls::classify_value, options);
+    co_return result.has_value();
+}
+
+template <class Operation>
+concept is_for_retry_on =
+    requires(Operation operation) { adapt::retry_on<std::exception>(quick, operation); };
+
+// It would return the coroutine before that has started, and count a success.
+static_assert(!is_for_retry_on<throwing> && is_for_retry_on<int (*)()>);
+
 }  // namespace
+
+TEST_CASE("Asio's form with error values follows the manual") {
+    calls::check_form(
+        [](const auto& s, const auto& p, const auto& gates, auto& budget, auto& seen) {
+            stage here{s, seen};
+            here.run(gates, budget,
+                     [&](const auto& options) { return call_for_value(here, p, options); });
+        });
+}
+
+TEST_CASE("Asio's form with exceptions follows the manual") {
+    calls::check_form(
+        [](const auto& s, const auto& p, const auto& gates, auto& budget, auto& seen) {
+            stage here{s, seen};
+            here.run(gates, budget, [&](const auto& options) {
+                return adapt::async_retry_on<calls::listed_error,
+                                             adapt::permanent<calls::not_found_error>>(
+                    p, [&](retry::attempt a) { return respond_or_throw(here, a); },
+                    calls::classify_exception, options);
+            });
+        });
+}
 
 TEST_CASE("async_retry_on retries, rethrows the last exception, and names a refusal") {
     service s;
@@ -228,7 +322,7 @@ TEST_CASE("a cancellation ends the backoff of a coroutine") {
     CHECK(s.breaker.tally(steady_clock::now()) == retry::call_tally{1, 1, 0});
 }
 
-TEST_CASE("a cancelled attempt is not retried, and is no failure of the service") {
+TEST_CASE("an attempt that is cancelled early is not retried, and is no failure of the service") {
     service s;
     SECTION("it throws") { CHECK(s.cancel(call(s, quick, throwing{9, true})) == "aborted"); }
     SECTION("it returns an error") {

@@ -107,6 +107,7 @@ public:
             who.first.resume();
         }
     }
+    steady_time next_timer() const { return timers_.begin()->first; }
     std::size_t timers() const { return timers_.size(); }
 
 private:

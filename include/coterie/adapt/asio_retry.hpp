@@ -7,8 +7,9 @@
 //   const auto user = co_await adapt::async_retry(policy, [&] { return find(id); }, classify);   // std::expected
 //
 // Asio's per-operation cancellation reaches the attempt in flight or the backoff. The call then throws Asio's
-// system_error with `operation_aborted`, as any other co_await does. A cancelled attempt is not retried, and no gate
-// counts it as a failure. An attempt that still succeeds returns its value.
+// system_error with `operation_aborted`, as any other co_await does. A cancelled attempt is not retried. The gates
+// count it as a timeout if the deadline has passed, so give `call || timer` a deadline that is no later than the timer.
+// An attempt that still succeeds returns its value.
 //
 // For Boost.Asio, define COTERIE_BOOST_ASIO. g++ 12 destroys the captures of a lambda twice if the lambda is written
 // inside a co_await expression. With that compiler, capture by reference, or store the lambda in a variable first.
@@ -48,7 +49,7 @@
 #include <coterie/adapt/detail/retry_parts.hpp>
 #include <coterie/adapt/retry_on.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
-#include <coterie/retry/detail/passage.hpp>
+#include <coterie/retry/detail/call_result.hpp>
 
 namespace coterie::inline v0::adapt::detail {
 
@@ -108,7 +109,7 @@ struct backoff_timer {
     }
 };
 
-/// Makes one attempt. After a cancellation, neither its error nor its exception says anything about the service.
+/// Makes one attempt. After a cancellation, its error or exception only repeats that it was cancelled.
 template <class Operation>
 asio::awaitable<cancellable<awaited<Operation>>> attempt_unless_cancelled(Operation& operation,
                                                                           retry::attempt a) {

@@ -47,6 +47,12 @@ struct retry_options {
     Observer& observer = retry::detail::nobody;
 };
 
+/// Marks an exception that is a normal response, such as "not found": `retry_on<unavailable, permanent<not_found>>`.
+///
+/// It has the class `permanent`, whatever `classify` says. So it is rethrown at once, and the gates count a success.
+template <class Exception>
+struct permanent {};
+
 /// The exception of a call whose operation never ran, because a gate refused it or the deadline left no time.
 class call_refused : public std::runtime_error {
 public:
@@ -78,6 +84,7 @@ Result::value_type value_or_throw(Result& result, const std::exception_ptr& last
 /// The arguments after `gates` are those of retry::pipeline::call(). See the short form below for the rest.
 template <class... Exceptions, class... Gates, retry::backoff_policy Backoff, class... Parts,
           class Operation, class Classify = retry::error_class>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
 auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<Backoff>& policy,
               retry::deadline until, const retry::retry_environment<Parts...>& here,
               Operation&& operation, Classify&& classify = retry::error_class::transient) {
@@ -109,9 +116,11 @@ auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<
 /// returns a retry::failure for one. The call uses the steady clock, and the operating system seeds its jitter.
 ///
 /// Returns: the value of the operation, which may be void. Errors: rethrows the last exception if there is no further
-/// attempt, and an exception of another type at once. Throws call_refused if the operation never ran.
+/// attempt. Rethrows an exception of another type at once, which the gates count as a failure; see `permanent`. Throws
+/// call_refused if the operation never ran.
 template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
           class Classify = retry::error_class, class Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
 auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
               Classify&& classify = retry::error_class::transient, const Options& options = {}) {
     steady_clock clock;

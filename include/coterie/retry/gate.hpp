@@ -10,58 +10,14 @@
 //   retry::rate_gate{bucket}
 //   retry::concurrency_gate{limit}
 
-#include <concepts>
-#include <cstdint>
 #include <optional>
 
 #include <coterie/core/clock.hpp>
-#include <coterie/core/random.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
 #include <coterie/retry/concurrency_limit.hpp>
-#include <coterie/retry/error.hpp>
+#include <coterie/retry/gate_outcome.hpp>  // IWYU pragma: export
 
 namespace coterie::inline v0::retry {
-
-/// The kinds of gates, in the order in which a call passes them.
-enum class gate_kind : std::uint8_t {
-    breaker,
-    throttle,
-    rate,
-    concurrency
-};
-
-/// The `refused_by` of a call whose deadline left no time for the first attempt. No gate was asked.
-inline constexpr gate_kind refused_by_deadline{4};
-
-[[nodiscard]] constexpr const char* describe(gate_kind k) noexcept {
-    if (k == refused_by_deadline) return "deadline";
-    switch (k) {
-        case gate_kind::breaker: return "circuit breaker";
-        case gate_kind::throttle: return "throttle";
-        case gate_kind::rate: return "rate limit";
-        case gate_kind::concurrency: return "concurrency limit";
-    }
-    return "not a gate";
-}
-
-/// What a call says about the service.
-enum class gate_outcome : std::uint8_t {
-    answered,    ///< the service works: a success, or an error of the caller's
-    failed,      ///< the service does not work, or the operation threw an exception
-    overloaded,  ///< the service has too much to do, or did not answer in time
-    nothing,     ///< nothing: the service was not asked, or nobody waited for the answer
-};
-
-/// A type that lets calls through or refuses them.
-///
-/// `try_enter(now, random)` returns a permit or nothing, and `leave(permit, now, outcome)` takes the permit back. A
-/// permit that comes back with `nothing` must leave no trace. A gate that cannot undo what it gave says
-/// `static constexpr bool is_asked_last = true`.
-template <class G>
-concept gate = requires(const G& g, steady_time now, rng& random) {
-    { G::kind } -> std::convertible_to<gate_kind>;
-    g.leave(*g.try_enter(now, random), now, gate_outcome::answered);
-};
 
 /// Makes a gate of a circuit breaker, for one thread or for many.
 template <class Breaker>
@@ -77,6 +33,13 @@ struct breaker_gate {
     void leave(const breaker_permit& p, steady_time now, gate_outcome o) const {
         if (o == gate_outcome::nothing) return breaker.release(p);
         o == gate_outcome::answered ? breaker.on_success(p, now) : breaker.on_failure(p, now);
+    }
+    void cancel(const breaker_permit& p, steady_time now) const {
+        if constexpr (requires { breaker.on_cancelled(p, now); }) {
+            breaker.on_cancelled(p, now);
+        } else {
+            breaker.release(p);
+        }
     }
 };
 
@@ -134,27 +97,5 @@ struct concurrency_gate {
         o == gate_outcome::overloaded ? limit.on_overload() : limit.release();
     }
 };
-
-/// The error of a call through gates: the error of the operation, or the gate.
-template <class E>
-struct gate_error {
-    std::optional<E> error;
-    gate_kind refused_by{};  ///< the gate that refused the call; it counts only if `error` is empty
-
-    friend bool operator==(const gate_error&, const gate_error&) = default;
-};
-
-/// Returns what an error of this class says about the service.
-[[nodiscard]] constexpr gate_outcome outcome_of(error_class e) noexcept {
-    switch (e) {
-        case error_class::transient: return gate_outcome::failed;
-        case error_class::throttled:
-        case error_class::ambiguous: return gate_outcome::overloaded;
-        case error_class::permanent: return gate_outcome::answered;
-        case error_class::refused:
-        case error_class::cancelled: break;
-    }
-    return gate_outcome::nothing;
-}
 
 }  // namespace coterie::inline v0::retry

@@ -9,20 +9,20 @@
 //   const auto user = co_await guards.call_async<task, result>(policy, until, here, operation, classify);
 //
 // A call that a gate refuses does not reach the server, and is not tried again. It says nothing about the server: the
-// gates that it has passed get their permits back and count nothing. The same holds for an attempt that was
-// cancelled, or that never ends. The rate is asked last, because its token would not come back. A permanent error
-// counts as a good sign: the server has answered. An operation that throws counts as a failure: all gates get their
-// permits back, and the exception passes through.
+// gates that it has passed get their permits back and count nothing. The rate is asked last, because its token would
+// not come back. A permanent error counts as a good sign: the server has answered. An operation that throws counts as
+// a failure: all gates get their permits back, and the exception passes through. call_state.hpp says what a cancelled
+// attempt counts as.
 
-#include <expected>
-#include <optional>
 #include <tuple>
 #include <type_traits>
 #include <utility>
 
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/backoff.hpp>
+#include <coterie/retry/call_state.hpp>  // IWYU pragma: export
 #include <coterie/retry/deadline.hpp>
+#include <coterie/retry/detail/call_result.hpp>
 #include <coterie/retry/detail/passage.hpp>
 #include <coterie/retry/gate.hpp>  // IWYU pragma: export
 #include <coterie/retry/retry_async.hpp>
@@ -55,14 +55,9 @@ public:
                             const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here,
                             Operation&& operation, Classify&& classify) const {
         using result = std::invoke_result_t<Operation&, attempt>;
-        return retry_call(
-            policy, until, here,
-            [&](attempt a) -> detail::guarded<result> {
-                detail::passage through(gates_, here.clock);
-                if (const auto by = through.try_enter(here.random)) return refusal<result>(*by);
-                return through.end(operation(a), classify);
-            },
-            detail::classify_guarded<Classify&>{classify});
+        auto steps = start(policy, until, here);
+        return detail::make_attempts<detail::guarded<result>>(steps, here.sleeper, operation,
+                                                              classify);
     }
 
     /// Does the same as a coroutine; see retry_async().
@@ -76,32 +71,20 @@ public:
         const retry_policy<Backoff>& policy, deadline until,
         const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here,
         Operation operation, Classify classify) const {
-        const auto attempt_through = [gates = gates_, here, operation = std::move(operation),
-                                      classify](attempt a) mutable {
-            return pass<Task, Result>(gates, here.clock, here.random, operation, classify, a);
-        };
-        return retry_async<Task, detail::guarded<Result>>(
-            policy, until, here, attempt_through,
-            detail::classify_guarded<Classify>{std::move(classify)});
+        return detail::await_attempts<Task, Result, detail::guarded<Result>>(
+            policy, until, here, gates_, std::move(operation), std::move(classify));
+    }
+
+    /// Begins a call whose steps you take from the callbacks of an event loop. Returns: its call_state.
+    ///
+    /// The policy must outlive the call, and the pipeline need not.
+    template <backoff_policy Backoff, class... Parts>
+    [[nodiscard]] auto start(const retry_policy<Backoff>& policy, deadline until,
+                             const retry_environment<Parts...>& here) const {
+        return call_state(policy, until, here, gates_);
     }
 
 private:
-    template <class Result>
-    static constexpr auto refusal(gate_kind by) {
-        return std::unexpected(gate_error<typename Result::error_type>{std::nullopt, by});
-    }
-
-    // All that it refers to is in the frame of the retry_async() that awaits it.
-    template <template <class...> class Task, class Result>
-    static Task<detail::guarded<Result>> pass(const std::tuple<Gates...>& gates, auto& clock,
-                                              auto& random, auto& operation, auto& classify,
-                                              attempt a) {
-        detail::passage through(gates, clock);
-        if (const auto by = through.try_enter(random)) co_return refusal<Result>(*by);
-        Result result = co_await operation(a);
-        co_return through.end(std::move(result), classify);
-    }
-
     std::tuple<Gates...> gates_;
 };
 

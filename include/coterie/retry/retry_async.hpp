@@ -11,16 +11,48 @@
 
 #include <coroutine>  // IWYU pragma: keep
 #include <expected>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/clock.hpp>
 #include <coterie/retry/backoff.hpp>
+#include <coterie/retry/call_state.hpp>
 #include <coterie/retry/deadline.hpp>
+#include <coterie/retry/detail/call_result.hpp>
 #include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_state.hpp>
 
 namespace coterie::inline v0::retry {
+
+namespace detail {
+
+/// Does what make_attempts() does, as a coroutine that owns its arguments.
+template <template <class...> class Task, class Result, class Reported, class Policy,
+          class Environment, class Gates, class Operation, class Classify>
+Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environment here, Gates gates,
+                                       Operation operation, Classify classify) {
+    using failed = Reported::error_type;
+    call_state call(policy, until, here, std::move(gates));
+    if constexpr (std::is_default_constructible_v<failed>) {
+        if (!call.begin_attempt()) co_return detail::refusal<failed>(call);
+    }
+    for (;;) {
+        Result result = co_await operation(call.current());
+        if (result.has_value()) {
+            call.on_success();
+            co_return detail::succeeded<retried<Reported>>(result);
+        }
+        const auto& error = result.error();
+        if (const auto next = call.on_error(error, failure(classify(error)))) {
+            const bool is_time = co_await here.sleeper.sleep_until(*next);
+            if (!is_time) call.cancel();
+        }
+        if (call.reason() || !call.begin_attempt())
+            co_return detail::last_error<failed>(call, std::move(result.error()));
+    }
+}
+
+}  // namespace detail
 
 /// Calls an operation until it succeeds or the policy says to stop, as a coroutine.
 ///
@@ -34,29 +66,8 @@ template <template <class...> class Task, class Result, backoff_policy Backoff, 
     retry_policy<Backoff> policy, deadline until,
     retry_environment<Clock, Sleeper, Random, Budget, Observer> here, Operation operation,
     Classify classify) {
-    using error = Result::error_type;
-    const steady_time start = here.clock.now();
-    retry_state state(policy, start, until, here.budget, here.observer);
-    if constexpr (std::is_default_constructible_v<error>) {
-        if (!state.on_start(start)) co_return std::unexpected(detail::too_late<error>::error());
-    }
-    for (;;) {
-        Result result = co_await operation(attempt{state.attempts(), until});
-        if (result.has_value()) {
-            state.on_success(here.clock.now());
-            co_return detail::succeeded<detail::retried<Result>>(result);
-        }
-        const failure f = classify(std::as_const(result.error()));
-        auto next = detail::report(state, here, result.error(), f);
-        if (next.has_value()) {
-            const bool is_awake = co_await here.sleeper.sleep_until(*next);
-            next = state.on_wake(here.clock.now(), is_awake, f.what);
-        }
-        if (!next.has_value()) {
-            co_return std::unexpected(retry_error{std::move(result.error()), next.error(),
-                                                  state.attempts(), state.may_be_done()});
-        }
-    }
+    return detail::await_attempts<Task, Result, Result>(
+        std::move(policy), until, here, std::tuple(), std::move(operation), std::move(classify));
 }
 
 }  // namespace coterie::inline v0::retry

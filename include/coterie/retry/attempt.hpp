@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// What every form of a retried call takes and returns: its environment, the attempt, the class of an error, and the
+// last error. The forms are in retry_call.hpp, retry_async.hpp and call_state.hpp.
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include <coterie/core/clock.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/retry/deadline.hpp>
+#include <coterie/retry/error.hpp>
+#include <coterie/retry/retry_state.hpp>
+
+namespace coterie::inline v0::retry {
+
+/// What an operation is told: the number of the attempt and the deadline.
+///
+/// The first attempt is number 1.
+struct attempt {
+    std::uint32_t number;
+    deadline until;
+};
+
+/// What your program says about an error: its class, and the server's wish.
+struct failure {
+    error_class what;
+    /// How long the server asked to wait; empty if it did not ask, negative if it forbids a retry. retry_after.hpp
+    /// reads it from text or a date.
+    std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
+
+    /// Makes the failure of a call that was not sent: `refused`.
+    constexpr failure() noexcept : what(error_class::refused) {}
+    // NOLINTNEXTLINE(google-explicit-constructor): the class alone is the usual case
+    constexpr failure(error_class e,
+                      std::optional<std::chrono::nanoseconds> after = std::nullopt) noexcept
+        : what(e), retry_after(after) {}
+};
+
+/// The second argument of an observer's hook `on_error(error, failed_attempt)`.
+///
+/// The hook is optional. It gets each error of the operation that converts to its first parameter, after `on_retry` or
+/// `on_stop`.
+struct failed_attempt {
+    /// The first attempt is number 1.
+    std::uint32_t number;
+    /// The class that `classify` gave the error.
+    error_class what;
+    /// The backoff before the next attempt; empty if there is none.
+    std::optional<std::chrono::nanoseconds> delay;
+
+    friend bool operator==(const failed_attempt&, const failed_attempt&) = default;
+};
+
+/// The last error of a call, and why there was no further attempt.
+template <class E>
+struct retry_error {
+    /// The error of the last attempt. If `attempts` is 0, it is `E()`, or `timed_out` for std::errc and std::error_code.
+    E error;
+    stop_reason reason;
+    /// The number of attempts. It is 0 if the deadline left no time for the first one.
+    std::uint32_t attempts;
+    /// Whether an earlier attempt, or the last one, was `ambiguous`: the server may have done it.
+    bool may_be_done = false;
+
+    friend bool operator==(const retry_error&, const retry_error&) = default;
+};
+
+/// The clock, sleeper, random generator, budget and observer of a call.
+///
+/// All of them must outlive the call. Without a budget, retries are not limited.
+template <monotonic_clock Clock, class Sleeper, random_bit_generator Random,
+          budget Budget = no_budget, observer Observer = no_observer>
+struct retry_environment {
+    Clock& clock;
+    Sleeper& sleeper;
+    Random& random;
+    Budget& budget = detail::endless_budget;
+    Observer& observer = detail::nobody;
+};
+
+}  // namespace coterie::inline v0::retry

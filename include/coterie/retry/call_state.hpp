@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// One call with its retries and its gates, as steps that never wait. It makes every decision of retry_call(),
+// retry_async() and a pipeline, which are loops around it. An event loop takes the same steps from its callbacks:
+//
+//   auto call = gates.start(policy, until, here);                  // see pipeline.hpp
+//   if (call.begin_attempt()) send(call.current());                // at first, and when the timer fires
+//   if (const auto at = call.on_error(error, classify(error))) timer.start(*at);    // or call.on_success()
+//
+// A cancelled attempt is never retried. After the deadline it is a timeout for the gates. Before the deadline it counts
+// only as a slow call of a breaker, and only if it took `slow_after`.
+
+#include <exception>
+#include <expected>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include <coterie/core/clock.hpp>
+#include <coterie/retry/attempt.hpp>  // IWYU pragma: export
+#include <coterie/retry/backoff.hpp>
+#include <coterie/retry/deadline.hpp>
+#include <coterie/retry/detail/passage.hpp>
+#include <coterie/retry/error.hpp>
+#include <coterie/retry/gate_outcome.hpp>
+#include <coterie/retry/retry_state.hpp>
+
+namespace coterie::inline v0::retry {
+
+namespace detail {
+
+/// Passes an error to the observer. The library's wrappers specialise this to pass on the error that they hold.
+template <class E>
+struct error_hook {
+    static constexpr void tell(auto& observer, const E& error, const failed_attempt& a) {
+        if constexpr (requires { observer.on_error(error, a); }) observer.on_error(error, a);
+    }
+};
+
+}  // namespace detail
+
+/// Decides for one call whether an attempt may start, and tells the gates, the budget and the observer its result.
+///
+/// `Environment` is a retry_environment, whose sleeper is not used. The policy, the parts of the environment and the
+/// protections behind the gates must outlive the call. Thread safety: none.
+template <backoff_policy Backoff, class Environment, gate... Gates>
+class call_state {
+public:
+    /// Begins the call. Requires: a valid policy.
+    constexpr call_state(const retry_policy<Backoff>& policy, deadline until,
+                         const Environment& here, std::tuple<Gates...> gates = {})
+        : here_(here),
+          retries_(policy, here.clock.now(), until, here.budget, here.observer),
+          gates_(std::move(gates)) {}
+
+    call_state(const call_state&) = delete;
+    call_state& operator=(const call_state&) = delete;
+
+    /// Ends the call. An attempt in flight has failed if an exception unwinds the stack, and is cancelled otherwise.
+    constexpr ~call_state() {
+        if constexpr (has_gates) {
+            if (!is_in_flight_) {
+                // If a user's gate has thrown, other gates still wait for their permits.
+                gates_.leave(asked_at_, gate_outcome::nothing);
+            } else if (std::uncaught_exceptions() > exceptions_before_) {
+                gates_.leave(here_.clock.now(), gate_outcome::failed);
+            } else {
+                leave_gates(here_.clock.now(), error_class::cancelled);
+            }
+        }
+    }
+
+    /// Asks the deadline and the gates for an attempt. Returns: whether to make it. Otherwise the call has ended.
+    ///
+    /// Requires: the call is new, or the time that on_error() returned has come.
+    [[nodiscard]] constexpr bool begin_attempt() {
+        if (has_gates || retries_.until().exists()) {
+            const steady_time now = here_.clock.now();
+            if (!keep_reason(retries_.on_wake(now, true, last_class_))) return false;
+            if (!enter_gates(now)) return false;
+        }
+        is_in_flight_ = true;
+        return true;
+    }
+
+    /// Returns the number and the deadline of the attempt.
+    [[nodiscard]] constexpr attempt current() const noexcept {
+        return {retries_.attempts(), retries_.until()};
+    }
+
+    /// Reports that the attempt succeeded. The call has ended.
+    constexpr void on_success() {
+        const steady_time now = here_.clock.now();
+        is_in_flight_ = false;
+        gates_.leave(now, gate_outcome::answered);
+        retries_.on_success(now);
+    }
+
+    /// Reports that the attempt failed. Returns: when to call begin_attempt(), or why the call has ended.
+    template <class E>
+    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_error(const E& error,
+                                                                             const failure& f) {
+        const steady_time now = here_.clock.now();
+        failed_attempt failed{retries_.attempts(), f.what, std::nullopt};
+        const auto next = end_attempt(now, f);
+        if (next.has_value()) failed.delay = *next - now;
+        detail::error_hook<E>::tell(here_.observer, error, failed);
+        return next;
+    }
+
+    /// Cancels the attempt in flight, or the wait for the next one. Requires: the call has not ended.
+    constexpr void cancel() {
+        const steady_time now = here_.clock.now();
+        if (is_in_flight_) {
+            (void)end_attempt(now, error_class::cancelled);
+        } else {
+            keep_reason(retries_.on_wake(now, false, last_class_));
+        }
+    }
+
+    /// Returns why the call has ended without success, if it has.
+    [[nodiscard]] constexpr std::optional<stop_reason> reason() const noexcept { return reason_; }
+
+    /// Returns the gate that refused the last attempt, or `refused_by_deadline` if there was no time for the first.
+    [[nodiscard]] constexpr std::optional<gate_kind> refused_by() const noexcept {
+        const bool is_too_late = retries_.attempts() == 0 && reason_ == stop_reason::deadline;
+        return is_too_late ? refused_by_deadline : refused_by_;
+    }
+
+    /// Returns whether a failed attempt may have been done after all: one was `ambiguous`.
+    [[nodiscard]] constexpr bool may_be_done() const noexcept { return retries_.may_be_done(); }
+
+private:
+    static constexpr bool has_gates = sizeof...(Gates) > 0;
+
+    /// Returns whether the call goes on.
+    constexpr bool keep_reason(const std::expected<steady_time, stop_reason>& next) noexcept {
+        if (!next.has_value()) reason_ = next.error();
+        return next.has_value();
+    }
+
+    constexpr bool enter_gates([[maybe_unused]] steady_time now) {
+        if constexpr (has_gates) {
+            asked_at_ = now;
+            refused_by_ = gates_.try_enter(now, here_.random);
+            exceptions_before_ = std::uncaught_exceptions();
+            if (refused_by_) (void)end_attempt(now, error_class::refused);
+        }
+        return !refused_by_;
+    }
+
+    constexpr std::expected<steady_time, stop_reason> end_attempt(steady_time now,
+                                                                  const failure& f) {
+        leave_gates(now, f.what);
+        last_class_ = f.what;
+        const auto next = retries_.on_failure(now, f.what, f.retry_after, here_.random);
+        keep_reason(next);
+        return next;
+    }
+
+    constexpr void leave_gates(steady_time now, error_class e) {
+        is_in_flight_ = false;
+        if (e != error_class::cancelled) {
+            gates_.leave(now, outcome_of(e));
+        } else if (now >= retries_.until().at()) {
+            // A timer that is raced against the whole call ends a hung attempt in this way.
+            gates_.leave(now, gate_outcome::overloaded);
+        } else {
+            gates_.cancel(now);
+        }
+    }
+
+    Environment here_;
+    decltype(retry_state(std::declval<const retry_policy<Backoff>&>(), steady_time(), deadline(),
+                         here_.budget, here_.observer)) retries_;
+    detail::passage<Gates...> gates_;
+    error_class last_class_ = error_class::refused;
+    std::optional<stop_reason> reason_;
+    std::optional<gate_kind> refused_by_;
+    steady_time asked_at_;       // of the gates, for the last attempt
+    int exceptions_before_ = 0;  // in flight when that attempt began
+    bool is_in_flight_ = false;
+};
+
+}  // namespace coterie::inline v0::retry

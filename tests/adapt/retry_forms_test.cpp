@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// The blocking, callback and coroutine forms of a call, in virtual time. asio_retry_test.cpp has Asio's forms.
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <type_traits>
+
+#include <coterie/adapt/retry_on.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/retry/call_window.hpp>
+#include <coterie/retry/circuit_breaker.hpp>
+#include <coterie/retry/retry_async.hpp>
+
+#include "retry/call_scenarios.hpp"
+#include "retry/tasks.hpp"
+#include "support/catch.hpp"
+
+using namespace coterie;
+using namespace coterie::test::calls;
+
+namespace {
+
+/// The service, the timers and the caller that cancels, for one scenario.
+struct stage {
+    stage(const scenario& played, outcome& o) : s(played), seen(o) {}
+
+    [[nodiscard]] retry::deadline until() const {
+        return retry::deadline(start + std::chrono::hours(100));
+    }
+
+    fate attempt() {
+        const fate f = s.attempts.at(static_cast<std::size_t>(seen.attempts++));
+        clock.advance(std::chrono::milliseconds(1));
+        if (f == fate::cancelled_after_deadline) clock.advance_to(until().at());
+        return f;
+    }
+    bool sleep_until(steady_time t) {
+        if (!s.cancels_backoff) clock.advance_to(t);
+        return !s.cancels_backoff;
+    }
+    bool sleep_for(std::chrono::nanoseconds d) { return sleep_until(clock.now() + d); }
+
+    static constexpr steady_time start{std::chrono::seconds(1000)};
+    const scenario& s;
+    outcome& seen;
+    test::event_loop loop;
+    manual_steady_clock& clock = loop.clock;
+    rng random{1};
+};
+
+/// Checks a form that takes `(stage, policy, gates, budget)`. Only the exceptions of the scenario may leave it.
+void check_on_stage(const auto& form) {
+    check_form([&](const scenario& s, const policy_type& policy, const auto& gates, auto& budget,
+                   outcome& seen) {
+        stage here(s, seen);
+        try {
+            form(here, policy, gates, budget);
+        } catch (const unlisted_error&) {
+            CHECK(seen.end == "exception");
+        }
+    });
+}
+
+struct awaited_attempt : test::event_loop::waiting {
+    stage* here;
+    [[nodiscard]] response await_resume() const { return respond(here->attempt()); }
+};
+
+}  // namespace
+
+TEST_CASE("the blocking form with error values follows the manual") {
+    check_on_stage([](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
+        const retry::retry_environment env{here.clock, here, here.random, budget, here.seen};
+        const auto operation = [&](retry::attempt) { return respond(here.attempt()); };
+        const auto check = [&](const auto& result) {
+            CHECK((result ? "success" : describe(result.error().reason)) == here.seen.end);
+        };
+        if constexpr (std::is_same_v<decltype(gates), const retry::pipeline<>&>) {
+            check(retry::retry_call(policy, here.until(), env, operation, classify_value));
+        } else {
+            check(gates.call(policy, here.until(), env, operation, classify_value));
+        }
+    });
+}
+
+TEST_CASE("the blocking form with exceptions follows the manual") {
+    check_on_stage([](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
+        const retry::retry_environment env{here.clock, here, here.random, budget, here.seen};
+        const auto operation = [&] { return respond_or_throw(here.attempt()); };
+        try {
+            adapt::retry_on<listed_error, adapt::permanent<not_found_error>>(
+                gates, policy, here.until(), env, operation, classify_exception);
+        } catch (const listed_error&) {
+            CHECK(here.seen.end != "success");
+        } catch (const not_found_error&) {
+            CHECK(here.seen.end == describe(retry::stop_reason::permanent_error));
+        }
+    });
+}
+
+TEST_CASE("the callback form follows the manual") {
+    check_on_stage([](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
+        auto call =
+            gates.start(policy, here.until(),
+                        retry::retry_environment{here.clock, here, here.random, budget, here.seen});
+        std::optional<steady_time> timer = here.clock.now();
+        const auto on_response = [&](const response& r) {
+            if (r.has_value()) {
+                call.on_success();
+            } else if (r.error() == retry::error_class::cancelled) {
+                call.cancel();
+            } else if (const auto at = call.on_error(r.error(), r.error())) {
+                timer = *at;
+            }
+        };
+        while (timer.has_value()) {
+            const bool is_time = here.seen.attempts == 0 || here.sleep_until(*timer);
+            timer.reset();
+            if (!is_time) {
+                call.cancel();
+            } else if (call.begin_attempt()) {
+                on_response(respond(here.attempt()));
+            }
+        }
+        CHECK((call.reason() ? describe(*call.reason()) : "success") == here.seen.end);
+    });
+}
+
+TEST_CASE("the coroutine form follows the manual") {
+    check_on_stage([](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
+        const retry::retry_environment env{here.clock, here.loop, here.random, budget, here.seen};
+        const auto operation = [&](retry::attempt) {
+            return awaited_attempt{{&here.loop, here.clock.now()}, &here};
+        };
+        const auto check = [&](const auto& task) {
+            while (here.loop.run_one())
+                if (here.s.cancels_backoff) here.loop.cancel_all();
+            REQUIRE(task.is_done());
+            const auto& result = task.result();
+            CHECK((result ? "success" : describe(result.error().reason)) == here.seen.end);
+        };
+        if constexpr (std::is_same_v<decltype(gates), const retry::pipeline<>&>) {
+            check(retry::retry_async<test::task, response>(policy, here.until(), env, operation,
+                                                           classify_value));
+        } else {
+            check(gates.template call_async<test::task, response>(policy, here.until(), env,
+                                                                  operation, classify_value));
+        }
+    });
+}
+
+TEST_CASE("a call that is destroyed in flight counts as a cancelled one") {
+    const scenario s{"destroyed", {}};
+    outcome seen;
+    stage here(s, seen);
+    retry::circuit_breaker<> breaker({.slow_after = std::chrono::hours(1)});
+    const policy_type policy;
+    const auto destroy_after = [&](std::chrono::nanoseconds wait) {
+        auto call = retry::pipeline{retry::breaker_gate{breaker}}.start(
+            policy, here.until(), retry::retry_environment{here.clock, here, here.random});
+        REQUIRE(call.begin_attempt());
+        here.clock.advance(wait);
+    };
+    destroy_after(std::chrono::minutes(59));
+    CHECK(breaker.tally(stage::start) == retry::call_tally{0, 0, 0});
+    destroy_after(std::chrono::hours(1));
+    CHECK(breaker.tally(stage::start) == retry::call_tally{1, 0, 1});
+    destroy_after(std::chrono::hours(100));
+    CHECK(breaker.tally(stage::start) == retry::call_tally{2, 1, 2});
+}

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// The fault: an exception is marked permanent after its base class, which would catch it and retry it.
+
+#include <exception>
+#include <stdexcept>
+
+#include <coterie/adapt/retry_on.hpp>
+
+void call() {
+    using not_found = coterie::adapt::permanent<std::out_of_range>;
+#if COTERIE_MUST_FAIL
+    coterie::adapt::retry_on<std::exception, not_found>(coterie::retry::retry_policy{}, [] {});
+#else
+    coterie::adapt::retry_on<not_found, std::exception>(coterie::retry::retry_policy{}, [] {});
+#endif
+}
