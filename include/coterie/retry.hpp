@@ -4,8 +4,11 @@
 // Everything in retry/: retries, budgets, circuit breakers and deduplication.
 
 #include <coterie/retry/adaptive_throttle.hpp>
+#include <coterie/retry/attempt.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/call_record.hpp>
+#include <coterie/retry/call_state.hpp>
+#include <coterie/retry/call_store.hpp>
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
 #include <coterie/retry/concurrency_budget.hpp>
@@ -16,6 +19,7 @@
 #include <coterie/retry/dedup_wire.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/gate.hpp>
+#include <coterie/retry/gate_outcome.hpp>
 #include <coterie/retry/hedging_policy.hpp>
 #include <coterie/retry/idempotency_table.hpp>
 #include <coterie/retry/idempotency_wire.hpp>

@@ -147,9 +147,60 @@ TEST_CASE("a clock that steps back shortens no lease and forgets nothing") {
     table t(small);
     run(t, "a", 1, start);
     const auto claim = t.begin("b", parameters, start - 1h);
-    CHECK(claim.until == start + 10s);
+    CHECK(claim.until == start - 1h + 10s);
     CHECK(t.begin("b", parameters, start + 9s).verdict == claim_verdict::wait);
     CHECK(t.begin("a", parameters, start - 2h).verdict == claim_verdict::replay);
+}
+
+TEST_CASE("a lease that a step of the clock precedes or interrupts lasts one to two leases") {
+    for (const auto step : {1s, 9s, 11s, 25s, 43'200s}) {
+        for (const bool is_claimed_before : {true, false}) {
+            INFO(step.count() << " s, claimed before the step: " << is_claimed_before);
+            table t(small);
+            run(t, "earlier", 1, start + step);
+            const auto claim = t.begin("a", parameters, is_claimed_before ? start + step : start);
+            REQUIRE(claim.verdict == claim_verdict::run);
+            steady_time now = start;
+            while (now < start + 1min &&
+                   t.begin("a", parameters, now).verdict == claim_verdict::wait)
+                now += 1s;
+            CHECK(now >= start + 10s);
+            CHECK(now <= start + 20s + 1s);  // The table learns the time once a second.
+        }
+    }
+}
+
+TEST_CASE("after a step of the clock, times are still those of the caller's clock") {
+    table t(small);
+    run(t, "earlier", 1, start + 12h);
+    const auto claim = t.begin("a", parameters, start);
+    CHECK(claim.until == start + 10s);
+    CHECK(t.begin("a", parameters, start + 4s).until == start + 10s);
+    CHECK(t.renew("a", claim.token, start + 5s) == start + 15s);
+    REQUIRE(t.complete("a", claim.token, 2, start + 6s).has_value());
+    for (auto later = 7s; later < 106s; later += 1s)
+        REQUIRE(t.begin("a", parameters, start + later).until == start + 106s);
+    CHECK(t.begin("a", parameters, start + 106s).verdict == claim_verdict::run);
+}
+
+TEST_CASE("a forgotten call is expired, whichever side of a step it was issued on") {
+    table t(small);
+    REQUIRE(t.begin("holds the time", parameters, start + 12h).verdict == claim_verdict::run);
+    const steady_time issued = GENERATE(start + 12h, start);
+    const auto claim = t.begin("a", parameters, start, issued);
+    REQUIRE(t.complete("a", claim.token, 1, start + 1s).has_value());
+    for (const char* const key : {"b", "c"}) run(t, key, 1, start + 2s);
+    CHECK(t.begin("a", parameters, start + 3s, issued).verdict == claim_verdict::expired);
+    if (issued == start)
+        CHECK(t.begin("d", parameters, start + 3s, start + 3s).verdict == claim_verdict::run);
+}
+
+TEST_CASE("readings that threads deliver out of order never add up to a lease") {
+    table t(small);
+    REQUIRE(t.begin("a", parameters, start).verdict == claim_verdict::run);
+    for (int i = 0; i < 100; ++i)
+        for (const auto reading : {9s, 0s, 5s})
+            REQUIRE(t.begin("a", parameters, start + reading).verdict == claim_verdict::wait);
 }
 
 TEST_CASE("whatever crashes, repeats and expires, a call has one answer") {
@@ -280,5 +331,6 @@ TEST_CASE("claims have texts") {
     CHECK(to_string(claim_verdict::full) == "table full");
     CHECK(to_string(static_cast<claim_verdict>(9)) == "not a claim verdict");
     CHECK(to_string(idempotency_errc::fenced) == "fenced by a newer claim");
+    CHECK(to_string(idempotency_errc::store_failed) == "the store could not write the record");
     CHECK(to_string(static_cast<idempotency_errc>(9)) == "not an idempotency error");
 }

@@ -21,7 +21,7 @@ struct call_record {
     /// The time when the call was claimed, renewed or done. It is `steady_time::min()` in a record of 6e15778, which
     /// did not store that time.
     steady_time since = steady_time::min();
-    /// The end of the lease. If the call is over: the time until which it is remembered.
+    /// The end of the lease. If the call is over: the time until which it is remembered. Both are times of the table.
     steady_time until;
     std::optional<Result> result;
     /// Whether the call was given up before it ran. The next request may run it. Such a call has no result.
@@ -41,7 +41,7 @@ struct call_record {
 struct call_ledger {
     /// Calls that were issued up to this time and have no record may have run.
     steady_time horizon = steady_time::min();
-    /// The latest time at which something changed.
+    /// The table's time at the last change. It is ahead of the caller's clock if that has stepped back.
     steady_time latest = steady_time::min();
     /// The largest token that was ever given.
     std::uint64_t last_token = 0;

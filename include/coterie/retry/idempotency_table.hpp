@@ -18,24 +18,22 @@
 //
 // The table remembers calls for a limited time and number. A call without a record may have been forgotten. If the
 // client says when it issued the call, the table refuses such a call as expired. A store that outlives the process
-// keeps what this rule needs, so a restart changes no answer.
+// keeps what this rule needs, so a restart changes no answer. adapt/sqlite_idempotency_table.hpp is a table in a file.
 // Source: Stripe, "Idempotent requests"; Kleppmann, "How to do distributed locking", 2016, for the token.
 
 #include <chrono>
-#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <optional>
-#include <unordered_map>
 #include <utility>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/boxed.hpp>
-#include <coterie/core/detail/same_key.hpp>
-#include <coterie/core/hash_key.hpp>
 #include <coterie/retry/call_record.hpp>
+#include <coterie/retry/call_store.hpp>  // IWYU pragma: export
+#include <coterie/retry/detail/store_writer.hpp>
+#include <coterie/retry/detail/table_time.hpp>
 
 namespace coterie::inline v0::retry {
 
@@ -46,7 +44,7 @@ enum class claim_verdict : std::uint8_t {
     replay,    ///< the call was run; send its result again
     mismatch,  ///< the key was used for a call with other parameters; refuse the call
     expired,   ///< the call is too old to know whether it was run; refuse it
-    full,      ///< as many calls are running as the table holds; try again later
+    full,  ///< as many calls are running as the table holds, or its store failed; try again later
 };
 
 [[nodiscard]] constexpr const char* describe(claim_verdict v) noexcept {
@@ -65,129 +63,32 @@ enum class claim_verdict : std::uint8_t {
 enum class idempotency_errc : std::uint8_t {
     /// The lease ended, and another caller has claimed the key, or it has expired. To do: drop the result.
     fenced,
+    /// The store could not write, and the record is as it was. To do: see `store_error()`, and call again before the
+    /// lease ends.
+    store_failed,
 };
 
 [[nodiscard]] constexpr const char* describe(idempotency_errc e) noexcept {
-    return e == idempotency_errc::fenced ? "fenced by a newer claim" : "not an idempotency error";
+    switch (e) {
+        case idempotency_errc::fenced: return "fenced by a newer claim";
+        case idempotency_errc::store_failed: return "the store could not write the record";
+    }
+    return "not an idempotency error";
 }
 
-/// A record in a call_store, and its key.
-///
-/// Both are null if there is no record. They are valid until the store changes.
-template <class Key, class Result>
-struct stored_call {
-    const Key* key = nullptr;
-    const call_record<Result>* record = nullptr;
-};
+namespace detail {
 
-/// A type that keeps the records of an idempotency table.
-///
-/// It finds records by key, and has two queues: calls in flight, and calls that are over. A store that outlives its
-/// table must be a ledger_store too.
-template <class S, class Key, class Result>
-concept call_store = requires(S& s, const Key& key, call_record<Result> record, bool is_over) {
-    { s.find(key) } -> std::same_as<const call_record<Result>*>;  // null where there is none
-    s.put(key, std::move(record));  // new or not, at the end of the queue that is_over() names
-    s.erase(key);
-    { s.size() } -> std::convertible_to<std::size_t>;
-    { s.front(is_over) } -> std::same_as<stored_call<Key, Result>>;  // the oldest of a queue
-};
+/// Returns the verdict for a call that has a record. `is_running` says whether its last claim still holds.
+template <class Result>
+constexpr claim_verdict verdict_of(const call_record<Result>& record, std::uint64_t fingerprint,
+                                   bool is_running) noexcept {
+    if (record.was_abandoned) return claim_verdict::run;
+    if (record.fingerprint != fingerprint) return claim_verdict::mismatch;
+    if (record.result) return claim_verdict::replay;
+    return is_running ? claim_verdict::wait : claim_verdict::run;
+}
 
-/// A call_store that also keeps the ledger of its table.
-///
-/// Before each change of a record the table sets the ledger. A store on disk must write both at once, or in this order.
-template <class S>
-concept ledger_store = requires(S& s) {
-    { s.ledger() } -> std::convertible_to<call_ledger>;  // what was set last
-    s.set_ledger(call_ledger{});
-};
-
-/// Keeps the records of an idempotency table in memory.
-///
-/// Complexity: that of a hash table, whoever chooses the keys, since they are hashed under a secret key. Thread
-/// safety: none.
-template <keyed_hashable Key, class Result>
-class memory_call_store {
-public:
-    memory_call_store() : memory_call_store(default_hash_key()) {}
-    explicit memory_call_store(const hash_key& k) : nodes_(0, {k}) {}
-    // The queues point to the nodes, which a move leaves where they are.
-    memory_call_store(memory_call_store&& other) noexcept
-        : nodes_(std::move(other.nodes_)),
-          queues_{std::exchange(other.queues_[0], {}), std::exchange(other.queues_[1], {})},
-          ledger_(other.ledger_) {}
-    memory_call_store& operator=(memory_call_store&&) = delete;
-
-    /// See `call_store`.
-    const call_record<Result>* find(const Key& key) const {
-        const auto at = nodes_.find(key);
-        return at == nodes_.end() ? nullptr : &at->second.record();
-    }
-    void put(const Key& key, call_record<Result> record) {
-        held_record own = std::move(record);  // The copy that may throw is before all changes.
-        const auto [at, is_new] = nodes_.try_emplace(key, std::move(own));
-        if (!is_new) {
-            unlink(at->second);
-            // NOLINTNEXTLINE(bugprone-use-after-move): try_emplace moves only into a new node
-            at->second.held = std::move(own);
-        }
-        at->second.key = &at->first;
-        link(at->second);
-    }
-    void erase(const Key& key) {
-        const auto at = nodes_.find(key);
-        if (at == nodes_.end()) return;
-        unlink(at->second);
-        nodes_.erase(at);
-    }
-    [[nodiscard]] std::size_t size() const noexcept { return nodes_.size(); }
-    stored_call<Key, Result> front(bool is_over) const noexcept {
-        const node* const first = queues_[is_over ? 1 : 0].first;
-        if (first == nullptr) return {};
-        return {first->key, &first->record()};
-    }
-    [[nodiscard]] const call_ledger& ledger() const noexcept { return ledger_; }
-    void set_ledger(const call_ledger& l) noexcept { ledger_ = l; }
-
-private:
-    using held_record = coterie::detail::held<call_record<Result>>;
-
-    struct node {
-        explicit node(held_record&& x) noexcept : held(std::move(x)) {}
-        const call_record<Result>& record() const noexcept {
-            return coterie::detail::value_in(held);
-        }
-
-        held_record held;
-        const Key* key = nullptr;
-        node* previous = nullptr;
-        node* next = nullptr;
-    };
-    struct queue {
-        node* first = nullptr;
-        node* last = nullptr;
-    };
-
-    queue& queue_of(const node& n) noexcept { return queues_[n.record().is_over() ? 1 : 0]; }
-    void link(node& n) noexcept {
-        queue& q = queue_of(n);
-        n.previous = q.last;
-        n.next = nullptr;
-        (q.last == nullptr ? q.first : q.last->next) = &n;
-        q.last = &n;
-    }
-    void unlink(node& n) noexcept {
-        queue& q = queue_of(n);
-        (n.previous == nullptr ? q.first : n.previous->next) = n.next;
-        (n.next == nullptr ? q.last : n.next->previous) = n.previous;
-    }
-
-    std::unordered_map<Key, node, coterie::detail::key_hasher<Key>,
-                       coterie::detail::key_equality<Key>>
-        nodes_;
-    queue queues_[2];
-    call_ledger ledger_;
-};
+}  // namespace detail
 
 /// Options of an idempotency_table: times, and the number of calls.
 ///
@@ -215,6 +116,8 @@ struct idempotency_options {
 
 /// Says whether a call that has arrived must run, wait or be answered again.
 ///
+/// If the clock steps back, no lease gets shorter. It gets longer by about one lease at most, or by a second.
+///
 /// Complexity: amortised that of the store. Thread safety: none. Hold your lock for begin() and complete(), not while
 /// the call runs.
 template <class Key, class Result, call_store<Key, Result> Store = memory_call_store<Key, Result>>
@@ -229,6 +132,8 @@ public:
         steady_time until = steady_time::min();
         /// For `replay`: the result. It is valid until the next call to the table.
         const Result* result = nullptr;
+        /// For `full`: whether the cause is a write that failed. See `store_error()`.
+        bool has_store_failed = false;
     };
 
     explicit idempotency_table(const idempotency_options& o = {})
@@ -248,9 +153,11 @@ public:
     /// `last_token` is the largest token that was ever given. Unless the store keeps the ledger from now on, a call
     /// that was forgotten before a restart may run again after it.
     idempotency_table(const idempotency_options& o, Store store, std::uint64_t last_token)
-        : options_(o), store_(std::move(store)) {
+        : options_(o),
+          store_(std::move(store)),
+          ledger_(stored_ledger()),
+          time_(ledger_.latest, o.lease) {
         COTERIE_DETAIL_REQUIRE_VALID(o);
-        if constexpr (ledger_store<Store>) ledger_ = store_.ledger();
         if (ledger_.last_token < last_token) ledger_.last_token = last_token;
     }
 
@@ -267,19 +174,19 @@ public:
         return begin(key, fingerprint, now, steady_time::max());
     }
 
-    /// Reports the result of a call. Errors: fenced.
+    /// Reports the result of a call. Errors: fenced, store_failed.
     ///
     /// A lease that has ended does no harm, unless somebody else has taken the call.
     [[nodiscard]] std::expected<void, idempotency_errc> complete(const Key& key,
                                                                  std::uint64_t token, Result result,
                                                                  steady_time now);
 
-    /// Reports that a call is still running. Returns: the new end of the lease. Errors: fenced.
+    /// Reports that a call is still running. Returns: the new end of the lease. Errors: fenced, store_failed.
     [[nodiscard]] std::expected<steady_time, idempotency_errc> renew(const Key& key,
                                                                      std::uint64_t token,
                                                                      steady_time now);
 
-    /// Reports that a call was not run and left nothing behind. Errors: fenced.
+    /// Reports that a call was not run and left nothing behind. Errors: fenced, store_failed.
     ///
     /// The next request may run it, also with other parameters, as long as the table has room to remember this.
     /// Otherwise the call is expired.
@@ -292,23 +199,51 @@ public:
     /// Returns the time up to which calls without a record are expired: they may have run.
     [[nodiscard]] steady_time horizon() const noexcept { return ledger_.horizon; }
 
+    /// Returns the error of the store's last write that failed, as a std::optional of the error type of its `put`.
+    [[nodiscard]] const auto& store_error() const noexcept { return writer_.last_error(); }
+
 private:
-    claim answer(const Key& key, const call_record<Result>& record, std::uint64_t fingerprint);
-    claim take(const Key& key, std::uint64_t fingerprint);
-    const call_record<Result>* running(const Key& key, std::uint64_t token);
+    using outcome = std::expected<void, idempotency_errc>;
+
+    static constexpr claim failed_claim() noexcept {
+        return {.verdict = claim_verdict::full, .has_store_failed = true};
+    }
+    call_ledger stored_ledger() {
+        if constexpr (ledger_store<Store>) {
+            return store_.ledger();
+        } else {
+            return {};
+        }
+    }
     void advance(steady_time now) noexcept {
-        if (now > ledger_.latest) ledger_.latest = now;
+        ledger_.latest = time_.advance(ledger_.latest, now);
         if (!first_use_) first_use_ = ledger_.latest;
     }
+    steady_time after(std::chrono::nanoseconds d) const noexcept {
+        return saturating_add(ledger_.latest, d);
+    }
+    steady_time on_clock(steady_time t) const noexcept { return time_.on_clock(t, ledger_.latest); }
+    /// The horizon is made of `since`, and is compared with `issued`. So `since` is a time on the caller's clock, and
+    /// never before `earlier`, which the clock has read before.
+    steady_time stamp(steady_time earlier) const noexcept {
+        return earlier > time_.reading() ? earlier : time_.reading();
+    }
+
+    claim answer(const Key& key, const call_record<Result>& record, std::uint64_t fingerprint);
+    claim take(const Key& key, std::uint64_t fingerprint, steady_time earlier);
+    const call_record<Result>* running(const Key& key, std::uint64_t token);
     void skip_unknown_tokens();
-    void put(const Key& key, call_record<Result> record);
-    void forget_expired();
-    bool make_room(std::size_t capacity);
-    void forget(const stored_call<Key, Result>& call);
+    outcome put(const Key& key, call_record<Result> record);
+    outcome erase(const Key& key);
+    outcome forget_expired();
+    outcome make_room(std::size_t capacity);
+    outcome forget(const stored_call<Key, Result>& call);
 
     idempotency_options options_;
     Store store_;
+    detail::store_writer<Key, Result, Store> writer_;
     call_ledger ledger_;
+    detail::table_time time_;
     std::optional<steady_time> first_use_;
 };
 
@@ -332,33 +267,39 @@ template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::begin(const Key& key, std::uint64_t fingerprint,
                                                   steady_time now, steady_time issued) -> claim {
     advance(now);
-    forget_expired();
-    (void)make_room(options_.capacity);
+    // A store that cannot erase can still replay.
+    if (forget_expired()) (void)make_room(options_.capacity);
     if (const auto* const record = store_.find(key)) return answer(key, *record, fingerprint);
     if (issued <= ledger_.horizon) return {claim_verdict::expired};
-    if (!make_room(options_.capacity - 1)) return {claim_verdict::full};
+    if (!make_room(options_.capacity - 1)) return failed_claim();
+    if (store_.size() >= options_.capacity) return {claim_verdict::full};
     if (issued <= ledger_.horizon) return {claim_verdict::expired};
-    return take(key, fingerprint);
+    // The call may have been issued before the clock stepped back.
+    return take(key, fingerprint, issued <= ledger_.latest ? issued : steady_time::min());
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::answer(const Key& key,
                                                    const call_record<Result>& record,
                                                    std::uint64_t fingerprint) -> claim {
-    if (record.was_abandoned) return take(key, fingerprint);
-    if (record.fingerprint != fingerprint) return {claim_verdict::mismatch};
-    if (record.result) return {claim_verdict::replay, record.token, record.until, &*record.result};
-    if (ledger_.latest < record.until) return {claim_verdict::wait, 0, record.until};
-    return take(key, fingerprint);
+    const claim_verdict verdict =
+        detail::verdict_of(record, fingerprint, ledger_.latest < record.until);
+    switch (verdict) {
+        case claim_verdict::run: return take(key, fingerprint, record.since);
+        case claim_verdict::wait: return {verdict, 0, on_clock(record.until)};
+        case claim_verdict::replay:
+            return {verdict, record.token, on_clock(record.until), &*record.result};
+        default: return {verdict};
+    }
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-auto idempotency_table<Key, Result, Store>::take(const Key& key, std::uint64_t fingerprint)
-    -> claim {
-    const steady_time until = saturating_add(ledger_.latest, options_.lease);
+auto idempotency_table<Key, Result, Store>::take(const Key& key, std::uint64_t fingerprint,
+                                                 steady_time earlier) -> claim {
+    const steady_time until = after(options_.lease);
     const std::uint64_t token = ++ledger_.last_token;
-    put(key, {fingerprint, token, ledger_.latest, until, std::nullopt});
-    return {claim_verdict::run, token, until};
+    if (!put(key, {fingerprint, token, stamp(earlier), until, std::nullopt})) return failed_claim();
+    return {claim_verdict::run, token, on_clock(until)};
 }
 
 /// The record of a call that the holder of the token runs; null if it does not.
@@ -375,9 +316,8 @@ std::expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::com
     advance(now);
     const auto* const record = running(key, token);
     if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
-    put(key, {record->fingerprint, token, ledger_.latest,
-              saturating_add(ledger_.latest, options_.remember_for), std::move(result)});
-    return {};
+    return put(key, {record->fingerprint, token, stamp(record->since), after(options_.remember_for),
+                     std::move(result)});
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
@@ -386,9 +326,11 @@ std::expected<steady_time, idempotency_errc> idempotency_table<Key, Result, Stor
     advance(now);
     const auto* const record = running(key, token);
     if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
-    const steady_time until = saturating_add(ledger_.latest, options_.lease);
-    put(key, {record->fingerprint, token, ledger_.latest, until, std::nullopt});
-    return until;
+    const steady_time until = after(options_.lease);
+    const auto stored =
+        put(key, {record->fingerprint, token, stamp(record->since), until, std::nullopt});
+    if (!stored) return std::unexpected(stored.error());
+    return on_clock(until);
 }
 
 /// What was given up stays known: an absent key may be one that was run and forgotten.
@@ -398,46 +340,54 @@ std::expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::aba
     const auto* const record = running(key, token);
     if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
     if constexpr (ledger_store<Store>) {
-        put(key, {record->fingerprint, token, ledger_.latest,
-                  saturating_add(ledger_.latest, options_.remember_for), std::nullopt, true});
+        return put(key, {record->fingerprint, token, stamp(record->since),
+                         after(options_.remember_for), std::nullopt, true});
     } else {
-        store_.erase(key);  // A store without a ledger predates `was_abandoned`, and would lose it.
+        return erase(key);  // A store without a ledger predates `was_abandoned`, and would lose it.
     }
-    return {};
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-void idempotency_table<Key, Result, Store>::put(const Key& key, call_record<Result> record) {
-    if constexpr (ledger_store<Store>) store_.set_ledger(ledger_);
-    store_.put(key, std::move(record));
+auto idempotency_table<Key, Result, Store>::put(const Key& key, call_record<Result> record)
+    -> outcome {
+    if (writer_.put(store_, ledger_, key, std::move(record))) return {};
+    return std::unexpected(idempotency_errc::store_failed);
+}
+
+template <class Key, class Result, call_store<Key, Result> Store>
+auto idempotency_table<Key, Result, Store>::erase(const Key& key) -> outcome {
+    if (writer_.erase(store_, ledger_, key)) return {};
+    return std::unexpected(idempotency_errc::store_failed);
 }
 
 /// Forgets what was over long ago.
 template <class Key, class Result, call_store<Key, Result> Store>
-void idempotency_table<Key, Result, Store>::forget_expired() {
+auto idempotency_table<Key, Result, Store>::forget_expired() -> outcome {
     for (auto oldest = store_.front(true);
          oldest.key != nullptr && oldest.record->until <= ledger_.latest;
          oldest = store_.front(true)) {
-        forget(oldest);
+        if (const auto forgotten = forget(oldest); !forgotten) return forgotten;
     }
+    return {};
 }
 
-/// Forgets runs whose lease is over, and the oldest of what is over. Returns: whether there are at most so many calls.
+/// Forgets runs whose lease is over, and the oldest of what is over, until there are so many calls or all are running.
 template <class Key, class Result, call_store<Key, Result> Store>
-bool idempotency_table<Key, Result, Store>::make_room(std::size_t capacity) {
+auto idempotency_table<Key, Result, Store>::make_room(std::size_t capacity) -> outcome {
     while (store_.size() > capacity) {
         auto oldest = store_.front(false);
         if (oldest.key == nullptr || oldest.record->until > ledger_.latest)
             oldest = store_.front(true);
-        if (oldest.key == nullptr) return false;
-        forget(oldest);
+        if (oldest.key == nullptr) break;
+        if (const auto forgotten = forget(oldest); !forgotten) return forgotten;
     }
-    return true;
+    return {};
 }
 
 /// A call was issued before it was claimed, which is all that the horizon needs; one that was given up was not run.
 template <class Key, class Result, call_store<Key, Result> Store>
-void idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result>& call) {
+auto idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result>& call)
+    -> outcome {
     steady_time since = call.record->since;
     if constexpr (!ledger_store<Store>) {
         // A store without a ledger predates `since` too.
@@ -450,8 +400,7 @@ void idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result
     }
     if (!call.record->was_abandoned && since > ledger_.horizon) ledger_.horizon = since;
     const Key key = *call.key;  // which is in what the store erases
-    if constexpr (ledger_store<Store>) store_.set_ledger(ledger_);
-    store_.erase(key);
+    return erase(key);
 }
 
 }  // namespace coterie::inline v0::retry
