@@ -630,6 +630,28 @@ TEMPLATE_TEST_CASE("a restarted clock begins at the mark, within max_offset", ""
     CHECK(later.now() == at(some_day + 2301ms, 0));
 }
 
+TEMPLATE_TEST_CASE("with the default mark_ahead, a peer accepts every timestamp after restarts", "",
+                   owned, shared) {
+    using clock_type = typename TestType::template type<manual_clock&, memory_mark&>;
+    for (const milliseconds max_offset : {100ms, 500ms, 5000ms}) {
+        // The shortest lives are a crash loop, whose restarts must not add up.
+        for (const milliseconds uptime : {1ms, 30ms, 130ms, 700ms}) {
+            memory_mark mark;
+            manual_clock physical{wall_time(some_day + max_offset / 5)};
+            manual_clock peer_physical{wall_time(some_day)};
+            hybrid_logical_clock<manual_clock&> peer({.max_offset = max_offset}, peer_physical);
+            for (int life = 0; life < 20; ++life) {
+                clock_type clock({.max_offset = max_offset}, physical, mark);
+                for (auto age = 0ms; age < uptime; ++age) {
+                    REQUIRE(peer.receive(clock.now().value()).has_value());
+                    physical.advance(1ms);
+                    peer_physical.advance(1ms);
+                }
+            }
+        }
+    }
+}
+
 TEMPLATE_TEST_CASE("what is wrong with the mark is the error of every call", "", owned, shared) {
     eventful_mark mark;
     manual_clock physical{wall_time(some_day)};

@@ -44,8 +44,10 @@ struct hybrid_clock_options {
     std::chrono::milliseconds max_offset = std::chrono::milliseconds(500);
     /// The time by which the mark is written ahead. Not negative. A shorter one needs more writes. If it is longer
     /// than max_offset, a restart may wait for the difference. After a restart the clock may be ahead by this time and
-    /// the error of its machine. Keep that sum below max_offset: then other nodes accept its timestamps.
-    std::chrono::milliseconds mark_ahead = std::chrono::milliseconds(500);
+    /// the error of its machine. Keep that sum below max_offset: then other nodes accept its timestamps. The default
+    /// is half of max_offset, and at most 500 ms.
+    std::chrono::milliseconds mark_ahead =
+        max_offset < std::chrono::seconds(1) ? max_offset / 2 : std::chrono::milliseconds(500);
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -215,6 +217,7 @@ constexpr std::expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::re
         } else if (const auto start = rules_.begin_at(*mark); !start.has_value()) {
             broken_ = start.error();
         } else {
+            rules_.restart_at(start->mark);
             last_ = start->word;
             marked_ = start->mark;
             broken_.reset();
@@ -237,6 +240,7 @@ std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharin
         } else if (const auto start = rules_.begin_at(*mark); !start.has_value()) {
             broken_ = start.error();
         } else {
+            rules_.restart_at(start->mark);
             last_.store(start->word, std::memory_order_relaxed);
             marked_.store(start->mark, std::memory_order_relaxed);
             broken_.reset();

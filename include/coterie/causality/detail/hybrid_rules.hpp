@@ -99,19 +99,28 @@ public:
     }
     [[nodiscard]] constexpr bool is_far_from(std::uint64_t physical,
                                              std::uint64_t marked) const noexcept {
-        return physical < marked && marked - physical > mark_ahead_ / 2;
+        return physical < marked && marked - physical > ahead_of(physical) / 2;
     }
     /// What to mark next.
     [[nodiscard]] constexpr std::uint64_t target_of(std::uint64_t physical) const noexcept {
         constexpr std::uint64_t most = hybrid_timestamp::max_physical + 1;
         const std::uint64_t room = most - (physical + 1);
-        return physical + 1 + (mark_ahead_ < room ? mark_ahead_ : room);
+        const std::uint64_t ahead = ahead_of(physical);
+        return physical + 1 + (ahead < room ? ahead : room);
     }
+    /// Notes the mark at which the clock has started.
+    constexpr void restart_at(std::uint64_t mark) noexcept { restart_ = mark; }
     static constexpr sys_milliseconds time_of(std::uint64_t ms) noexcept {
         return sys_milliseconds(std::chrono::milliseconds(static_cast<std::int64_t>(ms)));
     }
 
 private:
+    // A restarted clock stays at the old mark until the physical clock gets there. If it wrote the new mark ahead of
+    // that time, each quick restart would move it further ahead, until other nodes refuse its timestamps.
+    [[nodiscard]] constexpr std::uint64_t ahead_of(std::uint64_t physical) const noexcept {
+        return physical == restart_ ? 0 : mark_ahead_;
+    }
+
     [[nodiscard]] constexpr bool is_too_far(std::uint64_t ms, std::uint64_t clock) const noexcept {
         return ms > clock && ms - clock > max_offset_;
     }
@@ -142,6 +151,7 @@ private:
 
     std::uint64_t max_offset_;
     std::uint64_t mark_ahead_;
+    std::uint64_t restart_ = no_word;
 };
 
 /// Whether a clock has a high-water mark at all.
