@@ -56,6 +56,7 @@
 #include <coterie/adapt/sodium.hpp>
 #endif
 #if __has_include(<sqlite3.h>)
+#include <coterie/adapt/sqlite_call_error.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>
 #endif
 
@@ -131,7 +132,7 @@ TEST_CASE("error_code: every error enum has a category, and no error has the val
     check_enum("coterie::replication::store_message_errc",
                replication::store_message_errc::not_expected);
     check_enum("coterie::retry::breaker_errc", retry::breaker_errc::probes_away);
-    check_enum("coterie::retry::idempotency_errc", retry::idempotency_errc::fenced);
+    check_enum("coterie::retry::idempotency_errc", retry::idempotency_errc::store_failed);
     check_enum("coterie::retry::sequence_errc", retry::sequence_errc::exhausted);
     check_enum("coterie::retry::stop_reason", retry::stop_reason::cancelled);
     check_enum("coterie::sim::script_errc", sim::script_errc::too_long);
@@ -140,6 +141,8 @@ TEST_CASE("error_code: every error enum has a category, and no error has the val
     CHECK(converts_as<adapt::key_error>(adapt::key_errc::full));
 #endif
 #if __has_include(<sqlite3.h>)
+    check_enum("coterie::adapt::sqlite_call_errc", adapt::sqlite_call_errc::unreadable_response);
+    CHECK(converts_as<adapt::sqlite_call_error>(adapt::sqlite_call_errc::mismatch));
     check_enum("coterie::adapt::sqlite_errc", adapt::sqlite_errc::bad_option);
     CHECK(converts_as<adapt::sqlite_error>(adapt::sqlite_errc::damaged));
 #endif

@@ -83,6 +83,8 @@ public:
         fails_at_ = writes_ + writes;
         error_ = error;
     }
+    /// No file grows once all of them together have so many bytes.
+    void set_capacity(std::size_t capacity) noexcept { capacity_ = capacity; }
     void mend() noexcept { fails_at_.reset(); }
     void set_read_only(bool is_read_only) noexcept { is_read_only_ = is_read_only; }
 
@@ -155,6 +157,13 @@ private:
         return fails_at_.has_value() && writes_ > *fails_at_ ? error_ : SQLITE_OK;
     }
 
+    [[nodiscard]] bool has_room(const file& f, std::size_t end) const {
+        if (!capacity_.has_value() || end <= f.now.size()) return true;
+        std::size_t used = end - f.now.size();
+        for (const auto& [name, other] : all_) used += other->now.size();
+        return used <= *capacity_;
+    }
+
     void remove(const char* name, bool is_durable) {
         const auto found = all_.find(name);
         if (found == all_.end()) return;
@@ -189,6 +198,7 @@ private:
     std::map<std::string, std::shared_ptr<file>> removed_;
     std::uint64_t writes_ = 0;
     std::optional<std::uint64_t> fails_at_;
+    std::optional<std::size_t> capacity_;
     int error_ = SQLITE_FULL;
     bool is_read_only_ = false;
 };
@@ -213,6 +223,8 @@ inline const sqlite3_io_methods sqlite_disk::methods = {
     .xWrite =
         [](sqlite3_file* f, const void* data, int size, sqlite3_int64 offset) {
             if (const int error = of(f).disk->count_write(); error != SQLITE_OK) return error;
+            if (!of(f).disk->has_room(*of(f).content, static_cast<std::size_t>(offset + size)))
+                return SQLITE_FULL;
             const auto* const from = static_cast<const std::byte*>(data);
             change c{.offset = static_cast<std::size_t>(offset),
                      .data = {from, from + size},

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Rows of bytes in an SQLite file, sorted by a number and a key. For adapt/sqlite_store.hpp.
+// Rows of bytes in an SQLite file, sorted by a number and a key. For sqlite_store.hpp and
+// sqlite_idempotency_table.hpp.
 //
 // Each row has a checksum, and `open` reads the whole file once. So damage is found before a missing row does harm.
 //
@@ -112,6 +113,10 @@ struct sqlite_options {
     }
 };
 
+namespace detail {
+class call_file;
+}
+
 /// An open SQLite file of rows. Most functions return the codes of SQLite.
 ///
 /// `code_of` turns them into an error of a store. Thread safety: none; one thread after another may use it.
@@ -126,7 +131,9 @@ public:
     /// the file.
     static std::expected<sqlite_rows, sqlite_error> open(const std::string& path,
                                                          const sqlite_options& options,
-                                                         version_check is_newer = nullptr);
+                                                         version_check is_newer = nullptr) {
+        return open_as(store_application, path, options, is_newer);
+    }
 
     sqlite_rows(sqlite_rows&&) noexcept = default;
     sqlite_rows& operator=(sqlite_rows&& other) noexcept {
@@ -163,7 +170,7 @@ public:
     int put(std::uint64_t number, std::span<const std::byte> key, std::span<const std::byte> value);
     int erase(std::uint64_t number, std::span<const std::byte> key);
     int set_mark(std::uint64_t mark);
-    /// Adds an element to a list, under the next number. Removes the elements with a number up to `last`.
+    /// Adds an element to a list under the next number, or replaces one. Removes the elements with a number up to `last`.
     int add_recent(std::uint64_t number, std::span<const std::byte> what);
     int drop_recent(std::uint64_t last);
     int commit() { return run(commit_.get()); }
@@ -195,13 +202,15 @@ public:
     [[nodiscard]] replication::store_errc code_of(int result) const noexcept;
 
 private:
+    friend class detail::call_file;
+
     struct closer {
         void operator()(sqlite3_stmt* s) const noexcept { ::sqlite3_finalize(s); }
     };
     using statement = std::unique_ptr<sqlite3_stmt, closer>;
 
     // "cote", and the version of the tables.
-    static constexpr int application = 0x636F'7465;
+    static constexpr int store_application = 0x636F'7465;
     static constexpr int version = 1;
     static constexpr std::size_t sum_bytes = 4;
     static constexpr std::array tables = {
@@ -211,6 +220,11 @@ private:
         "CREATE TABLE recent (id INTEGER PRIMARY KEY, value BLOB NOT NULL)"};
 
     sqlite_rows() = default;
+    // Each use of the rows has an application id of its own, so that none opens the file of another.
+    static std::expected<sqlite_rows, sqlite_error> open_as(int application,
+                                                            const std::string& path,
+                                                            const sqlite_options& options,
+                                                            version_check is_newer);
 
     // The numbers of SQL have a sign.
     static std::int64_t signed_of(std::uint64_t n) noexcept {
@@ -229,6 +243,9 @@ private:
         return ::sqlite3_exec(db_->get(), sql, nullptr, nullptr, nullptr);
     }
     int step_to_row(sqlite3_stmt* s);
+    int find_recent(std::uint64_t number);
+    static bool matches_sum(std::uint64_t number, std::span<const std::byte> key,
+                            std::span<const std::byte> row) noexcept;
     statement prepare(const char* sql);
     std::int64_t ask(const char* sql);
 
@@ -247,8 +264,9 @@ private:
 
     std::unique_ptr<detail::sqlite_connection> db_ = std::make_unique<detail::sqlite_connection>();
     std::string file_;
-    statement find_, scan_, begin_, put_, erase_, mark_put_, recent_put_, recent_drop_, commit_,
-        roll_back_;
+    int application_ = 0;
+    statement find_, scan_, begin_, put_, erase_, mark_put_, recent_put_, recent_find_,
+        recent_drop_, commit_, roll_back_;
     std::uint64_t number_ = 0;
     std::span<const std::byte> key_;
     std::span<const std::byte> value_;
@@ -266,6 +284,13 @@ inline std::uint32_t sqlite_rows::sum_of(std::uint64_t number, std::span<const s
     coterie::detail::store<std::endian::little>(number, head.data());
     coterie::detail::store<std::endian::little>(std::uint64_t{key.size()}, head.data() + 8);
     return crc32c(value, crc32c(key, crc32c(head)));
+}
+
+inline bool sqlite_rows::matches_sum(std::uint64_t number, std::span<const std::byte> key,
+                                     std::span<const std::byte> row) noexcept {
+    return row.size() >= sum_bytes &&
+           coterie::detail::load<std::uint32_t, std::endian::little>(row.data()) ==
+               sum_of(number, key, row.subspan(sum_bytes));
 }
 
 // An empty span may have no address, and that would bind NULL.
@@ -299,9 +324,7 @@ inline int sqlite_rows::step_to_row(sqlite3_stmt* s) {
     key_ = blob(s, 1);
     const auto row = blob(s, 2);
     value_ = row.subspan(std::min(sum_bytes, row.size()));
-    is_row_damaged_ = row.size() < sum_bytes ||
-                      coterie::detail::load<std::uint32_t, std::endian::little>(row.data()) !=
-                          sum_of(number_, key_, value_);
+    is_row_damaged_ = !matches_sum(number_, key_, row);
     return is_row_damaged_ ? SQLITE_CORRUPT : result;
 }
 
@@ -362,6 +385,23 @@ inline int sqlite_rows::add_recent(std::uint64_t number, std::span<const std::by
     return run(recent_put_.get());
 }
 
+/// Finds an element of the list, as `find` finds a row.
+inline int sqlite_rows::find_recent(std::uint64_t number) {
+    ::sqlite3_bind_int64(recent_find_.get(), 1, static_cast<std::int64_t>(number));
+    int result = ::sqlite3_step(recent_find_.get());
+    if (result == SQLITE_ROW) {
+        const auto row = blob(recent_find_.get(), 0);
+        if (matches_sum(number, {}, row)) {
+            row_.assign(row.begin() + sum_bytes, row.end());
+            value_ = row_;
+        } else {
+            result = SQLITE_CORRUPT;
+        }
+    }
+    ::sqlite3_reset(recent_find_.get());
+    return result;
+}
+
 inline int sqlite_rows::drop_recent(std::uint64_t last) {
     ::sqlite3_bind_int64(recent_drop_.get(), 1, static_cast<std::int64_t>(last));
     return run(recent_drop_.get());
@@ -375,10 +415,9 @@ int sqlite_rows::each_recent(Visit visit) {
     for (; result == SQLITE_ROW; result = ::sqlite3_step(all.get())) {
         const auto number = static_cast<std::uint64_t>(::sqlite3_column_int64(all.get(), 0));
         const auto row = blob(all.get(), 1);
-        if ((expected != 0 && number != expected) || row.size() < sum_bytes) return SQLITE_CORRUPT;
-        const auto what = row.subspan(sum_bytes);
-        const auto sum = coterie::detail::load<std::uint32_t, std::endian::little>(row.data());
-        if (sum != sum_of(number, {}, what) || !visit(number, what)) return SQLITE_CORRUPT;
+        if (expected != 0 && number != expected) return SQLITE_CORRUPT;
+        if (!matches_sum(number, {}, row) || !visit(number, row.subspan(sum_bytes)))
+            return SQLITE_CORRUPT;
         expected = number + 1;
     }
     return result;
@@ -450,13 +489,15 @@ inline bool sqlite_rows::is_empty() const {
     return file->pMethods->xFileSize(file, &size) == SQLITE_OK && size == 0;
 }
 
-inline std::expected<sqlite_rows, sqlite_error> sqlite_rows::open(const std::string& path,
-                                                                  const sqlite_options& options,
-                                                                  version_check is_newer) {
+inline std::expected<sqlite_rows, sqlite_error> sqlite_rows::open_as(int application,
+                                                                     const std::string& path,
+                                                                     const sqlite_options& options,
+                                                                     version_check is_newer) {
     if (const char* const bad = options.find_bad())
         return std::unexpected(sqlite_error{sqlite_errc::bad_option, path, bad});
     sqlite_rows rows;
     rows.file_ = path;
+    rows.application_ = application;
     // Else some names would have a meaning of their own.
     const std::string name = path.starts_with('/') ? path : "./" + path;
     const int opened = rows.db_->open(name, options.vfs);
@@ -481,13 +522,14 @@ inline std::expected<sqlite_rows, sqlite_error> sqlite_rows::open(const std::str
     rows.put_ = rows.prepare("INSERT OR REPLACE INTO copies VALUES (?, ?, ?)");
     rows.erase_ = rows.prepare("DELETE FROM copies WHERE token = ? AND key = ?");
     rows.mark_put_ = rows.prepare("INSERT OR REPLACE INTO mark VALUES (1, ?)");
-    rows.recent_put_ = rows.prepare("INSERT INTO recent VALUES (?, ?)");
+    rows.recent_put_ = rows.prepare("INSERT OR REPLACE INTO recent VALUES (?, ?)");
+    rows.recent_find_ = rows.prepare("SELECT value FROM recent WHERE id = ?");
     rows.recent_drop_ = rows.prepare("DELETE FROM recent WHERE id <= ?");
     rows.commit_ = rows.prepare("COMMIT");
     rows.roll_back_ = rows.prepare("ROLLBACK");
-    for (const statement* s :
-         {&rows.find_, &rows.scan_, &rows.begin_, &rows.put_, &rows.erase_, &rows.mark_put_,
-          &rows.recent_put_, &rows.recent_drop_, &rows.commit_, &rows.roll_back_})
+    for (const statement* s : {&rows.find_, &rows.scan_, &rows.begin_, &rows.put_, &rows.erase_,
+                               &rows.mark_put_, &rows.recent_put_, &rows.recent_find_,
+                               &rows.recent_drop_, &rows.commit_, &rows.roll_back_})
         if (*s == nullptr) return rows.fail(::sqlite3_errcode(db));
     rows.db_->keep_log(false);
     return rows;
@@ -510,8 +552,9 @@ inline std::expected<void, sqlite_error> sqlite_rows::take(const sqlite_options&
           "PRAGMA mmap_size = 0", "PRAGMA cell_size_check = ON", cache.c_str()})
         if (const int done = run(sql); done != SQLITE_OK) return fail(done);
     // Only a new file can be made to shrink, and this statement would change an old one before it is checked.
-    if (const int done = run(is_empty() ? "PRAGMA auto_vacuum = INCREMENTAL; BEGIN EXCLUSIVE"
-                                        : "BEGIN EXCLUSIVE");
+    const bool is_to_shrink = is_empty() && application_ == store_application;
+    if (const int done = run(is_to_shrink ? "PRAGMA auto_vacuum = INCREMENTAL; BEGIN EXCLUSIVE"
+                                          : "BEGIN EXCLUSIVE");
         done != SQLITE_OK)
         return fail(done);
     if (const auto good = check_or_create(options, is_newer); !good.has_value()) return good;
@@ -537,7 +580,7 @@ inline std::expected<void, sqlite_error> sqlite_rows::check_or_create(const sqli
     if (names < 0) return fail(::sqlite3_errcode(db_->get()));
     // A new file has neither number, and neither has one that was restored from the output of `.dump`.
     const bool is_unmarked = owner == 0 && found == 0;
-    if (!is_unmarked && owner != application)
+    if (!is_unmarked && owner != application_)
         return fail(sqlite_errc::foreign, "a database of another application");
     if (found > version) return unsupported("version " + std::to_string(found));
     if (is_unmarked && names == 0) {
@@ -550,7 +593,7 @@ inline std::expected<void, sqlite_error> sqlite_rows::check_or_create(const sqli
         if (each_recent([](auto, auto) { return true; }) != SQLITE_DONE)
             return damaged("a change that does not match its checksum");
     }
-    const std::string marks = "PRAGMA application_id = " + std::to_string(application) +
+    const std::string marks = "PRAGMA application_id = " + std::to_string(application_) +
                               "; PRAGMA user_version = " + std::to_string(version);
     if (const int done = run(marks.c_str()); done != SQLITE_OK) return fail(done);
     return {};
