@@ -32,6 +32,7 @@ endif()
 # What a program needs beside these. Where that is not installed, the program is left out, and its tests are skipped.
 set(kv_needs ${sockets} coterie::sqlite)
 set(members_needs ${sockets})
+set(payments_needs coterie::etcd coterie::sqlite)  # The first brings cpp-httplib.
 set(pingpong_needs ${sockets})
 
 # A file that is left out by itself: the definition that tells its program that it is there, then what it needs.

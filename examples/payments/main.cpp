@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// An HTTP service that books each payment once, however often the client retries and whenever the server is killed.
+//
+//   payments --folder data --port 8080
+//   curl -H 'Idempotency-Key: order-17' -d '25 EUR' http://127.0.0.1:8080/payments
+
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <ios>
+#include <stdexcept>
+#include <string>
+
+#include <fmt/format.h>
+#include <httplib.h>
+#include <CLI/CLI.hpp>
+
+#include <coterie/adapt/sqlite_idempotency_table.hpp>
+#include <coterie/core/text.hpp>
+
+#include "common/program.hpp"
+
+namespace {
+
+using namespace coterie;
+
+// This is the effect that must not happen twice: a line in the ledger, which is also the response.
+std::string book(const std::filesystem::path& ledger, const std::string& key,
+                 const std::string& payment, adapt::call_claim claim) {
+    const std::string booking = fmt::format("{:?} {:?}", key, payment);
+    if (claim.is_rerun) {
+        // An earlier run ended without a response, perhaps after it had booked the payment.
+        std::ifstream booked(ledger);
+        for (std::string line; std::getline(booked, line);)
+            if (line.substr(line.find(' ') + 1) == booking) return line + '\n';
+    }
+    const std::string line = fmt::format("{} {}\n", claim.token, booking);
+    std::ofstream out(ledger, std::ios::app);
+    out << line << std::flush;
+    if (!out) throw std::runtime_error("cannot write the ledger");
+    return line;
+}
+
+int http_status(adapt::sqlite_call_errc code) {
+    switch (code) {
+        case adapt::sqlite_call_errc::bad_key: return 400;
+        case adapt::sqlite_call_errc::in_progress: return 409;
+        case adapt::sqlite_call_errc::mismatch: return 422;
+        case adapt::sqlite_call_errc::unreadable_response: return 500;
+        default: return 503;
+    }
+}
+
+int run(int argc, char** argv) {
+    CLI::App app{"An HTTP service that books each payment once.", "payments"};
+    std::string folder;
+    int port = 8080;
+    app.add_option("--folder", folder, "where it keeps the keys and the ledger")->required();
+    app.add_option("--port", port, "the port on 127.0.0.1; 0 takes a free one")
+        ->capture_default_str()
+        ->check(CLI::Range(0, 65535));
+    if (const auto status = examples::parse(app, argc, argv)) return *status;
+
+    std::filesystem::create_directories(folder);
+    auto calls = adapt::sqlite_idempotency_table<std::string>::open(folder + "/calls.sqlite");
+    if (!calls.has_value()) return examples::report_error("payments", to_string(calls.error()), 1);
+
+    httplib::Server server;
+    server.Post("/payments", [&](const httplib::Request& request, httplib::Response& response) {
+        const std::string key = request.get_header_value("Idempotency-Key");
+        const auto receipt = calls->run(key, request.body, [&](adapt::call_claim claim) {
+            return book(folder + "/ledger", key, request.body, claim);
+        });
+        response.status = receipt.has_value() ? 201 : http_status(receipt.error().code);
+        response.set_content(receipt.has_value() ? *receipt : describe(receipt.error().code),
+                             "text/plain");
+        if (response.status >= 500) examples::report_error("payments", to_string(receipt.error()));
+    });
+
+    if (port == 0) {
+        port = server.bind_to_any_port("127.0.0.1");
+    } else if (!server.bind_to_port("127.0.0.1", port)) {
+        port = -1;
+    }
+    if (port < 0) return examples::report_error("payments", "cannot listen on that port", 1);
+    fmt::print("listening on http://127.0.0.1:{}/payments\n", port);
+    std::fflush(stdout);
+    return server.listen_after_bind() ? 0 : 1;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) { return examples::run_program("payments", run, argc, argv); }
