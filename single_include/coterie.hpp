@@ -3514,19 +3514,27 @@ public:
     }
     [[nodiscard]] constexpr bool is_far_from(std::uint64_t physical,
                                              std::uint64_t marked) const noexcept {
-        return physical < marked && marked - physical > mark_ahead_ / 2;
+        return physical < marked && marked - physical > ahead_of(physical) / 2;
     }
 
     [[nodiscard]] constexpr std::uint64_t target_of(std::uint64_t physical) const noexcept {
         constexpr std::uint64_t most = hybrid_timestamp::max_physical + 1;
         const std::uint64_t room = most - (physical + 1);
-        return physical + 1 + (mark_ahead_ < room ? mark_ahead_ : room);
+        const std::uint64_t ahead = ahead_of(physical);
+        return physical + 1 + (ahead < room ? ahead : room);
     }
+
+    constexpr void restart_at(std::uint64_t mark) noexcept { restart_ = mark; }
     static constexpr sys_milliseconds time_of(std::uint64_t ms) noexcept {
         return sys_milliseconds(std::chrono::milliseconds(static_cast<std::int64_t>(ms)));
     }
 
 private:
+
+    [[nodiscard]] constexpr std::uint64_t ahead_of(std::uint64_t physical) const noexcept {
+        return physical == restart_ ? 0 : mark_ahead_;
+    }
+
     [[nodiscard]] constexpr bool is_too_far(std::uint64_t ms, std::uint64_t clock) const noexcept {
         return ms > clock && ms - clock > max_offset_;
     }
@@ -3557,6 +3565,7 @@ private:
 
     std::uint64_t max_offset_;
     std::uint64_t mark_ahead_;
+    std::uint64_t restart_ = no_word;
 };
 
 template <class Mark>
@@ -3681,7 +3690,8 @@ struct hybrid_clock_options {
 
     std::chrono::milliseconds max_offset = std::chrono::milliseconds(500);
 
-    std::chrono::milliseconds mark_ahead = std::chrono::milliseconds(500);
+    std::chrono::milliseconds mark_ahead =
+        max_offset < std::chrono::seconds(1) ? max_offset / 2 : std::chrono::milliseconds(500);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (max_offset.count() < 0) return "max_offset: expected 0 or more";
@@ -3822,6 +3832,7 @@ constexpr std::expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::re
         } else if (const auto start = rules_.begin_at(*mark); !start.has_value()) {
             broken_ = start.error();
         } else {
+            rules_.restart_at(start->mark);
             last_ = start->word;
             marked_ = start->mark;
             broken_.reset();
@@ -3844,6 +3855,7 @@ std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharin
         } else if (const auto start = rules_.begin_at(*mark); !start.has_value()) {
             broken_ = start.error();
         } else {
+            rules_.restart_at(start->mark);
             last_.store(start->word, std::memory_order_relaxed);
             marked_.store(start->mark, std::memory_order_relaxed);
             broken_.reset();
@@ -6037,6 +6049,8 @@ enum class record_log_errc : std::uint8_t {
     too_much_collected,
 
     bad_option,
+
+    visit_failed,
 };
 
 [[nodiscard]] constexpr const char* describe(record_log_errc code) noexcept {
@@ -6053,6 +6067,7 @@ enum class record_log_errc : std::uint8_t {
         case record_log_errc::too_much_collected:
             return "too many bytes are buffered, call write()";
         case record_log_errc::bad_option: return "bad option";
+        case record_log_errc::visit_failed: return "the visitor of a record returned an error";
     }
     return "unknown record log error";
 }
@@ -6401,6 +6416,32 @@ private:
     static constexpr std::uint8_t answer_kind = 0, delta_kind = 1, part_kind = 2,
                                   acknowledgement_kind = 3;
 };
+#include <system_error>
+
+// <coterie/core/detail/succeeds.hpp>
+namespace coterie::inline v0::detail {
+
+template <class Result>
+inline constexpr bool is_std_expected = false;
+template <class T, class Error>
+inline constexpr bool is_std_expected<std::expected<T, Error>> = true;
+
+template <class Result>
+concept status_like = is_std_expected<Result> || std::is_same_v<Result, std::error_code> ||
+                      std::is_same_v<Result, std::errc>;
+
+template <class Result>
+constexpr bool is_success([[maybe_unused]] const Result& result) {
+    if constexpr (is_std_expected<Result>) {
+        return result.has_value();
+    } else if constexpr (status_like<Result>) {
+        return !static_cast<bool>(result);
+    } else {
+        return true;
+    }
+}
+
+}
 
 // <coterie/crdt/error.hpp>
 namespace coterie::inline v0::crdt {
@@ -6420,6 +6461,8 @@ enum class crdt_errc : std::uint8_t {
     foreign_value,
 
     update_in_progress,
+
+    function_failed,
 };
 
 [[nodiscard]] constexpr const char* describe(crdt_errc code) noexcept {
@@ -6431,6 +6474,7 @@ enum class crdt_errc : std::uint8_t {
         case crdt_errc::invalid_amount: return "amount is negative, fractional or too large";
         case crdt_errc::foreign_value: return "value is not from this key of this map";
         case crdt_errc::update_in_progress: return "changed from inside its own update";
+        case crdt_errc::function_failed: return "the function of the update returned an error";
     }
     return "unknown crdt error";
 }
@@ -6443,11 +6487,6 @@ namespace coterie::inline v0::crdt::detail {
 template <class Result>
 concept is_optional_error =
     !std::is_void_v<Result> && std::convertible_to<Result, std::optional<crdt_errc>>;
-
-template <class Result>
-inline constexpr bool is_expected = false;
-template <class T, class Error>
-inline constexpr bool is_expected<std::expected<T, Error>> = true;
 
 template <class F, class Result, class Value>
 concept takes_a_copy = requires { static_cast<Result (F::*)(Value) const>(&F::operator()); } ||
@@ -6465,7 +6504,7 @@ std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
         if (!returned.has_value()) return returned.error();
         take(std::move(*returned));
         return {};
-    } else if constexpr (is_expected<plain>) {
+    } else if constexpr (coterie::detail::is_std_expected<plain>) {
         static_assert(std::same_as<typename plain::error_type, crdt_errc>,
                       "the function of an update reports a failure as a crdt_errc");
         const plain returned = f(value);
@@ -6473,6 +6512,9 @@ std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
         return {};
     } else if constexpr (is_optional_error<result>) {
         return f(value);
+    } else if constexpr (coterie::detail::status_like<plain>) {
+        if (coterie::detail::is_success(f(value))) return {};
+        return crdt_errc::function_failed;
     } else {
         (void)f(value);
         return {};
@@ -19002,7 +19044,6 @@ constexpr std::expected<level_verdict, level_errc> judge(std::span<const unsigne
 
 }
 #include <charconv>
-#include <system_error>
 
 // <coterie/quorum/measured.hpp>
 namespace coterie::inline v0::quorum {
@@ -22868,6 +22909,112 @@ using shared_cubic_throttle = detail::basic_cubic_throttle<detail::shared_by_thr
 
 }
 
+// <coterie/retry/deadline.hpp>
+namespace coterie::inline v0::retry {
+
+class deadline {
+public:
+    constexpr deadline() = default;
+    explicit constexpr deadline(steady_time at) noexcept : at_(at) {}
+
+    [[nodiscard]] static constexpr deadline in(saturated_nanoseconds d, steady_time now) noexcept {
+        return deadline(saturating_add(now, d));
+    }
+
+    [[nodiscard]] constexpr steady_time at() const noexcept { return at_; }
+
+    [[nodiscard]] constexpr bool exists() const noexcept { return at_ != steady_time::max(); }
+
+    [[nodiscard]] constexpr std::chrono::nanoseconds remaining(steady_time now) const noexcept {
+        if (!exists()) return std::chrono::nanoseconds::max();
+        if (at_ <= now) return std::chrono::nanoseconds::zero();
+        const bool is_far =
+            now.time_since_epoch().count() < 0 && at_ > now + std::chrono::nanoseconds::max();
+        return is_far ? std::chrono::nanoseconds::max() : at_ - now;
+    }
+
+    [[nodiscard]] constexpr bool allows(steady_time start,
+                                        std::chrono::nanoseconds d) const noexcept {
+        return !exists() || (start < at_ && d <= remaining(start));
+    }
+
+    [[nodiscard]] constexpr deadline or_earlier(deadline other) const noexcept {
+        return other.at_ < at_ ? other : *this;
+    }
+
+    friend constexpr auto operator<=>(const deadline&, const deadline&) = default;
+
+private:
+    steady_time at_ = steady_time::max();
+};
+
+}
+
+// <coterie/retry/error.hpp>
+namespace coterie::inline v0::retry {
+
+enum class error_class : std::uint8_t {
+    transient,
+
+    throttled,
+
+    ambiguous,
+    permanent,
+    refused,
+    cancelled,
+};
+
+[[nodiscard]] constexpr const char* describe(error_class e) noexcept {
+    switch (e) {
+        case error_class::transient: return "transient";
+        case error_class::throttled: return "throttled";
+        case error_class::ambiguous: return "ambiguous";
+        case error_class::permanent: return "permanent";
+        case error_class::refused: return "refused";
+        case error_class::cancelled: return "cancelled";
+    }
+    return "not an error class";
+}
+
+[[nodiscard]] constexpr bool is_retryable(error_class e) noexcept {
+    return e <= error_class::ambiguous;
+}
+
+enum class stop_reason : std::uint8_t {
+
+    attempts_exhausted,
+
+    deadline,
+
+    budget,
+
+    permanent_error,
+
+    not_idempotent,
+
+    pushback,
+
+    refused,
+
+    cancelled,
+};
+
+[[nodiscard]] constexpr const char* describe(stop_reason r) noexcept {
+    switch (r) {
+        case stop_reason::attempts_exhausted: return "attempts exhausted";
+        case stop_reason::deadline: return "deadline would be exceeded";
+        case stop_reason::budget: return "retry budget spent";
+        case stop_reason::permanent_error: return "permanent error";
+        case stop_reason::not_idempotent: return "outcome unknown, and the call is not idempotent";
+        case stop_reason::pushback: return "server asked not to retry";
+        case stop_reason::refused: return "refused by the client";
+        case stop_reason::cancelled: return "cancelled";
+    }
+    return "not a stop reason";
+}
+
+}
+
 // <coterie/retry/backoff.hpp>
 namespace coterie::inline v0::retry {
 
@@ -23160,529 +23307,6 @@ constexpr std::chrono::nanoseconds decorrelated_jitter::next(state_type& state, 
 
 }
 
-// <coterie/retry/call_record.hpp>
-namespace coterie::inline v0::retry {
-
-template <class Result>
-struct call_record {
-    std::uint64_t fingerprint = 0;
-    std::uint64_t token = 0;
-
-    steady_time since = steady_time::min();
-
-    steady_time until;
-    std::optional<Result> result;
-
-    bool was_abandoned = false;
-
-    [[nodiscard]] constexpr bool is_over() const noexcept {
-        return result.has_value() || was_abandoned;
-    }
-
-    friend constexpr bool operator==(const call_record&, const call_record&) = default;
-};
-
-struct call_ledger {
-
-    steady_time horizon = steady_time::min();
-
-    steady_time latest = steady_time::min();
-
-    std::uint64_t last_token = 0;
-
-    friend constexpr bool operator==(const call_ledger&, const call_ledger&) = default;
-};
-
-}
-
-// <coterie/retry/detail/probe_slots.hpp>
-namespace coterie::inline v0::retry::detail {
-
-class probe_slots {
-public:
-    static constexpr std::size_t capacity = 32;
-
-    std::optional<std::uint32_t> try_lease(steady_time now, std::chrono::nanoseconds lease,
-                                           std::uint32_t limit) noexcept;
-
-    bool give_up(std::uint32_t at, std::uint64_t lease, steady_time now) noexcept;
-
-    steady_time earliest_end(steady_time now, std::uint32_t limit) const noexcept;
-    void clear() noexcept;
-
-    std::uint64_t lease_of(std::uint32_t at) const noexcept { return slots_[at].lease; }
-
-    call_tally results{};
-
-private:
-    struct slot {
-        std::uint64_t lease = 0;
-        steady_time expires;
-    };
-
-    std::array<slot, capacity> slots_{};
-    std::uint64_t last_lease_ = 0;
-};
-
-inline std::optional<std::uint32_t> probe_slots::try_lease(steady_time now,
-                                                           std::chrono::nanoseconds lease,
-                                                           std::uint32_t limit) noexcept {
-    std::uint32_t held = results.calls;
-    std::uint32_t free = 0;
-    for (std::uint32_t i = 0; i < limit; ++i) {
-        if (slots_[i].lease != 0 && now < slots_[i].expires) {
-            ++held;
-        } else {
-            free = i;
-        }
-    }
-    if (held >= limit) return std::nullopt;
-    slots_[free] = {++last_lease_, saturating_add(now, lease)};
-    return free;
-}
-
-inline bool probe_slots::give_up(std::uint32_t at, std::uint64_t lease, steady_time now) noexcept {
-    if (slots_[at].lease != lease) return false;
-    slots_[at].lease = 0;
-    return now < slots_[at].expires;
-}
-
-inline steady_time probe_slots::earliest_end(steady_time now, std::uint32_t limit) const noexcept {
-    steady_time first = steady_time::max();
-    for (std::uint32_t i = 0; i < limit; ++i) {
-        const slot& s = slots_[i];
-        if (s.lease != 0 && now < s.expires && s.expires < first) first = s.expires;
-    }
-    return first;
-}
-
-inline void probe_slots::clear() noexcept {
-    slots_ = {};
-    results = {};
-}
-
-}
-
-// <coterie/retry/circuit_breaker.hpp>
-namespace coterie::inline v0::retry {
-
-template <call_window Window = count_window>
-struct breaker_options {
-
-    Window window{};
-
-    double failure_rate = 0.5;
-
-    double slow_rate = 1.0;
-
-    std::chrono::nanoseconds slow_after = std::chrono::seconds(60);
-
-    std::uint32_t minimum_calls = 100;
-
-    std::chrono::nanoseconds open_for = std::chrono::seconds(60);
-
-    std::uint32_t half_open_calls = 10;
-
-    std::chrono::nanoseconds probe_lease = std::chrono::seconds(60);
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (window.find_bad() != nullptr) {
-            return "window: expected 1 to 1000000 calls, or a length of at least 1 s";
-        }
-        if (!(0 < failure_rate && failure_rate <= 1)) {
-            return "failure_rate: expected more than 0, at most 1";
-        }
-        if (!(0 < slow_rate && slow_rate <= 1)) return "slow_rate: expected more than 0, at most 1";
-        if (slow_after.count() <= 0) return "slow_after: expected more than 0";
-        if (open_for.count() < 0) return "open_for: expected at least 0";
-        if (half_open_calls < 1 || half_open_calls > detail::probe_slots::capacity) {
-            return "half_open_calls: expected 1 to 32";
-        }
-        if (probe_lease.count() <= 0) return "probe_lease: expected more than 0";
-        return nullptr;
-    }
-};
-
-enum class breaker_state : std::uint8_t {
-    closed,
-    open,
-    half_open
-};
-
-[[nodiscard]] constexpr const char* describe(breaker_state s) noexcept {
-    switch (s) {
-        case breaker_state::closed: return "closed";
-        case breaker_state::open: return "open";
-        case breaker_state::half_open: return "half open";
-    }
-    return "not a breaker state";
-}
-
-enum class breaker_errc : std::uint8_t {
-
-    open,
-
-    probes_away,
-};
-
-[[nodiscard]] constexpr const char* describe(breaker_errc e) noexcept {
-    switch (e) {
-        case breaker_errc::open: return "circuit breaker is open";
-        case breaker_errc::probes_away:
-            return "circuit breaker is half open, with all probes in flight";
-    }
-    return "not a breaker error";
-}
-
-struct breaker_permit {
-    std::uint64_t generation;
-    std::uint64_t lease;
-    steady_time began;
-    std::uint32_t slot;
-};
-
-namespace detail {
-
-struct unwatched {
-    static void push(breaker_state  , breaker_state  ) noexcept {}
-    static void deliver(auto&  ) noexcept {}
-};
-
-template <call_window Window, class Sharing, class Changes = unwatched>
-class basic_circuit_breaker {
-public:
-    explicit basic_circuit_breaker(const breaker_options<Window>& o = {})
-        : basic_circuit_breaker(o, unwatched()) {}
-
-    template <class Callback>
-    basic_circuit_breaker(const breaker_options<Window>& o, Callback on_change)
-        : options_(coterie::detail::checked(o)), window_(o.window), changes_(std::move(on_change)) {
-        if (options_.minimum_calls > window_.capacity()) {
-            options_.minimum_calls = window_.capacity();
-        }
-    }
-
-    basic_circuit_breaker(const basic_circuit_breaker&) = delete;
-    basic_circuit_breaker& operator=(const basic_circuit_breaker&) = delete;
-
-    [[nodiscard]] std::expected<breaker_permit, breaker_errc> try_acquire(
-        steady_time now) noexcept {
-        const std::uint64_t word = word_.load(std::memory_order_acquire);
-        if (state_of(word) == breaker_state::closed) {
-            return breaker_permit{generation_of(word), 0, now, 0};
-        }
-        if (const auto why = refuses(word, now)) return std::unexpected(*why);
-        return try_probe(now);
-    }
-
-    void on_success(const breaker_permit& p, steady_time now) noexcept { settle(p, now, false); }
-
-    void on_failure(const breaker_permit& p, steady_time now) noexcept { settle(p, now, true); }
-
-    void release(const breaker_permit& p) noexcept;
-
-    void force_open() noexcept {
-        locked([&] {
-            refuse_until(steady_time::max());
-            change_to(breaker_state::open);
-            return 0;
-        });
-    }
-
-    void reset() noexcept {
-        locked([&] {
-            change_to(breaker_state::closed);
-            return 0;
-        });
-    }
-
-    [[nodiscard]] breaker_state state(steady_time now) const noexcept {
-        const std::uint64_t word = word_.load(std::memory_order_acquire);
-        const bool asks = state_of(word) == breaker_state::open && !refuses(word, now);
-        return asks ? breaker_state::half_open : state_of(word);
-    }
-
-    [[nodiscard]] call_tally tally(steady_time now) noexcept {
-        const std::uint64_t word = word_.load(std::memory_order_acquire);
-        return window_.tally(period_of(generation_of(word)), now);
-    }
-
-private:
-
-    static constexpr unsigned change_bits = 33;
-    static constexpr std::uint64_t change_mask = (std::uint64_t{1} << change_bits) - 1;
-
-    static constexpr breaker_state state_of(std::uint64_t word) noexcept {
-        return static_cast<breaker_state>(word & 3);
-    }
-    static constexpr std::uint64_t generation_of(std::uint64_t word) noexcept { return word >> 2; }
-    static constexpr std::uint32_t period_of(std::uint64_t generation) noexcept {
-        return static_cast<std::uint32_t>(generation >> change_bits);
-    }
-
-    [[nodiscard]] std::optional<breaker_errc> refuses(std::uint64_t word,
-                                                      steady_time now) const noexcept {
-        if (now.time_since_epoch().count() >= refuse_until_.load(std::memory_order_relaxed)) {
-            return std::nullopt;
-        }
-        return state_of(word) == breaker_state::open ? breaker_errc::open
-                                                     : breaker_errc::probes_away;
-    }
-    void refuse_until(steady_time t) noexcept {
-        refuse_until_.store(t.time_since_epoch().count(), std::memory_order_relaxed);
-    }
-
-    template <class Change>
-    auto locked(Change change) noexcept;
-    void change_to(breaker_state next) noexcept;
-    void open(steady_time now) noexcept;
-    void settle(const breaker_permit& p, steady_time now, bool has_failed) noexcept;
-    void settle_probe(const breaker_permit& p, steady_time now, bool has_failed,
-                      bool is_slow) noexcept;
-    std::expected<breaker_permit, breaker_errc> try_probe(steady_time now) noexcept;
-    bool is_too_bad(const call_tally& t, std::uint32_t of) const noexcept;
-
-    breaker_options<Window> options_;
-    typename Sharing::template cell<std::uint64_t> word_{0};
-
-    typename Sharing::template cell<std::int64_t> refuse_until_{0};
-    decltype(window_for<Sharing>(std::declval<Window>())) window_;
-
-    [[no_unique_address]] Sharing::lock lock_;
-    typename Sharing::template guarded<probe_slots> probes_;
-    [[no_unique_address]] Changes changes_;
-};
-
-}
-
-template <call_window Window = count_window>
-using circuit_breaker = detail::basic_circuit_breaker<Window, detail::single_owner>;
-
-template <call_window Window = count_window>
-using atomic_circuit_breaker = detail::basic_circuit_breaker<Window, detail::shared_by_threads>;
-
-namespace detail {
-
-template <call_window Window, class Sharing, class Changes>
-template <class Change>
-auto basic_circuit_breaker<Window, Sharing, Changes>::locked(Change change) noexcept {
-    lock_.acquire();
-    const auto result = change();
-    changes_.deliver(lock_);
-    lock_.release();
-    return result;
-}
-
-template <call_window Window, class Sharing, class Changes>
-void basic_circuit_breaker<Window, Sharing, Changes>::change_to(breaker_state next) noexcept {
-    const std::uint64_t word = word_.load(std::memory_order_relaxed);
-    changes_.push(state_of(word), next);
-    std::uint64_t generation = generation_of(word);
-    if (next == breaker_state::closed) {
-        generation = ((generation >> change_bits) + 1) << change_bits;
-        window_.clear(period_of(generation));
-    } else {
-        generation = (generation & ~change_mask) | ((generation + 1) & change_mask);
-    }
-    word_.store(generation << 2 | static_cast<std::uint64_t>(next), std::memory_order_release);
-}
-
-template <call_window Window, class Sharing, class Changes>
-void basic_circuit_breaker<Window, Sharing, Changes>::open(steady_time now) noexcept {
-    refuse_until(saturating_add(now, options_.open_for));
-    change_to(breaker_state::open);
-}
-
-template <call_window Window, class Sharing, class Changes>
-bool basic_circuit_breaker<Window, Sharing, Changes>::is_too_bad(const call_tally& t,
-                                                                 std::uint32_t of) const noexcept {
-    using coterie::detail::reaches_share;
-    return reaches_share(t.failures, options_.failure_rate, of) ||
-           reaches_share(t.slow, options_.slow_rate, of);
-}
-
-template <call_window Window, class Sharing, class Changes>
-void basic_circuit_breaker<Window, Sharing, Changes>::settle(const breaker_permit& p,
-                                                             steady_time now,
-                                                             bool has_failed) noexcept {
-    const std::uint64_t word = word_.load(std::memory_order_acquire);
-    if (generation_of(word) != p.generation) return;
-    const bool is_slow = now >= saturating_add(p.began, options_.slow_after);
-    if (p.lease != 0) return settle_probe(p, now, has_failed, is_slow);
-    const call_tally t = window_.record(period_of(p.generation), now, has_failed, is_slow);
-    if ((t.failures | t.slow) == 0 || t.calls < options_.minimum_calls) return;
-    if (!is_too_bad(t, t.calls)) return;
-    locked([&] {
-        if (word_.load(std::memory_order_relaxed) == word) open(now);
-        return 0;
-    });
-}
-
-template <call_window Window, class Sharing, class Changes>
-void basic_circuit_breaker<Window, Sharing, Changes>::settle_probe(const breaker_permit& p,
-                                                                   steady_time now, bool has_failed,
-                                                                   bool is_slow) noexcept {
-    locked([&] {
-        if (generation_of(word_.load(std::memory_order_relaxed)) != p.generation) return 0;
-        probe_slots& probes = probes_.write();
-        if (!probes.give_up(p.slot, p.lease, now)) return 0;
-        call_tally& t = probes.results;
-        t = {t.calls + 1, t.failures + (has_failed ? 1U : 0U), t.slow + (is_slow ? 1U : 0U)};
-        if (is_too_bad(t, options_.half_open_calls)) {
-            open(now);
-        } else if (t.calls == options_.half_open_calls) {
-            change_to(breaker_state::closed);
-        }
-        return 0;
-    });
-}
-
-template <call_window Window, class Sharing, class Changes>
-std::expected<breaker_permit, breaker_errc>
-basic_circuit_breaker<Window, Sharing, Changes>::try_probe(steady_time now) noexcept {
-    return locked([&]() -> std::expected<breaker_permit, breaker_errc> {
-        std::uint64_t word = word_.load(std::memory_order_relaxed);
-
-        if (state_of(word) == breaker_state::closed) {
-            return breaker_permit{generation_of(word), 0, now, 0};
-        }
-        if (const auto why = refuses(word, now)) return std::unexpected(*why);
-        probe_slots& probes = probes_.write();
-        if (state_of(word) == breaker_state::open) {
-            probes.clear();
-            refuse_until(steady_time::min());
-            change_to(breaker_state::half_open);
-            word = word_.load(std::memory_order_relaxed);
-        }
-        const auto slot = probes.try_lease(now, options_.probe_lease, options_.half_open_calls);
-        if (!slot) {
-            refuse_until(probes.earliest_end(now, options_.half_open_calls));
-            return std::unexpected(breaker_errc::probes_away);
-        }
-        return breaker_permit{generation_of(word), probes.lease_of(*slot), now, *slot};
-    });
-}
-
-template <call_window Window, class Sharing, class Changes>
-void basic_circuit_breaker<Window, Sharing, Changes>::release(const breaker_permit& p) noexcept {
-    if (p.lease == 0) return;
-    locked([&] {
-        if (generation_of(word_.load(std::memory_order_relaxed)) != p.generation) return false;
-        refuse_until(steady_time::min());
-        return probes_.write().give_up(p.slot, p.lease, p.began);
-    });
-}
-
-}
-
-}
-
-// <coterie/retry/error.hpp>
-namespace coterie::inline v0::retry {
-
-enum class error_class : std::uint8_t {
-    transient,
-
-    throttled,
-
-    ambiguous,
-    permanent,
-    refused,
-    cancelled,
-};
-
-[[nodiscard]] constexpr const char* describe(error_class e) noexcept {
-    switch (e) {
-        case error_class::transient: return "transient";
-        case error_class::throttled: return "throttled";
-        case error_class::ambiguous: return "ambiguous";
-        case error_class::permanent: return "permanent";
-        case error_class::refused: return "refused";
-        case error_class::cancelled: return "cancelled";
-    }
-    return "not an error class";
-}
-
-[[nodiscard]] constexpr bool is_retryable(error_class e) noexcept {
-    return e <= error_class::ambiguous;
-}
-
-enum class stop_reason : std::uint8_t {
-
-    attempts_exhausted,
-
-    deadline,
-
-    budget,
-
-    permanent_error,
-
-    not_idempotent,
-
-    pushback,
-
-    refused,
-
-    cancelled,
-};
-
-[[nodiscard]] constexpr const char* describe(stop_reason r) noexcept {
-    switch (r) {
-        case stop_reason::attempts_exhausted: return "attempts exhausted";
-        case stop_reason::deadline: return "deadline would be exceeded";
-        case stop_reason::budget: return "retry budget spent";
-        case stop_reason::permanent_error: return "permanent error";
-        case stop_reason::not_idempotent: return "outcome unknown, and the call is not idempotent";
-        case stop_reason::pushback: return "server asked not to retry";
-        case stop_reason::refused: return "refused by the client";
-        case stop_reason::cancelled: return "cancelled";
-    }
-    return "not a stop reason";
-}
-
-}
-
-// <coterie/retry/deadline.hpp>
-namespace coterie::inline v0::retry {
-
-class deadline {
-public:
-    constexpr deadline() = default;
-    explicit constexpr deadline(steady_time at) noexcept : at_(at) {}
-
-    [[nodiscard]] static constexpr deadline in(saturated_nanoseconds d, steady_time now) noexcept {
-        return deadline(saturating_add(now, d));
-    }
-
-    [[nodiscard]] constexpr steady_time at() const noexcept { return at_; }
-
-    [[nodiscard]] constexpr bool exists() const noexcept { return at_ != steady_time::max(); }
-
-    [[nodiscard]] constexpr std::chrono::nanoseconds remaining(steady_time now) const noexcept {
-        if (!exists()) return std::chrono::nanoseconds::max();
-        if (at_ <= now) return std::chrono::nanoseconds::zero();
-        const bool is_far =
-            now.time_since_epoch().count() < 0 && at_ > now + std::chrono::nanoseconds::max();
-        return is_far ? std::chrono::nanoseconds::max() : at_ - now;
-    }
-
-    [[nodiscard]] constexpr bool allows(steady_time start,
-                                        std::chrono::nanoseconds d) const noexcept {
-        return !exists() || (start < at_ && d <= remaining(start));
-    }
-
-    [[nodiscard]] constexpr deadline or_earlier(deadline other) const noexcept {
-        return other.at_ < at_ ? other : *this;
-    }
-
-    friend constexpr auto operator<=>(const deadline&, const deadline&) = default;
-
-private:
-    steady_time at_ = steady_time::max();
-};
-
-}
-
 // <coterie/retry/detail/spread.hpp>
 namespace coterie::inline v0::retry::detail {
 
@@ -23953,6 +23577,882 @@ constexpr std::unexpected<stop_reason> retry_state<Backoff, Budget, Observer>::s
 
 }
 
+// <coterie/retry/attempt.hpp>
+namespace coterie::inline v0::retry {
+
+struct attempt {
+    std::uint32_t number;
+    deadline until;
+};
+
+struct failure {
+    error_class what;
+
+    std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
+
+    constexpr failure() noexcept : what(error_class::refused) {}
+
+    constexpr failure(error_class e,
+                      std::optional<std::chrono::nanoseconds> after = std::nullopt) noexcept
+        : what(e), retry_after(after) {}
+};
+
+struct failed_attempt {
+
+    std::uint32_t number;
+
+    error_class what;
+
+    std::optional<std::chrono::nanoseconds> delay;
+
+    friend bool operator==(const failed_attempt&, const failed_attempt&) = default;
+};
+
+template <class E>
+struct retry_error {
+
+    E error;
+    stop_reason reason;
+
+    std::uint32_t attempts;
+
+    bool may_be_done = false;
+
+    friend bool operator==(const retry_error&, const retry_error&) = default;
+};
+
+template <monotonic_clock Clock, class Sleeper, random_bit_generator Random,
+          budget Budget = no_budget, observer Observer = no_observer>
+struct retry_environment {
+    Clock& clock;
+    Sleeper& sleeper;
+    Random& random;
+    Budget& budget = detail::endless_budget;
+    Observer& observer = detail::nobody;
+};
+
+}
+
+// <coterie/retry/call_record.hpp>
+namespace coterie::inline v0::retry {
+
+template <class Result>
+struct call_record {
+    std::uint64_t fingerprint = 0;
+    std::uint64_t token = 0;
+
+    steady_time since = steady_time::min();
+
+    steady_time until;
+    std::optional<Result> result;
+
+    bool was_abandoned = false;
+
+    [[nodiscard]] constexpr bool is_over() const noexcept {
+        return result.has_value() || was_abandoned;
+    }
+
+    friend constexpr bool operator==(const call_record&, const call_record&) = default;
+};
+
+struct call_ledger {
+
+    steady_time horizon = steady_time::min();
+
+    steady_time latest = steady_time::min();
+
+    std::uint64_t last_token = 0;
+
+    friend constexpr bool operator==(const call_ledger&, const call_ledger&) = default;
+};
+
+}
+#include <exception>
+
+// <coterie/retry/gate_outcome.hpp>
+namespace coterie::inline v0::retry {
+
+enum class gate_kind : std::uint8_t {
+    breaker,
+    throttle,
+    rate,
+    concurrency
+};
+
+inline constexpr gate_kind refused_by_deadline{4};
+
+[[nodiscard]] constexpr const char* describe(gate_kind k) noexcept {
+    if (k == refused_by_deadline) return "deadline";
+    switch (k) {
+        case gate_kind::breaker: return "circuit breaker";
+        case gate_kind::throttle: return "throttle";
+        case gate_kind::rate: return "rate limit";
+        case gate_kind::concurrency: return "concurrency limit";
+    }
+    return "not a gate";
+}
+
+enum class gate_outcome : std::uint8_t {
+    answered,
+    failed,
+    overloaded,
+    nothing,
+};
+
+template <class G>
+concept gate = requires(const G& g, steady_time now, rng& random) {
+    { G::kind } -> std::convertible_to<gate_kind>;
+    g.leave(*g.try_enter(now, random), now, gate_outcome::answered);
+};
+
+template <class E>
+struct gate_error {
+    std::optional<E> error;
+    gate_kind refused_by{};
+
+    friend bool operator==(const gate_error&, const gate_error&) = default;
+};
+
+[[nodiscard]] constexpr gate_outcome outcome_of(error_class e) noexcept {
+    switch (e) {
+        case error_class::transient: return gate_outcome::failed;
+        case error_class::throttled:
+        case error_class::ambiguous: return gate_outcome::overloaded;
+        case error_class::permanent: return gate_outcome::answered;
+        case error_class::refused:
+        case error_class::cancelled: break;
+    }
+    return gate_outcome::nothing;
+}
+
+}
+
+// <coterie/retry/detail/passage.hpp>
+namespace coterie::inline v0::retry::detail {
+
+template <class... Gates>
+consteval bool are_in_order() {
+    [[maybe_unused]] int last = -1;
+    return ((std::exchange(last, static_cast<int>(Gates::kind)) < static_cast<int>(Gates::kind)) &&
+            ...);
+}
+
+template <class Gate>
+consteval bool is_asked_last() {
+    if constexpr (requires { requires Gate::is_asked_last; }) return true;
+    return false;
+}
+
+template <class... Gates>
+class passage {
+public:
+    explicit constexpr passage(std::tuple<Gates...> gates) : gates_(std::move(gates)) {}
+
+    constexpr std::optional<gate_kind> try_enter(steady_time now, auto& random) {
+        if (const auto refused_by = enter<0, false>(now, random)) return refused_by;
+        return enter<0, true>(now, random);
+    }
+
+    constexpr void leave(steady_time now, gate_outcome o) {
+        give_back([&](const auto& gate, auto& permit) { gate.leave(permit, now, o); });
+    }
+
+    constexpr void cancel(steady_time now) {
+        give_back([&](const auto& gate, auto& permit) {
+            if constexpr (requires { gate.cancel(permit, now); }) {
+                gate.cancel(permit, now);
+            } else {
+                gate.leave(permit, now, gate_outcome::nothing);
+            }
+        });
+    }
+
+private:
+    template <class Gate>
+    using permit_of =
+        decltype(std::declval<const Gate&>().try_enter(steady_time{}, std::declval<rng&>()));
+
+    template <std::size_t I, bool IsLast>
+    constexpr std::optional<gate_kind> enter([[maybe_unused]] steady_time now, auto& random) {
+        if constexpr (I == sizeof...(Gates)) {
+            return std::nullopt;
+        } else {
+            using gate_type = std::tuple_element_t<I, std::tuple<Gates...>>;
+            if constexpr (is_asked_last<gate_type>() == IsLast) {
+                std::get<I>(permits_) = std::get<I>(gates_).try_enter(now, random);
+                if (!std::get<I>(permits_)) return gate_type::kind;
+            }
+            return enter<I + 1, IsLast>(now, random);
+        }
+    }
+
+    template <std::size_t Count = sizeof...(Gates)>
+    constexpr void give_back(const auto& give) {
+        if constexpr (Count > 0) {
+            auto permit = std::exchange(std::get<Count - 1>(permits_), {});
+            if (permit) give(std::get<Count - 1>(gates_), *permit);
+            give_back<Count - 1>(give);
+        }
+    }
+
+    const std::tuple<Gates...> gates_;
+    std::tuple<permit_of<Gates>...> permits_;
+};
+
+}
+
+// <coterie/retry/call_state.hpp>
+namespace coterie::inline v0::retry {
+
+namespace detail {
+
+template <class E>
+struct error_hook {
+    static constexpr void tell(auto& observer, const E& error, const failed_attempt& a) {
+        if constexpr (requires { observer.on_error(error, a); }) observer.on_error(error, a);
+    }
+};
+
+}
+
+template <backoff_policy Backoff, class Environment, gate... Gates>
+class call_state {
+public:
+
+    constexpr call_state(const retry_policy<Backoff>& policy, deadline until,
+                         const Environment& here, std::tuple<Gates...> gates = {})
+        : here_(here),
+          retries_(policy, here.clock.now(), until, here.budget, here.observer),
+          gates_(std::move(gates)) {}
+
+    call_state(const call_state&) = delete;
+    call_state& operator=(const call_state&) = delete;
+
+    constexpr ~call_state() {
+        if constexpr (has_gates) {
+            if (!is_in_flight_) {
+
+                gates_.leave(asked_at_, gate_outcome::nothing);
+            } else if (std::uncaught_exceptions() > exceptions_before_) {
+                gates_.leave(here_.clock.now(), gate_outcome::failed);
+            } else {
+                leave_gates(here_.clock.now(), error_class::cancelled);
+            }
+        }
+    }
+
+    [[nodiscard]] constexpr bool begin_attempt() {
+        if (has_gates || retries_.until().exists()) {
+            const steady_time now = here_.clock.now();
+            if (!keep_reason(retries_.on_wake(now, true, last_class_))) return false;
+            if (!enter_gates(now)) return false;
+        }
+        is_in_flight_ = true;
+        return true;
+    }
+
+    [[nodiscard]] constexpr attempt current() const noexcept {
+        return {retries_.attempts(), retries_.until()};
+    }
+
+    constexpr void on_success() {
+        const steady_time now = here_.clock.now();
+        is_in_flight_ = false;
+        gates_.leave(now, gate_outcome::answered);
+        retries_.on_success(now);
+    }
+
+    template <class E>
+    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_error(const E& error,
+                                                                             const failure& f) {
+        const steady_time now = here_.clock.now();
+        failed_attempt failed{retries_.attempts(), f.what, std::nullopt};
+        const auto next = end_attempt(now, f);
+        if (next.has_value()) failed.delay = *next - now;
+        detail::error_hook<E>::tell(here_.observer, error, failed);
+        return next;
+    }
+
+    constexpr void cancel() {
+        const steady_time now = here_.clock.now();
+        if (is_in_flight_) {
+            (void)end_attempt(now, error_class::cancelled);
+        } else {
+            keep_reason(retries_.on_wake(now, false, last_class_));
+        }
+    }
+
+    [[nodiscard]] constexpr std::optional<stop_reason> reason() const noexcept { return reason_; }
+
+    [[nodiscard]] constexpr std::optional<gate_kind> refused_by() const noexcept {
+        const bool is_too_late = retries_.attempts() == 0 && reason_ == stop_reason::deadline;
+        return is_too_late ? refused_by_deadline : refused_by_;
+    }
+
+    [[nodiscard]] constexpr bool may_be_done() const noexcept { return retries_.may_be_done(); }
+
+private:
+    static constexpr bool has_gates = sizeof...(Gates) > 0;
+
+    constexpr bool keep_reason(const std::expected<steady_time, stop_reason>& next) noexcept {
+        if (!next.has_value()) reason_ = next.error();
+        return next.has_value();
+    }
+
+    constexpr bool enter_gates([[maybe_unused]] steady_time now) {
+        if constexpr (has_gates) {
+            asked_at_ = now;
+            refused_by_ = gates_.try_enter(now, here_.random);
+            exceptions_before_ = std::uncaught_exceptions();
+            if (refused_by_) (void)end_attempt(now, error_class::refused);
+        }
+        return !refused_by_;
+    }
+
+    constexpr std::expected<steady_time, stop_reason> end_attempt(steady_time now,
+                                                                  const failure& f) {
+        leave_gates(now, f.what);
+        last_class_ = f.what;
+        const auto next = retries_.on_failure(now, f.what, f.retry_after, here_.random);
+        keep_reason(next);
+        return next;
+    }
+
+    constexpr void leave_gates(steady_time now, error_class e) {
+        is_in_flight_ = false;
+        if (e != error_class::cancelled) {
+            gates_.leave(now, outcome_of(e));
+        } else if (now >= retries_.until().at()) {
+
+            gates_.leave(now, gate_outcome::overloaded);
+        } else {
+            gates_.cancel(now);
+        }
+    }
+
+    Environment here_;
+    decltype(retry_state(std::declval<const retry_policy<Backoff>&>(), steady_time(), deadline(),
+                         here_.budget, here_.observer)) retries_;
+    detail::passage<Gates...> gates_;
+    error_class last_class_ = error_class::refused;
+    std::optional<stop_reason> reason_;
+    std::optional<gate_kind> refused_by_;
+    steady_time asked_at_;
+    int exceptions_before_ = 0;
+    bool is_in_flight_ = false;
+};
+
+}
+#include <unordered_map>
+
+// <coterie/retry/call_store.hpp>
+namespace coterie::inline v0::retry {
+
+template <class Key, class Result>
+struct stored_call {
+    const Key* key = nullptr;
+    const call_record<Result>* record = nullptr;
+};
+
+template <class S, class Key, class Result>
+concept call_store = requires(S& s, const Key& key, call_record<Result> record, bool is_over) {
+    { s.find(key) } -> std::same_as<const call_record<Result>*>;
+    s.put(key, std::move(record));
+    s.erase(key);
+    { s.size() } -> std::convertible_to<std::size_t>;
+    { s.front(is_over) } -> std::same_as<stored_call<Key, Result>>;
+};
+
+template <class S>
+concept ledger_store = requires(S& s) {
+    { s.ledger() } -> std::convertible_to<call_ledger>;
+    s.set_ledger(call_ledger{});
+};
+
+template <keyed_hashable Key, class Result>
+class memory_call_store {
+public:
+    memory_call_store() : memory_call_store(default_hash_key()) {}
+    explicit memory_call_store(const hash_key& k) : nodes_(0, {k}) {}
+
+    memory_call_store(memory_call_store&& other) noexcept
+        : nodes_(std::move(other.nodes_)),
+          queues_{std::exchange(other.queues_[0], {}), std::exchange(other.queues_[1], {})},
+          ledger_(other.ledger_) {}
+    memory_call_store& operator=(memory_call_store&&) = delete;
+
+    const call_record<Result>* find(const Key& key) const {
+        const auto at = nodes_.find(key);
+        return at == nodes_.end() ? nullptr : &at->second.record();
+    }
+    void put(const Key& key, call_record<Result> record) {
+        held_record own = std::move(record);
+        const auto [at, is_new] = nodes_.try_emplace(key, std::move(own));
+        if (!is_new) {
+            unlink(at->second);
+
+            at->second.held = std::move(own);
+        }
+        at->second.key = &at->first;
+        link(at->second);
+    }
+    void erase(const Key& key) {
+        const auto at = nodes_.find(key);
+        if (at == nodes_.end()) return;
+        unlink(at->second);
+        nodes_.erase(at);
+    }
+    [[nodiscard]] std::size_t size() const noexcept { return nodes_.size(); }
+    stored_call<Key, Result> front(bool is_over) const noexcept {
+        const node* const first = queues_[is_over ? 1 : 0].first;
+        if (first == nullptr) return {};
+        return {first->key, &first->record()};
+    }
+    [[nodiscard]] const call_ledger& ledger() const noexcept { return ledger_; }
+    void set_ledger(const call_ledger& l) noexcept { ledger_ = l; }
+
+private:
+    using held_record = coterie::detail::held<call_record<Result>>;
+
+    struct node {
+        explicit node(held_record&& x) noexcept : held(std::move(x)) {}
+        const call_record<Result>& record() const noexcept {
+            return coterie::detail::value_in(held);
+        }
+
+        held_record held;
+        const Key* key = nullptr;
+        node* previous = nullptr;
+        node* next = nullptr;
+    };
+    struct queue {
+        node* first = nullptr;
+        node* last = nullptr;
+    };
+
+    queue& queue_of(const node& n) noexcept { return queues_[n.record().is_over() ? 1 : 0]; }
+    void link(node& n) noexcept {
+        queue& q = queue_of(n);
+        n.previous = q.last;
+        n.next = nullptr;
+        (q.last == nullptr ? q.first : q.last->next) = &n;
+        q.last = &n;
+    }
+    void unlink(node& n) noexcept {
+        queue& q = queue_of(n);
+        (n.previous == nullptr ? q.first : n.previous->next) = n.next;
+        (n.next == nullptr ? q.last : n.next->previous) = n.previous;
+    }
+
+    std::unordered_map<Key, node, coterie::detail::key_hasher<Key>,
+                       coterie::detail::key_equality<Key>>
+        nodes_;
+    queue queues_[2];
+    call_ledger ledger_;
+};
+
+}
+
+// <coterie/retry/detail/probe_slots.hpp>
+namespace coterie::inline v0::retry::detail {
+
+class probe_slots {
+public:
+    static constexpr std::size_t capacity = 32;
+
+    std::optional<std::uint32_t> try_lease(steady_time now, std::chrono::nanoseconds lease,
+                                           std::uint32_t limit) noexcept;
+
+    bool give_up(std::uint32_t at, std::uint64_t lease) noexcept;
+
+    steady_time earliest_end(steady_time now, std::uint32_t limit) const noexcept;
+    void clear() noexcept;
+
+    std::uint64_t lease_of(std::uint32_t at) const noexcept { return slots_[at].lease; }
+
+    call_tally results{};
+
+private:
+    struct slot {
+        std::uint64_t lease = 0;
+        steady_time expires;
+    };
+
+    std::array<slot, capacity> slots_{};
+    std::uint64_t last_lease_ = 0;
+
+    std::uint64_t ended_ = 0;
+};
+
+inline std::optional<std::uint32_t> probe_slots::try_lease(steady_time now,
+                                                           std::chrono::nanoseconds lease,
+                                                           std::uint32_t limit) noexcept {
+    std::uint32_t held = results.calls;
+    std::uint32_t free = 0;
+    for (std::uint32_t i = 0; i < limit; ++i) {
+        if (slots_[i].lease != 0 && now < slots_[i].expires) {
+            ++held;
+        } else {
+            free = i;
+        }
+    }
+    if (held >= limit) return std::nullopt;
+    slots_[free] = {++last_lease_, saturating_add(now, lease)};
+    ended_ <<= 1;
+    return free;
+}
+
+inline bool probe_slots::give_up(std::uint32_t at, std::uint64_t lease) noexcept {
+    if (slots_[at].lease == lease) slots_[at].lease = 0;
+
+    const std::uint64_t age = last_lease_ - lease;
+    const std::uint64_t bit = age < 64 ? std::uint64_t{1} << age : 0;
+    const bool had_ended = (ended_ & bit) != 0;
+    ended_ |= bit;
+    return !had_ended;
+}
+
+inline steady_time probe_slots::earliest_end(steady_time now, std::uint32_t limit) const noexcept {
+    steady_time first = steady_time::max();
+    for (std::uint32_t i = 0; i < limit; ++i) {
+        const slot& s = slots_[i];
+        if (s.lease != 0 && now < s.expires && s.expires < first) first = s.expires;
+    }
+    return first;
+}
+
+inline void probe_slots::clear() noexcept {
+    slots_ = {};
+    results = {};
+}
+
+}
+
+// <coterie/retry/circuit_breaker.hpp>
+namespace coterie::inline v0::retry {
+
+template <call_window Window = count_window>
+struct breaker_options {
+
+    Window window{};
+
+    double failure_rate = 0.5;
+
+    double slow_rate = 1.0;
+
+    std::chrono::nanoseconds slow_after = std::chrono::seconds(60);
+
+    std::uint32_t minimum_calls = 100;
+
+    std::chrono::nanoseconds open_for = std::chrono::seconds(60);
+
+    std::uint32_t half_open_calls = 10;
+
+    std::chrono::nanoseconds probe_lease = std::chrono::seconds(60);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (window.find_bad() != nullptr) {
+            return "window: expected 1 to 1000000 calls, or a length of at least 1 s";
+        }
+        if (!(0 < failure_rate && failure_rate <= 1)) {
+            return "failure_rate: expected more than 0, at most 1";
+        }
+        if (!(0 < slow_rate && slow_rate <= 1)) return "slow_rate: expected more than 0, at most 1";
+        if (slow_after.count() <= 0) return "slow_after: expected more than 0";
+        if (open_for.count() < 0) return "open_for: expected at least 0";
+        if (half_open_calls < 1 || half_open_calls > detail::probe_slots::capacity) {
+            return "half_open_calls: expected 1 to 32";
+        }
+        if (probe_lease.count() <= 0) return "probe_lease: expected more than 0";
+        return nullptr;
+    }
+};
+
+enum class breaker_state : std::uint8_t {
+    closed,
+    open,
+    half_open
+};
+
+[[nodiscard]] constexpr const char* describe(breaker_state s) noexcept {
+    switch (s) {
+        case breaker_state::closed: return "closed";
+        case breaker_state::open: return "open";
+        case breaker_state::half_open: return "half open";
+    }
+    return "not a breaker state";
+}
+
+enum class breaker_errc : std::uint8_t {
+
+    open,
+
+    probes_away,
+};
+
+[[nodiscard]] constexpr const char* describe(breaker_errc e) noexcept {
+    switch (e) {
+        case breaker_errc::open: return "circuit breaker is open";
+        case breaker_errc::probes_away:
+            return "circuit breaker is half open, with all probes in flight";
+    }
+    return "not a breaker error";
+}
+
+struct breaker_permit {
+    std::uint64_t generation;
+    std::uint64_t lease;
+    steady_time began;
+    std::uint32_t slot;
+};
+
+namespace detail {
+
+struct unwatched {
+    static void push(breaker_state  , breaker_state  ) noexcept {}
+    static void deliver(auto&  ) noexcept {}
+};
+
+template <call_window Window, class Sharing, class Changes = unwatched>
+class basic_circuit_breaker {
+public:
+    explicit basic_circuit_breaker(const breaker_options<Window>& o = {})
+        : basic_circuit_breaker(o, unwatched()) {}
+
+    template <class Callback>
+    basic_circuit_breaker(const breaker_options<Window>& o, Callback on_change)
+        : options_(coterie::detail::checked(o)), window_(o.window), changes_(std::move(on_change)) {
+        if (options_.minimum_calls > window_.capacity()) {
+            options_.minimum_calls = window_.capacity();
+        }
+    }
+
+    basic_circuit_breaker(const basic_circuit_breaker&) = delete;
+    basic_circuit_breaker& operator=(const basic_circuit_breaker&) = delete;
+
+    [[nodiscard]] std::expected<breaker_permit, breaker_errc> try_acquire(
+        steady_time now) noexcept {
+        const std::uint64_t word = word_.load(std::memory_order_acquire);
+        if (state_of(word) == breaker_state::closed) {
+            return breaker_permit{generation_of(word), 0, now, 0};
+        }
+        if (const auto why = refuses(word, now)) return std::unexpected(*why);
+        return try_probe(now);
+    }
+
+    void on_success(const breaker_permit& p, steady_time now) noexcept { settle(p, now, false); }
+
+    void on_failure(const breaker_permit& p, steady_time now) noexcept { settle(p, now, true); }
+
+    void on_cancelled(const breaker_permit& p, steady_time now) noexcept {
+        if (is_slow(p, now)) {
+            settle(p, now, false);
+        } else {
+            release(p);
+        }
+    }
+
+    void release(const breaker_permit& p) noexcept;
+
+    void force_open() noexcept {
+        locked([&] {
+            refuse_until(steady_time::max());
+            change_to(breaker_state::open);
+            return 0;
+        });
+    }
+
+    void reset() noexcept {
+        locked([&] {
+            change_to(breaker_state::closed);
+            return 0;
+        });
+    }
+
+    [[nodiscard]] breaker_state state(steady_time now) const noexcept {
+        const std::uint64_t word = word_.load(std::memory_order_acquire);
+        const bool asks = state_of(word) == breaker_state::open && !refuses(word, now);
+        return asks ? breaker_state::half_open : state_of(word);
+    }
+
+    [[nodiscard]] call_tally tally(steady_time now) noexcept {
+        const std::uint64_t word = word_.load(std::memory_order_acquire);
+        return window_.tally(period_of(generation_of(word)), now);
+    }
+
+private:
+
+    static constexpr unsigned change_bits = 33;
+    static constexpr std::uint64_t change_mask = (std::uint64_t{1} << change_bits) - 1;
+
+    static constexpr breaker_state state_of(std::uint64_t word) noexcept {
+        return static_cast<breaker_state>(word & 3);
+    }
+    static constexpr std::uint64_t generation_of(std::uint64_t word) noexcept { return word >> 2; }
+    static constexpr std::uint32_t period_of(std::uint64_t generation) noexcept {
+        return static_cast<std::uint32_t>(generation >> change_bits);
+    }
+
+    [[nodiscard]] std::optional<breaker_errc> refuses(std::uint64_t word,
+                                                      steady_time now) const noexcept {
+        if (now.time_since_epoch().count() >= refuse_until_.load(std::memory_order_relaxed)) {
+            return std::nullopt;
+        }
+        return state_of(word) == breaker_state::open ? breaker_errc::open
+                                                     : breaker_errc::probes_away;
+    }
+    void refuse_until(steady_time t) noexcept {
+        refuse_until_.store(t.time_since_epoch().count(), std::memory_order_relaxed);
+    }
+
+    [[nodiscard]] bool is_slow(const breaker_permit& p, steady_time now) const noexcept {
+        return now >= saturating_add(p.began, options_.slow_after);
+    }
+
+    template <class Change>
+    auto locked(Change change) noexcept;
+    void change_to(breaker_state next) noexcept;
+    void open(steady_time now) noexcept;
+    void settle(const breaker_permit& p, steady_time now, bool has_failed) noexcept;
+    void settle_probe(const breaker_permit& p, steady_time now, bool has_failed) noexcept;
+    std::expected<breaker_permit, breaker_errc> try_probe(steady_time now) noexcept;
+    bool is_too_bad(const call_tally& t, std::uint32_t of) const noexcept;
+
+    breaker_options<Window> options_;
+    typename Sharing::template cell<std::uint64_t> word_{0};
+
+    typename Sharing::template cell<std::int64_t> refuse_until_{0};
+    decltype(window_for<Sharing>(std::declval<Window>())) window_;
+
+    [[no_unique_address]] Sharing::lock lock_;
+    typename Sharing::template guarded<probe_slots> probes_;
+    [[no_unique_address]] Changes changes_;
+};
+
+}
+
+template <call_window Window = count_window>
+using circuit_breaker = detail::basic_circuit_breaker<Window, detail::single_owner>;
+
+template <call_window Window = count_window>
+using atomic_circuit_breaker = detail::basic_circuit_breaker<Window, detail::shared_by_threads>;
+
+namespace detail {
+
+template <call_window Window, class Sharing, class Changes>
+template <class Change>
+auto basic_circuit_breaker<Window, Sharing, Changes>::locked(Change change) noexcept {
+    lock_.acquire();
+    const auto result = change();
+    changes_.deliver(lock_);
+    lock_.release();
+    return result;
+}
+
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::change_to(breaker_state next) noexcept {
+    const std::uint64_t word = word_.load(std::memory_order_relaxed);
+    changes_.push(state_of(word), next);
+    std::uint64_t generation = generation_of(word);
+    if (next == breaker_state::closed) {
+        generation = ((generation >> change_bits) + 1) << change_bits;
+        window_.clear(period_of(generation));
+    } else {
+        generation = (generation & ~change_mask) | ((generation + 1) & change_mask);
+    }
+    word_.store(generation << 2 | static_cast<std::uint64_t>(next), std::memory_order_release);
+}
+
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::open(steady_time now) noexcept {
+    refuse_until(saturating_add(now, options_.open_for));
+    change_to(breaker_state::open);
+}
+
+template <call_window Window, class Sharing, class Changes>
+bool basic_circuit_breaker<Window, Sharing, Changes>::is_too_bad(const call_tally& t,
+                                                                 std::uint32_t of) const noexcept {
+    using coterie::detail::reaches_share;
+    return reaches_share(t.failures, options_.failure_rate, of) ||
+           reaches_share(t.slow, options_.slow_rate, of);
+}
+
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::settle(const breaker_permit& p,
+                                                             steady_time now,
+                                                             bool has_failed) noexcept {
+    const std::uint64_t word = word_.load(std::memory_order_acquire);
+    if (generation_of(word) != p.generation) return;
+    if (p.lease != 0) return settle_probe(p, now, has_failed);
+    const call_tally t = window_.record(period_of(p.generation), now, has_failed, is_slow(p, now));
+    if ((t.failures | t.slow) == 0 || t.calls < options_.minimum_calls) return;
+    if (!is_too_bad(t, t.calls)) return;
+    locked([&] {
+        if (word_.load(std::memory_order_relaxed) == word) open(now);
+        return 0;
+    });
+}
+
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::settle_probe(const breaker_permit& p,
+                                                                   steady_time now,
+                                                                   bool has_failed) noexcept {
+    locked([&] {
+        if (generation_of(word_.load(std::memory_order_relaxed)) != p.generation) return 0;
+        probe_slots& probes = probes_.write();
+        if (!probes.give_up(p.slot, p.lease)) return 0;
+        call_tally& t = probes.results;
+        t = {t.calls + 1, t.failures + (has_failed ? 1U : 0U),
+             t.slow + (is_slow(p, now) ? 1U : 0U)};
+        if (is_too_bad(t, options_.half_open_calls)) {
+            open(now);
+        } else if (t.calls == options_.half_open_calls) {
+            change_to(breaker_state::closed);
+        }
+        return 0;
+    });
+}
+
+template <call_window Window, class Sharing, class Changes>
+std::expected<breaker_permit, breaker_errc>
+basic_circuit_breaker<Window, Sharing, Changes>::try_probe(steady_time now) noexcept {
+    return locked([&]() -> std::expected<breaker_permit, breaker_errc> {
+        std::uint64_t word = word_.load(std::memory_order_relaxed);
+
+        if (state_of(word) == breaker_state::closed) {
+            return breaker_permit{generation_of(word), 0, now, 0};
+        }
+        if (const auto why = refuses(word, now)) return std::unexpected(*why);
+        probe_slots& probes = probes_.write();
+        if (state_of(word) == breaker_state::open) {
+            probes.clear();
+            refuse_until(steady_time::min());
+            change_to(breaker_state::half_open);
+            word = word_.load(std::memory_order_relaxed);
+        }
+        const auto slot = probes.try_lease(now, options_.probe_lease, options_.half_open_calls);
+        if (!slot) {
+            refuse_until(probes.earliest_end(now, options_.half_open_calls));
+            return std::unexpected(breaker_errc::probes_away);
+        }
+        return breaker_permit{generation_of(word), probes.lease_of(*slot), now, *slot};
+    });
+}
+
+template <call_window Window, class Sharing, class Changes>
+void basic_circuit_breaker<Window, Sharing, Changes>::release(const breaker_permit& p) noexcept {
+    if (p.lease == 0) return;
+    locked([&] {
+        if (generation_of(word_.load(std::memory_order_relaxed)) != p.generation) return false;
+        refuse_until(steady_time::min());
+        return probes_.write().give_up(p.slot, p.lease);
+    });
+}
+
+}
+
+}
+
 // <coterie/retry/concurrency_budget.hpp>
 namespace coterie::inline v0::retry {
 
@@ -24168,7 +24668,6 @@ struct dedup_snapshot {
 };
 
 }
-#include <unordered_map>
 
 // <coterie/retry/dedup_window.hpp>
 namespace coterie::inline v0::retry {
@@ -24354,39 +24853,6 @@ private:
 // <coterie/retry/gate.hpp>
 namespace coterie::inline v0::retry {
 
-enum class gate_kind : std::uint8_t {
-    breaker,
-    throttle,
-    rate,
-    concurrency
-};
-
-inline constexpr gate_kind refused_by_deadline{4};
-
-[[nodiscard]] constexpr const char* describe(gate_kind k) noexcept {
-    if (k == refused_by_deadline) return "deadline";
-    switch (k) {
-        case gate_kind::breaker: return "circuit breaker";
-        case gate_kind::throttle: return "throttle";
-        case gate_kind::rate: return "rate limit";
-        case gate_kind::concurrency: return "concurrency limit";
-    }
-    return "not a gate";
-}
-
-enum class gate_outcome : std::uint8_t {
-    answered,
-    failed,
-    overloaded,
-    nothing,
-};
-
-template <class G>
-concept gate = requires(const G& g, steady_time now, rng& random) {
-    { G::kind } -> std::convertible_to<gate_kind>;
-    g.leave(*g.try_enter(now, random), now, gate_outcome::answered);
-};
-
 template <class Breaker>
 struct breaker_gate {
     static constexpr gate_kind kind = gate_kind::breaker;
@@ -24399,6 +24865,13 @@ struct breaker_gate {
     void leave(const breaker_permit& p, steady_time now, gate_outcome o) const {
         if (o == gate_outcome::nothing) return breaker.release(p);
         o == gate_outcome::answered ? breaker.on_success(p, now) : breaker.on_failure(p, now);
+    }
+    void cancel(const breaker_permit& p, steady_time now) const {
+        if constexpr (requires { breaker.on_cancelled(p, now); }) {
+            breaker.on_cancelled(p, now);
+        } else {
+            breaker.release(p);
+        }
     }
 };
 
@@ -24444,26 +24917,6 @@ struct concurrency_gate {
         o == gate_outcome::overloaded ? limit.on_overload() : limit.release();
     }
 };
-
-template <class E>
-struct gate_error {
-    std::optional<E> error;
-    gate_kind refused_by{};
-
-    friend bool operator==(const gate_error&, const gate_error&) = default;
-};
-
-[[nodiscard]] constexpr gate_outcome outcome_of(error_class e) noexcept {
-    switch (e) {
-        case error_class::transient: return gate_outcome::failed;
-        case error_class::throttled:
-        case error_class::ambiguous: return gate_outcome::overloaded;
-        case error_class::permanent: return gate_outcome::answered;
-        case error_class::refused:
-        case error_class::cancelled: break;
-    }
-    return gate_outcome::nothing;
-}
 
 }
 
@@ -24650,6 +25103,141 @@ bool hedge_state::on_failure(steady_time now, error_class e,
 
 }
 
+// <coterie/retry/detail/store_writer.hpp>
+namespace coterie::inline v0::retry::detail {
+
+struct no_store_error {};
+
+template <class T>
+concept ok_status = requires(const T& status) {
+    { status.ok() } -> std::same_as<bool>;
+};
+
+template <class T>
+concept plain_error =
+    std::is_arithmetic_v<T> || std::is_enum_v<T> || coterie::detail::status_like<T> || ok_status<T>;
+
+template <class Written>
+constexpr auto store_error_in([[maybe_unused]] const Written& written) {
+    if constexpr (!plain_error<Written> || !std::is_copy_constructible_v<Written>) {
+        return no_store_error();
+    } else if constexpr (coterie::detail::is_std_expected<Written>) {
+        return written.error();
+    } else {
+        return written;
+    }
+}
+
+template <class Key, class Result, class Store>
+class store_writer {
+    using put_result = decltype(std::declval<Store&>().put(std::declval<const Key&>(),
+                                                           std::declval<call_record<Result>>()));
+
+public:
+    using error = decltype(detail::store_error_in(
+        std::declval<
+            std::conditional_t<std::is_void_v<put_result>, no_store_error, put_result>>()));
+
+    bool put(Store& store, const call_ledger& ledger, const Key& key, call_record<Result> record) {
+        const auto is_stored = [&store, &key, token = record.token, until = record.until,
+                                is_over = record.is_over()] {
+            const call_record<Result>* const found = store.find(key);
+
+            return found != nullptr && found->token == token && found->is_over() == is_over &&
+                   saturating_add(found->until, std::chrono::seconds(1)) >= until;
+        };
+        return set_ledger(store, ledger) &&
+               check([&]() -> decltype(auto) { return store.put(key, std::move(record)); },
+                     is_stored);
+    }
+
+    bool erase(Store& store, const call_ledger& ledger, const Key& key) {
+        return set_ledger(store, ledger) &&
+               check([&]() -> decltype(auto) { return store.erase(key); },
+                     [&] { return store.find(key) == nullptr; });
+    }
+
+    [[nodiscard]] const std::optional<error>& last_error() const noexcept { return last_error_; }
+
+private:
+    bool set_ledger([[maybe_unused]] Store& store, [[maybe_unused]] const call_ledger& ledger) {
+        if constexpr (ledger_store<Store>) {
+            return check(
+                [&]() -> decltype(auto) { return store.set_ledger(ledger); },
+                [&] { return call_ledger(store.ledger()).last_token == ledger.last_token; });
+        } else {
+            return true;
+        }
+    }
+
+    template <class Write>
+    bool check(const Write& write, [[maybe_unused]] const auto& is_visible) {
+        using written_type = std::remove_cvref_t<std::invoke_result_t<const Write&>>;
+        if constexpr (std::is_void_v<written_type>) {
+            write();
+            return true;
+        } else {
+            const auto& written = write();
+            if constexpr (coterie::detail::status_like<written_type>) {
+                if (coterie::detail::is_success(written)) return true;
+            } else if constexpr (ok_status<written_type>) {
+                if (written.ok()) return true;
+            } else {
+                if (is_visible()) return true;
+            }
+            last_error_.reset();
+            if constexpr (std::is_same_v<decltype(detail::store_error_in(written)), error>)
+                last_error_.emplace(detail::store_error_in(written));
+            return false;
+        }
+    }
+
+    std::optional<error> last_error_;
+};
+
+}
+
+// <coterie/retry/detail/table_time.hpp>
+namespace coterie::inline v0::retry::detail {
+
+class table_time {
+public:
+
+    constexpr table_time(steady_time latest, std::chrono::nanoseconds lease) noexcept
+        : reading_(latest),
+          tolerance_(lease > std::chrono::seconds(1) ? lease : std::chrono::seconds(1)) {}
+
+    constexpr steady_time advance(steady_time latest, steady_time now) noexcept {
+        if (now <= reading_) {
+            if (is_behind(now, reading_)) reading_ = now;
+            return latest;
+        }
+        const steady_time before = reading_;
+        reading_ = now;
+        if (!is_behind(now, latest)) return now > latest ? now : latest;
+
+        return saturating_add(latest, is_behind(before, now) ? tolerance_ : now - before);
+    }
+
+    [[nodiscard]] constexpr steady_time reading() const noexcept { return reading_; }
+
+    [[nodiscard]] constexpr steady_time on_clock(steady_time t, steady_time latest) const noexcept {
+        if (reading_ == latest) return t;
+        if (t <= latest) return reading_;
+        return t == steady_time::max() ? t : saturating_add(reading_, t - latest);
+    }
+
+private:
+    [[nodiscard]] constexpr bool is_behind(steady_time a, steady_time b) const noexcept {
+        return saturating_add(a, tolerance_) < b;
+    }
+
+    steady_time reading_;
+    std::chrono::nanoseconds tolerance_;
+};
+
+}
+
 // <coterie/retry/idempotency_table.hpp>
 namespace coterie::inline v0::retry {
 
@@ -24677,114 +25265,30 @@ enum class claim_verdict : std::uint8_t {
 enum class idempotency_errc : std::uint8_t {
 
     fenced,
+
+    store_failed,
 };
 
 [[nodiscard]] constexpr const char* describe(idempotency_errc e) noexcept {
-    return e == idempotency_errc::fenced ? "fenced by a newer claim" : "not an idempotency error";
+    switch (e) {
+        case idempotency_errc::fenced: return "fenced by a newer claim";
+        case idempotency_errc::store_failed: return "the store could not write the record";
+    }
+    return "not an idempotency error";
 }
 
-template <class Key, class Result>
-struct stored_call {
-    const Key* key = nullptr;
-    const call_record<Result>* record = nullptr;
-};
+namespace detail {
 
-template <class S, class Key, class Result>
-concept call_store = requires(S& s, const Key& key, call_record<Result> record, bool is_over) {
-    { s.find(key) } -> std::same_as<const call_record<Result>*>;
-    s.put(key, std::move(record));
-    s.erase(key);
-    { s.size() } -> std::convertible_to<std::size_t>;
-    { s.front(is_over) } -> std::same_as<stored_call<Key, Result>>;
-};
+template <class Result>
+constexpr claim_verdict verdict_of(const call_record<Result>& record, std::uint64_t fingerprint,
+                                   bool is_running) noexcept {
+    if (record.was_abandoned) return claim_verdict::run;
+    if (record.fingerprint != fingerprint) return claim_verdict::mismatch;
+    if (record.result) return claim_verdict::replay;
+    return is_running ? claim_verdict::wait : claim_verdict::run;
+}
 
-template <class S>
-concept ledger_store = requires(S& s) {
-    { s.ledger() } -> std::convertible_to<call_ledger>;
-    s.set_ledger(call_ledger{});
-};
-
-template <keyed_hashable Key, class Result>
-class memory_call_store {
-public:
-    memory_call_store() : memory_call_store(default_hash_key()) {}
-    explicit memory_call_store(const hash_key& k) : nodes_(0, {k}) {}
-
-    memory_call_store(memory_call_store&& other) noexcept
-        : nodes_(std::move(other.nodes_)),
-          queues_{std::exchange(other.queues_[0], {}), std::exchange(other.queues_[1], {})},
-          ledger_(other.ledger_) {}
-    memory_call_store& operator=(memory_call_store&&) = delete;
-
-    const call_record<Result>* find(const Key& key) const {
-        const auto at = nodes_.find(key);
-        return at == nodes_.end() ? nullptr : &at->second.record();
-    }
-    void put(const Key& key, call_record<Result> record) {
-        held_record own = std::move(record);
-        const auto [at, is_new] = nodes_.try_emplace(key, std::move(own));
-        if (!is_new) {
-            unlink(at->second);
-
-            at->second.held = std::move(own);
-        }
-        at->second.key = &at->first;
-        link(at->second);
-    }
-    void erase(const Key& key) {
-        const auto at = nodes_.find(key);
-        if (at == nodes_.end()) return;
-        unlink(at->second);
-        nodes_.erase(at);
-    }
-    [[nodiscard]] std::size_t size() const noexcept { return nodes_.size(); }
-    stored_call<Key, Result> front(bool is_over) const noexcept {
-        const node* const first = queues_[is_over ? 1 : 0].first;
-        if (first == nullptr) return {};
-        return {first->key, &first->record()};
-    }
-    [[nodiscard]] const call_ledger& ledger() const noexcept { return ledger_; }
-    void set_ledger(const call_ledger& l) noexcept { ledger_ = l; }
-
-private:
-    using held_record = coterie::detail::held<call_record<Result>>;
-
-    struct node {
-        explicit node(held_record&& x) noexcept : held(std::move(x)) {}
-        const call_record<Result>& record() const noexcept {
-            return coterie::detail::value_in(held);
-        }
-
-        held_record held;
-        const Key* key = nullptr;
-        node* previous = nullptr;
-        node* next = nullptr;
-    };
-    struct queue {
-        node* first = nullptr;
-        node* last = nullptr;
-    };
-
-    queue& queue_of(const node& n) noexcept { return queues_[n.record().is_over() ? 1 : 0]; }
-    void link(node& n) noexcept {
-        queue& q = queue_of(n);
-        n.previous = q.last;
-        n.next = nullptr;
-        (q.last == nullptr ? q.first : q.last->next) = &n;
-        q.last = &n;
-    }
-    void unlink(node& n) noexcept {
-        queue& q = queue_of(n);
-        (n.previous == nullptr ? q.first : n.previous->next) = n.next;
-        (n.next == nullptr ? q.last : n.next->previous) = n.previous;
-    }
-
-    std::unordered_map<Key, node, coterie::detail::key_hasher<Key>,
-                       coterie::detail::key_equality<Key>>
-        nodes_;
-    queue queues_[2];
-    call_ledger ledger_;
-};
+}
 
 struct idempotency_options {
     std::chrono::nanoseconds remember_for = std::chrono::hours(24);
@@ -24816,6 +25320,8 @@ public:
         steady_time until = steady_time::min();
 
         const Result* result = nullptr;
+
+        bool has_store_failed = false;
     };
 
     explicit idempotency_table(const idempotency_options& o = {})
@@ -24828,9 +25334,11 @@ public:
     }
 
     idempotency_table(const idempotency_options& o, Store store, std::uint64_t last_token)
-        : options_(o), store_(std::move(store)) {
+        : options_(o),
+          store_(std::move(store)),
+          ledger_(stored_ledger()),
+          time_(ledger_.latest, o.lease) {
         COTERIE_DETAIL_REQUIRE_VALID(o);
-        if constexpr (ledger_store<Store>) ledger_ = store_.ledger();
         if (ledger_.last_token < last_token) ledger_.last_token = last_token;
     }
 
@@ -24856,23 +25364,49 @@ public:
 
     [[nodiscard]] steady_time horizon() const noexcept { return ledger_.horizon; }
 
+    [[nodiscard]] const auto& store_error() const noexcept { return writer_.last_error(); }
+
 private:
-    claim answer(const Key& key, const call_record<Result>& record, std::uint64_t fingerprint);
-    claim take(const Key& key, std::uint64_t fingerprint);
-    const call_record<Result>* running(const Key& key, std::uint64_t token);
+    using outcome = std::expected<void, idempotency_errc>;
+
+    static constexpr claim failed_claim() noexcept {
+        return {.verdict = claim_verdict::full, .has_store_failed = true};
+    }
+    call_ledger stored_ledger() {
+        if constexpr (ledger_store<Store>) {
+            return store_.ledger();
+        } else {
+            return {};
+        }
+    }
     void advance(steady_time now) noexcept {
-        if (now > ledger_.latest) ledger_.latest = now;
+        ledger_.latest = time_.advance(ledger_.latest, now);
         if (!first_use_) first_use_ = ledger_.latest;
     }
+    steady_time after(std::chrono::nanoseconds d) const noexcept {
+        return saturating_add(ledger_.latest, d);
+    }
+    steady_time on_clock(steady_time t) const noexcept { return time_.on_clock(t, ledger_.latest); }
+
+    steady_time stamp(steady_time earlier) const noexcept {
+        return earlier > time_.reading() ? earlier : time_.reading();
+    }
+
+    claim answer(const Key& key, const call_record<Result>& record, std::uint64_t fingerprint);
+    claim take(const Key& key, std::uint64_t fingerprint, steady_time earlier);
+    const call_record<Result>* running(const Key& key, std::uint64_t token);
     void skip_unknown_tokens();
-    void put(const Key& key, call_record<Result> record);
-    void forget_expired();
-    bool make_room(std::size_t capacity);
-    void forget(const stored_call<Key, Result>& call);
+    outcome put(const Key& key, call_record<Result> record);
+    outcome erase(const Key& key);
+    outcome forget_expired();
+    outcome make_room(std::size_t capacity);
+    outcome forget(const stored_call<Key, Result>& call);
 
     idempotency_options options_;
     Store store_;
+    detail::store_writer<Key, Result, Store> writer_;
     call_ledger ledger_;
+    detail::table_time time_;
     std::optional<steady_time> first_use_;
 };
 
@@ -24892,33 +25426,39 @@ template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::begin(const Key& key, std::uint64_t fingerprint,
                                                   steady_time now, steady_time issued) -> claim {
     advance(now);
-    forget_expired();
-    (void)make_room(options_.capacity);
+
+    if (forget_expired()) (void)make_room(options_.capacity);
     if (const auto* const record = store_.find(key)) return answer(key, *record, fingerprint);
     if (issued <= ledger_.horizon) return {claim_verdict::expired};
-    if (!make_room(options_.capacity - 1)) return {claim_verdict::full};
+    if (!make_room(options_.capacity - 1)) return failed_claim();
+    if (store_.size() >= options_.capacity) return {claim_verdict::full};
     if (issued <= ledger_.horizon) return {claim_verdict::expired};
-    return take(key, fingerprint);
+
+    return take(key, fingerprint, issued <= ledger_.latest ? issued : steady_time::min());
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::answer(const Key& key,
                                                    const call_record<Result>& record,
                                                    std::uint64_t fingerprint) -> claim {
-    if (record.was_abandoned) return take(key, fingerprint);
-    if (record.fingerprint != fingerprint) return {claim_verdict::mismatch};
-    if (record.result) return {claim_verdict::replay, record.token, record.until, &*record.result};
-    if (ledger_.latest < record.until) return {claim_verdict::wait, 0, record.until};
-    return take(key, fingerprint);
+    const claim_verdict verdict =
+        detail::verdict_of(record, fingerprint, ledger_.latest < record.until);
+    switch (verdict) {
+        case claim_verdict::run: return take(key, fingerprint, record.since);
+        case claim_verdict::wait: return {verdict, 0, on_clock(record.until)};
+        case claim_verdict::replay:
+            return {verdict, record.token, on_clock(record.until), &*record.result};
+        default: return {verdict};
+    }
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-auto idempotency_table<Key, Result, Store>::take(const Key& key, std::uint64_t fingerprint)
-    -> claim {
-    const steady_time until = saturating_add(ledger_.latest, options_.lease);
+auto idempotency_table<Key, Result, Store>::take(const Key& key, std::uint64_t fingerprint,
+                                                 steady_time earlier) -> claim {
+    const steady_time until = after(options_.lease);
     const std::uint64_t token = ++ledger_.last_token;
-    put(key, {fingerprint, token, ledger_.latest, until, std::nullopt});
-    return {claim_verdict::run, token, until};
+    if (!put(key, {fingerprint, token, stamp(earlier), until, std::nullopt})) return failed_claim();
+    return {claim_verdict::run, token, on_clock(until)};
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
@@ -24934,9 +25474,8 @@ std::expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::com
     advance(now);
     const auto* const record = running(key, token);
     if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
-    put(key, {record->fingerprint, token, ledger_.latest,
-              saturating_add(ledger_.latest, options_.remember_for), std::move(result)});
-    return {};
+    return put(key, {record->fingerprint, token, stamp(record->since), after(options_.remember_for),
+                     std::move(result)});
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
@@ -24945,9 +25484,11 @@ std::expected<steady_time, idempotency_errc> idempotency_table<Key, Result, Stor
     advance(now);
     const auto* const record = running(key, token);
     if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
-    const steady_time until = saturating_add(ledger_.latest, options_.lease);
-    put(key, {record->fingerprint, token, ledger_.latest, until, std::nullopt});
-    return until;
+    const steady_time until = after(options_.lease);
+    const auto stored =
+        put(key, {record->fingerprint, token, stamp(record->since), until, std::nullopt});
+    if (!stored) return std::unexpected(stored.error());
+    return on_clock(until);
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
@@ -24956,43 +25497,51 @@ std::expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::aba
     const auto* const record = running(key, token);
     if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
     if constexpr (ledger_store<Store>) {
-        put(key, {record->fingerprint, token, ledger_.latest,
-                  saturating_add(ledger_.latest, options_.remember_for), std::nullopt, true});
+        return put(key, {record->fingerprint, token, stamp(record->since),
+                         after(options_.remember_for), std::nullopt, true});
     } else {
-        store_.erase(key);
+        return erase(key);
+    }
+}
+
+template <class Key, class Result, call_store<Key, Result> Store>
+auto idempotency_table<Key, Result, Store>::put(const Key& key, call_record<Result> record)
+    -> outcome {
+    if (writer_.put(store_, ledger_, key, std::move(record))) return {};
+    return std::unexpected(idempotency_errc::store_failed);
+}
+
+template <class Key, class Result, call_store<Key, Result> Store>
+auto idempotency_table<Key, Result, Store>::erase(const Key& key) -> outcome {
+    if (writer_.erase(store_, ledger_, key)) return {};
+    return std::unexpected(idempotency_errc::store_failed);
+}
+
+template <class Key, class Result, call_store<Key, Result> Store>
+auto idempotency_table<Key, Result, Store>::forget_expired() -> outcome {
+    for (auto oldest = store_.front(true);
+         oldest.key != nullptr && oldest.record->until <= ledger_.latest;
+         oldest = store_.front(true)) {
+        if (const auto forgotten = forget(oldest); !forgotten) return forgotten;
     }
     return {};
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-void idempotency_table<Key, Result, Store>::put(const Key& key, call_record<Result> record) {
-    if constexpr (ledger_store<Store>) store_.set_ledger(ledger_);
-    store_.put(key, std::move(record));
-}
-
-template <class Key, class Result, call_store<Key, Result> Store>
-void idempotency_table<Key, Result, Store>::forget_expired() {
-    for (auto oldest = store_.front(true);
-         oldest.key != nullptr && oldest.record->until <= ledger_.latest;
-         oldest = store_.front(true)) {
-        forget(oldest);
-    }
-}
-
-template <class Key, class Result, call_store<Key, Result> Store>
-bool idempotency_table<Key, Result, Store>::make_room(std::size_t capacity) {
+auto idempotency_table<Key, Result, Store>::make_room(std::size_t capacity) -> outcome {
     while (store_.size() > capacity) {
         auto oldest = store_.front(false);
         if (oldest.key == nullptr || oldest.record->until > ledger_.latest)
             oldest = store_.front(true);
-        if (oldest.key == nullptr) return false;
-        forget(oldest);
+        if (oldest.key == nullptr) break;
+        if (const auto forgotten = forget(oldest); !forgotten) return forgotten;
     }
-    return true;
+    return {};
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-void idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result>& call) {
+auto idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result>& call)
+    -> outcome {
     steady_time since = call.record->since;
     if constexpr (!ledger_store<Store>) {
 
@@ -25004,8 +25553,7 @@ void idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result
     }
     if (!call.record->was_abandoned && since > ledger_.horizon) ledger_.horizon = since;
     const Key key = *call.key;
-    if constexpr (ledger_store<Store>) store_.set_ledger(ledger_);
-    store_.erase(key);
+    return erase(key);
 }
 
 }
@@ -25071,99 +25619,21 @@ struct coterie::codec<coterie::retry::call_ledger> {
         return r.result(x);
     }
 };
-#include <exception>
 
-// <coterie/retry/retry_call.hpp>
-namespace coterie::inline v0::retry {
-
-struct attempt {
-    std::uint32_t number;
-    deadline until;
-};
-
-struct failure {
-    error_class what;
-
-    std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
-
-    constexpr failure() noexcept : what(error_class::refused) {}
-
-    constexpr failure(error_class e,
-                      std::optional<std::chrono::nanoseconds> after = std::nullopt) noexcept
-        : what(e), retry_after(after) {}
-};
-
-struct failed_attempt {
-
-    std::uint32_t number;
-
-    error_class what;
-
-    std::optional<std::chrono::nanoseconds> delay;
-
-    friend bool operator==(const failed_attempt&, const failed_attempt&) = default;
-};
-
-template <class E>
-struct retry_error {
-
-    E error;
-    stop_reason reason;
-
-    std::uint32_t attempts;
-
-    bool may_be_done = false;
-
-    friend bool operator==(const retry_error&, const retry_error&) = default;
-};
-
-template <monotonic_clock Clock, class Sleeper, random_bit_generator Random,
-          budget Budget = no_budget, observer Observer = no_observer>
-struct retry_environment {
-    Clock& clock;
-    Sleeper& sleeper;
-    Random& random;
-    Budget& budget = detail::endless_budget;
-    Observer& observer = detail::nobody;
-};
-
-namespace detail {
+// <coterie/retry/detail/call_result.hpp>
+namespace coterie::inline v0::retry::detail {
 
 template <class Result>
 using retried =
     std::expected<typename Result::value_type, retry_error<typename Result::error_type>>;
 
-template <class E>
-struct too_late {
-    static constexpr retry_error<E> error() {
-
-        if constexpr (std::is_same_v<E, std::error_code>) {
-            return {std::make_error_code(std::errc::timed_out), stop_reason::deadline, 0};
-        } else if constexpr (std::is_same_v<E, std::errc>) {
-            return {std::errc::timed_out, stop_reason::deadline, 0};
-        } else {
-            return {E(), stop_reason::deadline, 0};
-        }
-    }
-};
+template <class Result>
+using guarded = std::expected<typename Result::value_type, gate_error<typename Result::error_type>>;
 
 template <class E>
-struct error_hook {
-    static constexpr void tell(auto& observer, const E& error, const failed_attempt& a) {
-        if constexpr (requires { observer.on_error(error, a); }) observer.on_error(error, a);
-    }
-};
-
+inline constexpr bool is_gate_error = false;
 template <class E>
-constexpr std::expected<steady_time, stop_reason> report(auto& state, const auto& here,
-                                                         const E& error, const failure& f) {
-    const steady_time now = here.clock.now();
-    failed_attempt failed{state.attempts(), f.what, std::nullopt};
-    const auto next = state.on_failure(now, f.what, f.retry_after, here.random);
-    if (next.has_value()) failed.delay = *next - now;
-    error_hook<E>::tell(here.observer, error, failed);
-    return next;
-}
+inline constexpr bool is_gate_error<gate_error<E>> = true;
 
 template <class To, class Result>
 constexpr To succeeded(Result& result) {
@@ -25171,6 +25641,66 @@ constexpr To succeeded(Result& result) {
         return {};
     } else {
         return std::move(*result);
+    }
+}
+
+template <class Failed>
+constexpr std::unexpected<retry_error<Failed>> ended_with(const auto& call, Failed last) {
+    return std::unexpected(retry_error<Failed>{std::move(last), *call.reason(),
+                                               call.current().number, call.may_be_done()});
+}
+
+template <class Failed>
+constexpr std::unexpected<retry_error<Failed>> refusal(const auto& call) {
+
+    if constexpr (std::is_same_v<Failed, std::error_code>) {
+        return detail::ended_with(call, std::make_error_code(std::errc::timed_out));
+    } else if constexpr (std::is_same_v<Failed, std::errc>) {
+        return detail::ended_with(call, std::errc::timed_out);
+    } else if constexpr (is_gate_error<Failed>) {
+        return detail::ended_with(call, Failed{std::nullopt, *call.refused_by()});
+    } else {
+        return detail::ended_with(call, Failed());
+    }
+}
+
+template <class Failed, class E>
+constexpr std::unexpected<retry_error<Failed>> last_error(const auto& call, E error) {
+    if constexpr (std::is_same_v<Failed, E>) {
+        return detail::ended_with(call, std::move(error));
+    } else {
+        if (call.refused_by()) return detail::refusal<Failed>(call);
+        return detail::ended_with(call, Failed{std::move(error)});
+    }
+}
+
+}
+#include <coroutine>
+
+// <coterie/retry/retry_call.hpp>
+namespace coterie::inline v0::retry {
+
+namespace detail {
+
+template <class Reported>
+constexpr retried<Reported> make_attempts(auto& call, auto& sleeper, auto& operation,
+                                          auto& classify) {
+    using failed = Reported::error_type;
+    if constexpr (std::is_default_constructible_v<failed>) {
+        if (!call.begin_attempt()) return detail::refusal<failed>(call);
+    }
+    for (;;) {
+        auto result = operation(call.current());
+        if (result.has_value()) {
+            call.on_success();
+            return detail::succeeded<retried<Reported>>(result);
+        }
+        const auto& error = result.error();
+        if (const auto next = call.on_error(error, failure(classify(error)))) {
+            if (!sleeper.sleep_until(*next)) call.cancel();
+        }
+        if (call.reason() || !call.begin_attempt())
+            return detail::last_error<failed>(call, std::move(result.error()));
     }
 }
 
@@ -25182,149 +25712,44 @@ template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, cl
     const retry_policy<Backoff>& policy, deadline until,
     const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here, Operation&& operation,
     Classify&& classify) -> detail::retried<std::invoke_result_t<Operation&, attempt>> {
-    using error = std::invoke_result_t<Operation&, attempt>::error_type;
-    const steady_time start = here.clock.now();
-    retry_state state(policy, start, until, here.budget, here.observer);
-    if constexpr (std::is_default_constructible_v<error>) {
-        if (!state.on_start(start)) return std::unexpected(detail::too_late<error>::error());
-    }
-    for (;;) {
-        auto result = operation(attempt{state.attempts(), until});
-        if (result.has_value()) {
-            state.on_success(here.clock.now());
-            return detail::succeeded<detail::retried<decltype(result)>>(result);
-        }
-        const failure f = classify(std::as_const(result.error()));
-        auto next = detail::report(state, here, result.error(), f);
-        if (next.has_value()) {
-            const bool is_awake = here.sleeper.sleep_until(*next);
-            next = state.on_wake(here.clock.now(), is_awake, f.what);
-        }
-        if (!next.has_value()) {
-            return std::unexpected(retry_error{std::move(result.error()), next.error(),
-                                               state.attempts(), state.may_be_done()});
-        }
-    }
+    using result = std::invoke_result_t<Operation&, attempt>;
+    call_state call(policy, until, here);
+    return detail::make_attempts<result>(call, here.sleeper, operation, classify);
 }
 
 }
-
-// <coterie/retry/detail/passage.hpp>
-namespace coterie::inline v0::retry::detail {
-
-template <class... Gates>
-consteval bool are_in_order() {
-    [[maybe_unused]] int last = -1;
-    return ((std::exchange(last, static_cast<int>(Gates::kind)) < static_cast<int>(Gates::kind)) &&
-            ...);
-}
-
-template <class Result>
-using guarded = std::expected<typename Result::value_type, gate_error<typename Result::error_type>>;
-
-template <class E>
-struct too_late<gate_error<E>> {
-    static constexpr retry_error<gate_error<E>> error() {
-        return {{std::nullopt, refused_by_deadline}, stop_reason::deadline, 0};
-    }
-};
-
-template <class E>
-struct error_hook<gate_error<E>> {
-    static constexpr void tell(auto& observer, const gate_error<E>& e, const failed_attempt& a) {
-        if (e.error) error_hook<E>::tell(observer, *e.error, a);
-    }
-};
-
-template <class Classify>
-struct classify_guarded {
-    Classify classify;
-
-    template <class E>
-    constexpr failure operator()(const gate_error<E>& e) {
-        return e.error ? failure(classify(*e.error)) : failure(error_class::refused);
-    }
-};
-
-template <class Gate>
-consteval bool is_asked_last() {
-    if constexpr (requires { requires Gate::is_asked_last; }) return true;
-    return false;
-}
-
-template <class Clock, class... Gates>
-class passage {
-public:
-    passage(const std::tuple<Gates...>& gates, Clock& clock) : gates_(gates), clock_(clock) {}
-    passage(const passage&) = delete;
-    passage& operator=(const passage&) = delete;
-    ~passage() {
-        const bool has_thrown = exceptions_ && std::uncaught_exceptions() > *exceptions_;
-        leave(has_thrown ? gate_outcome::failed : gate_outcome::nothing);
-    }
-
-    std::optional<gate_kind> try_enter(auto& random) {
-        if (enter<0, false>(random) && enter<0, true>(random))
-            exceptions_ = std::uncaught_exceptions();
-        return refused_by_;
-    }
-
-    template <class Result>
-    constexpr guarded<Result> end(Result result, auto& classify) {
-        if (result.has_value()) {
-            leave(gate_outcome::answered);
-            return succeeded<guarded<Result>>(result);
-        }
-        leave(outcome_of(failure(classify(std::as_const(result.error()))).what));
-        return std::unexpected(gate_error<typename Result::error_type>{std::move(result.error())});
-    }
-
-private:
-    template <class Gate>
-    using permit =
-        decltype(std::declval<const Gate&>().try_enter(steady_time{}, std::declval<rng&>()));
-
-    template <std::size_t I, bool IsLast>
-    constexpr bool enter(auto& random) {
-        if constexpr (I == sizeof...(Gates)) {
-            return true;
-        } else if constexpr (is_asked_last<std::tuple_element_t<I, std::tuple<Gates...>>>() !=
-                             IsLast) {
-            return enter<I + 1, IsLast>(random);
-        } else {
-            const auto& gate = std::get<I>(gates_);
-            std::get<I>(permits_) = gate.try_enter(clock_.now(), random);
-            if (std::get<I>(permits_)) return enter<I + 1, IsLast>(random);
-            refused_by_ = gate.kind;
-            leave(gate_outcome::nothing);
-            return false;
-        }
-    }
-    constexpr void leave(gate_outcome o) {
-        exceptions_.reset();
-        leave_first<sizeof...(Gates)>(o);
-    }
-    template <std::size_t N>
-    constexpr void leave_first(gate_outcome o) {
-        if constexpr (N > 0) {
-            auto mine = std::exchange(std::get<N - 1>(permits_), {});
-            if (mine) std::get<N - 1>(gates_).leave(*mine, clock_.now(), o);
-            leave_first<N - 1>(o);
-        }
-    }
-
-    const std::tuple<Gates...>& gates_;
-    Clock& clock_;
-    std::tuple<permit<Gates>...> permits_;
-    std::optional<gate_kind> refused_by_;
-    std::optional<int> exceptions_;
-};
-
-}
-#include <coroutine>
 
 // <coterie/retry/retry_async.hpp>
 namespace coterie::inline v0::retry {
+
+namespace detail {
+
+template <template <class...> class Task, class Result, class Reported, class Policy,
+          class Environment, class Gates, class Operation, class Classify>
+Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environment here, Gates gates,
+                                       Operation operation, Classify classify) {
+    using failed = Reported::error_type;
+    call_state call(policy, until, here, std::move(gates));
+    if constexpr (std::is_default_constructible_v<failed>) {
+        if (!call.begin_attempt()) co_return detail::refusal<failed>(call);
+    }
+    for (;;) {
+        Result result = co_await operation(call.current());
+        if (result.has_value()) {
+            call.on_success();
+            co_return detail::succeeded<retried<Reported>>(result);
+        }
+        const auto& error = result.error();
+        if (const auto next = call.on_error(error, failure(classify(error)))) {
+            const bool is_time = co_await here.sleeper.sleep_until(*next);
+            if (!is_time) call.cancel();
+        }
+        if (call.reason() || !call.begin_attempt())
+            co_return detail::last_error<failed>(call, std::move(result.error()));
+    }
+}
+
+}
 
 template <template <class...> class Task, class Result, backoff_policy Backoff, class Clock,
           class Sleeper, class Random, class Budget, class Observer, class Operation,
@@ -25333,29 +25758,8 @@ template <template <class...> class Task, class Result, backoff_policy Backoff, 
     retry_policy<Backoff> policy, deadline until,
     retry_environment<Clock, Sleeper, Random, Budget, Observer> here, Operation operation,
     Classify classify) {
-    using error = Result::error_type;
-    const steady_time start = here.clock.now();
-    retry_state state(policy, start, until, here.budget, here.observer);
-    if constexpr (std::is_default_constructible_v<error>) {
-        if (!state.on_start(start)) co_return std::unexpected(detail::too_late<error>::error());
-    }
-    for (;;) {
-        Result result = co_await operation(attempt{state.attempts(), until});
-        if (result.has_value()) {
-            state.on_success(here.clock.now());
-            co_return detail::succeeded<detail::retried<Result>>(result);
-        }
-        const failure f = classify(std::as_const(result.error()));
-        auto next = detail::report(state, here, result.error(), f);
-        if (next.has_value()) {
-            const bool is_awake = co_await here.sleeper.sleep_until(*next);
-            next = state.on_wake(here.clock.now(), is_awake, f.what);
-        }
-        if (!next.has_value()) {
-            co_return std::unexpected(retry_error{std::move(result.error()), next.error(),
-                                                  state.attempts(), state.may_be_done()});
-        }
-    }
+    return detail::await_attempts<Task, Result, Result>(
+        std::move(policy), until, here, std::tuple(), std::move(operation), std::move(classify));
 }
 
 }
@@ -25378,14 +25782,9 @@ public:
                             const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here,
                             Operation&& operation, Classify&& classify) const {
         using result = std::invoke_result_t<Operation&, attempt>;
-        return retry_call(
-            policy, until, here,
-            [&](attempt a) -> detail::guarded<result> {
-                detail::passage through(gates_, here.clock);
-                if (const auto by = through.try_enter(here.random)) return refusal<result>(*by);
-                return through.end(operation(a), classify);
-            },
-            detail::classify_guarded<Classify&>{classify});
+        auto steps = start(policy, until, here);
+        return detail::make_attempts<detail::guarded<result>>(steps, here.sleeper, operation,
+                                                              classify);
     }
 
     template <template <class...> class Task, class Result, backoff_policy Backoff, class Clock,
@@ -25395,31 +25794,17 @@ public:
         const retry_policy<Backoff>& policy, deadline until,
         const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here,
         Operation operation, Classify classify) const {
-        const auto attempt_through = [gates = gates_, here, operation = std::move(operation),
-                                      classify](attempt a) mutable {
-            return pass<Task, Result>(gates, here.clock, here.random, operation, classify, a);
-        };
-        return retry_async<Task, detail::guarded<Result>>(
-            policy, until, here, attempt_through,
-            detail::classify_guarded<Classify>{std::move(classify)});
+        return detail::await_attempts<Task, Result, detail::guarded<Result>>(
+            policy, until, here, gates_, std::move(operation), std::move(classify));
+    }
+
+    template <backoff_policy Backoff, class... Parts>
+    [[nodiscard]] auto start(const retry_policy<Backoff>& policy, deadline until,
+                             const retry_environment<Parts...>& here) const {
+        return call_state(policy, until, here, gates_);
     }
 
 private:
-    template <class Result>
-    static constexpr auto refusal(gate_kind by) {
-        return std::unexpected(gate_error<typename Result::error_type>{std::nullopt, by});
-    }
-
-    template <template <class...> class Task, class Result>
-    static Task<detail::guarded<Result>> pass(const std::tuple<Gates...>& gates, auto& clock,
-                                              auto& random, auto& operation, auto& classify,
-                                              attempt a) {
-        detail::passage through(gates, clock);
-        if (const auto by = through.try_enter(random)) co_return refusal<Result>(*by);
-        Result result = co_await operation(a);
-        co_return through.end(std::move(result), classify);
-    }
-
     std::tuple<Gates...> gates_;
 };
 
@@ -38482,6 +38867,48 @@ private:
 
 }
 
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_SIM)
+
+// <coterie/core/detail/failure_of.hpp>
+namespace coterie::inline v0::detail {
+
+template <class Error>
+void append_cause(std::string& out, [[maybe_unused]] const Error& error) {
+    if constexpr (text_form<Error>)
+        out.append(": ").append(coterie::to_string(error));
+    else if constexpr (std::convertible_to<const Error&, std::string_view>)
+        out.append(": ").append(std::string_view(error));
+    else if constexpr (std::same_as<Error, std::errc>)
+        out.append(": ").append(std::make_error_code(error).message());
+    else if constexpr (requires { out.append(error.message()); })
+        out.append(": ").append(error.message());
+}
+
+template <class Call>
+[[nodiscard]] std::optional<std::string> failure_of([[maybe_unused]] const char* name, Call call) {
+    if constexpr (std::is_void_v<decltype(call())>) {
+        call();
+        return std::nullopt;
+    } else {
+        const auto& result = call();
+        if (detail::is_success(result)) return std::nullopt;
+        std::string text = std::string(name).append(" failed");
+        if constexpr (is_std_expected<std::remove_cvref_t<decltype(result)>>)
+            detail::append_cause(text, result.error());
+        else
+            detail::append_cause(text, result);
+        return text;
+    }
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS)
+
 // <coterie/consensus/detail/disk_state.hpp>
 namespace coterie::inline v0::consensus::detail {
 
@@ -38539,6 +38966,16 @@ private:
     template <class R>
     [[nodiscard]] static state_store& store_of(R& r) {
         return *r.machine_.store();
+    }
+
+    template <class R, class Call>
+    static void call_machine(R& r, const char* name, Call call) {
+        if (auto why = coterie::detail::failure_of(name, call)) store_of(r).fail(*std::move(why));
+    }
+    template <class R>
+    static void reload(R& r) {
+        if constexpr (requires { r.machine_.reload(); })
+            call_machine(r, "reload", [&]() -> decltype(auto) { return r.machine_.reload(); });
     }
     template <class R>
     [[nodiscard]] static raft_snapshot header_of(R& r);
@@ -38623,7 +39060,7 @@ template <class R>
 void disk_state::load(R& r, const raft_snapshot& header) {
     if (auto sessions = decode<decltype(R::sessions_)>(header.state, no_limits))
         r.sessions_ = *std::move(sessions);
-    if constexpr (requires { r.machine_.reload(); }) r.machine_.reload();
+    reload(r);
 }
 
 template <class R>
@@ -38655,8 +39092,10 @@ std::expected<void, decode_error> disk_state::import_state(R& r, std::span<const
         if (!decoded.has_value()) return std::unexpected(decoded.error());
         store_of(r).erase_all();
         r.sessions_ = std::move(decoded->first);
-        r.machine_.import_state(std::as_const(decoded->second));
-        if constexpr (requires { r.machine_.reload(); }) r.machine_.reload();
+        call_machine(r, "import_state", [&]() -> decltype(auto) {
+            return r.machine_.import_state(std::as_const(decoded->second));
+        });
+        reload(r);
         return {};
     } else {
         return reader(state).fail(decode_errc::unsupported_version);
@@ -38717,6 +39156,7 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
     const store_progress progress = store.poll();
     if (progress.is_replaced && installing_) {
         load(r, *installing_);
+        if (!store.failure().empty()) return stop(r, out);
         installing_.reset();
         checkpoint_.reset();
         r.applied_bytes_ = 0;
@@ -38731,6 +39171,8 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
     prefetch(r);
     const bool may_write = progress.is_writable && !installing_;
     if (may_write) apply(r, now, out);
+
+    if (!store.failure().empty()) return stop(r, out);
     const bool begins_checkpoint =
         !checkpoint_ && may_write &&
         (r.has_used_options_ ||
@@ -38793,6 +39235,7 @@ void disk_state::apply(R& r, steady_time now, typename R::output& out) {
             ++r.unreadable_snapshots_;
             return raft.refuse_snapshot();
         }
+        if (!store_of(r).failure().empty()) return;
         checkpoint_.reset();
         raft.install_snapshot(now, out);
         r.finish_known(out);
@@ -43072,7 +43515,13 @@ auto record_log<Files>::replay(Visit&& visit) -> result<void> {
             if constexpr (std::is_void_v<decltype(visit(number, *record))>) {
                 visit(number, *record);
             } else {
-                if (!visit(number, *record)) return {};
+                auto&& visited = visit(number, *record);
+                if (!detail::is_success(visited))
+                    return detail::log_error(record_log_errc::visit_failed, path(segments_[i]));
+
+                if constexpr (!detail::status_like<std::remove_cvref_t<decltype(visited)>>) {
+                    if (!visited) return {};
+                }
             }
         }
     }
@@ -43997,7 +44446,10 @@ std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
             const auto restored = protocol_.try_restore(log.covered(), *found);
             if (!restored.has_value()) return refuse("state in the snapshot", restored.error());
         } else {
-            protocol_.restore(log.covered(), *found);
+            auto why = detail::failure_of("restore", [&]() -> decltype(auto) {
+                return protocol_.restore(log.covered(), *found);
+            });
+            if (why) return std::unexpected(host_error{host_errc::bad_record, *std::move(why)});
         }
     }
     std::optional<host_error> bad;
@@ -44009,8 +44461,10 @@ std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
             bad = refuse("record " + std::to_string(number), why).error();
             return false;
         }
-        protocol_.replay(number, *found);
-        return true;
+        const auto why = detail::failure_of(
+            "replay", [&]() -> decltype(auto) { return protocol_.replay(number, *found); });
+        if (why) bad = {host_errc::bad_record, "record " + std::to_string(number) + ": " + *why};
+        return !why;
     });
     if (bad.has_value()) return std::unexpected(*std::move(bad));
     if (!read.has_value()) return std::unexpected(storage_error(read.error()));
@@ -50560,10 +51014,16 @@ std::expected<void, store_errc> scan_tokens(Store& store, const store_operation<
 template <class Store>
 std::vector<std::uint64_t> drop_damaged([[maybe_unused]] Store& store) {
     if constexpr (requires { store.drop_damaged(); }) {
+
+        const std::uint64_t mark = store.mark();
+        if (!store.set_mark(incomplete_mark).has_value()) return {};
         std::vector<std::uint64_t> tokens = store.drop_damaged();
-        if (!tokens.empty() && store.set_mark(incomplete_mark).has_value() &&
-            store.commit().has_value())
+        if (tokens.empty()) {
+
+            (void)store.set_mark(mark);
+        } else if (store.commit().has_value()) {
             return tokens;
+        }
     }
     return {};
 }
@@ -50607,7 +51067,8 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
             if (result.outcome.has_value()) result.outcome = store.commit();
             break;
     }
-    if (o.drops_damaged) result.damaged = detail::drop_damaged(store);
+    const bool has_failed = !result.outcome.has_value() || result.tokens_done < o.tokens.size();
+    if (o.drops_damaged && has_failed) result.damaged = detail::drop_damaged(store);
 }
 
 }
