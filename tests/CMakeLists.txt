@@ -62,10 +62,10 @@ target_link_libraries(optimised_cluster PRIVATE coterie_test_support coterie_war
 target_compile_options(optimised_cluster PRIVATE $<$<CXX_COMPILER_ID:GNU>:-O2>)
 coterie_add_module_tests(membership LIBRARIES coterie_test_allocations SLOW_OBJECTS $<TARGET_OBJECTS:optimised_cluster>)
 
-foreach(module IN ITEMS causality check id platforms quorum replication retry sim trace)
+foreach(module IN ITEMS causality check id platforms quorum replication sim trace)
     coterie_add_module_tests(${module})
 endforeach()
-foreach(module IN ITEMS coordination crdt)
+foreach(module IN ITEMS coordination crdt retry)
     coterie_add_module_tests(${module} LIBRARIES coterie_test_allocations)
 endforeach()
 coterie_add_module_tests(placement OPTIONAL libmemcached PkgConfig::libmemcached)

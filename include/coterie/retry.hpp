@@ -23,6 +23,7 @@
 #include <coterie/retry/hedging_policy.hpp>
 #include <coterie/retry/idempotency_table.hpp>
 #include <coterie/retry/idempotency_wire.hpp>
+#include <coterie/retry/keyed_rate_limiter.hpp>
 #include <coterie/retry/pipeline.hpp>
 #include <coterie/retry/quota_budget.hpp>
 #include <coterie/retry/ratio_budget.hpp>

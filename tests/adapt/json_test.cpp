@@ -34,6 +34,7 @@
 #include <coterie/retry/dedup_window.hpp>
 #include <coterie/retry/hedging_policy.hpp>
 #include <coterie/retry/idempotency_table.hpp>
+#include <coterie/retry/keyed_rate_limiter.hpp>
 #include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/retry_state.hpp>
 #include <coterie/retry/token_bucket.hpp>
@@ -196,6 +197,11 @@ TEST_CASE("the options of breakers, budgets and limits are read from JSON") {
           9);
     CHECK(parsed<retry::cubic_options>(R"({"beta":0.5})").beta == 0.5);
     CHECK(parsed<retry::token_rate>(R"({"burst":8})").burst == 8);
+    const auto keyed = parsed<retry::keyed_rate_options>(
+        R"({"rate":{"burst":8},"capacity":7,"protect_for":"1min"})");
+    CHECK(keyed.rate.burst == 8);
+    CHECK(keyed.capacity == 7);
+    CHECK(keyed.protect_for == minutes(1));
     CHECK(parsed<retry::dedup_options>(R"({"capacity":7})").capacity == 7);
     CHECK(parsed<retry::idempotency_options>(R"({"lease":"1min"})").lease == minutes(1));
 }

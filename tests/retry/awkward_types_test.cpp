@@ -13,6 +13,7 @@
 #include <coterie/retry/dedup_window.hpp>
 #include <coterie/retry/dedup_wire.hpp>  // IWYU pragma: keep
 #include <coterie/retry/idempotency_table.hpp>
+#include <coterie/retry/keyed_rate_limiter.hpp>
 #include <coterie/retry/sequence_window.hpp>
 
 #include "support/awkward_types.hpp"
@@ -84,6 +85,26 @@ TEMPLATE_LIST_TEST_CASE("an idempotency table replays an awkward result for an a
     const steady_time later = start + std::chrono::hours(25);
     CHECK(table.begin(awkward<T>::make(0, 0), 1, later).verdict == claim_verdict::run);
     CHECK(table.size() == 1);
+}
+
+TEMPLATE_LIST_TEST_CASE("a rate limiter has one bucket for an awkward key", "",
+                        test::awkward_types) {
+    using T = TestType;
+    retry::shared_keyed_rate_limiter<T> limiter({.capacity = keys});
+    const auto is_admitted = [&](int n, int form) {
+        const T key = awkward<T>::make(n, form);
+        const auto size = limiter.size();
+        bool has_token = false;
+        despite_failed_copies([&] { has_token = limiter.try_take(key, start).has_value(); },
+                              [&] { REQUIRE(limiter.size() == size); });
+        return has_token;
+    };
+    for (int n = 0; n < keys; ++n) REQUIRE(is_admitted(n, 0));
+    for (int n = 0; n < keys; ++n) REQUIRE_FALSE(is_admitted(n, 1));
+    // An evicted key finds its debt again in either form.
+    for (int n = keys; n < 2 * keys; ++n) is_admitted(n, 0);
+    for (int n = 0; n < keys; ++n) REQUIRE_FALSE(is_admitted(n, n % 2));
+    CHECK(limiter.size() == keys);
 }
 
 TEMPLATE_LIST_TEST_CASE("a producer numbers an awkward partition", "", test::awkward_types) {

@@ -12,6 +12,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/retry/dedup_window.hpp>
 #include <coterie/retry/idempotency_table.hpp>
+#include <coterie/retry/keyed_rate_limiter.hpp>
 #include <coterie/retry/sequence_window.hpp>
 
 #include "support/catch.hpp"
@@ -53,6 +54,13 @@ void number(const std::vector<Key>& keys) {
     for (const Key& k : keys) REQUIRE(numbers.next(k)->sequence == 1);
 }
 
+template <class Key>
+void limit(const std::vector<Key>& keys) {
+    retry::keyed_rate_limiter<Key> limiter({.capacity = keys.size()});
+    for (const Key& k : keys) REQUIRE(limiter.try_take(k, now).has_value());
+    for (const Key& k : keys) REQUIRE(!limiter.try_take(k, now).has_value());
+}
+
 template <class Keys, class Use>
 double exponent(Keys keys_of, Use use) {
     std::vector<cost> costs;
@@ -71,6 +79,7 @@ TEST_CASE("texts that std::hash takes for one make no table of retry/ slow") {
     CHECK(exponent(test::chosen_texts, remember<std::string>) < 1.2);
     CHECK(exponent(test::chosen_texts, call<std::string>) < 1.2);
     CHECK(exponent(test::chosen_texts, number<std::string>) < 1.2);
+    CHECK(exponent(test::chosen_texts, limit<std::string>) < 1.2);
 }
 
 TEST_CASE("numbers that std::hash puts into one bucket make no table of retry/ slow") {
@@ -79,4 +88,5 @@ TEST_CASE("numbers that std::hash puts into one bucket make no table of retry/ s
     CHECK(exponent(reserved, remember<std::uint64_t>) < 1.2);
     CHECK(exponent(growing, call<std::uint64_t>) < 1.2);
     CHECK(exponent(growing, number<std::uint64_t>) < 1.2);
+    CHECK(exponent(reserved, limit<std::uint64_t>) < 1.2);
 }

@@ -22,6 +22,7 @@
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/hedging_policy.hpp>
 #include <coterie/retry/idempotency_table.hpp>
+#include <coterie/retry/keyed_rate_limiter.hpp>
 #include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/retry_state.hpp>
 #include <coterie/retry/token_bucket.hpp>
@@ -334,6 +335,22 @@ TEST_CASE("each option of the limits") {
     rate.refuses("per_second", {.per_second = 1e-12});
     rate.refuses("burst", {.burst = 0});
     rate.refuses("burst", {.burst = 4'000'000'000});
+}
+
+TEST_CASE("each option of a keyed rate limiter") {
+    const auto check =
+        check_of<retry::keyed_rate_limiter<int>, retry::keyed_rate_options>([](auto& limiter) {
+            return limiter.try_take(1, start) && !limiter.try_take(1, start) &&
+                   limiter.try_take(2, later);
+        });
+    check.works({.rate = {.per_second = 0.01}});
+    check.works({.capacity = 1});
+    check.works({.protect_for = zero});
+    check.works({.protect_for = nanoseconds::max()});
+    check.refuses("per_second", {.rate = {.per_second = 0}});
+    check.refuses("capacity", {.capacity = 0});
+    check.refuses("capacity", {.capacity = std::numeric_limits<std::size_t>::max()});
+    check.refuses("protect_for", {.protect_for = negative});
 }
 
 TEST_CASE("each option of hedging") {

@@ -16,6 +16,7 @@
 #include <coterie/retry/dedup_window.hpp>
 #include <coterie/retry/dedup_wire.hpp>
 #include <coterie/retry/idempotency_table.hpp>
+#include <coterie/retry/keyed_rate_limiter.hpp>
 #include <coterie/retry/sequence_window.hpp>
 
 #include "support/catch.hpp"
@@ -73,6 +74,19 @@ answers of_idempotency_table(const hash_key& key) {
     return all;
 }
 
+/// The limiter has room for all names. Beyond that, the hash key decides which names share their debt.
+answers of_rate_limiter(const hash_key& key) {
+    answers all;
+    retry::keyed_rate_limiter<std::string> limiter({.rate = {.per_second = 0.1}, .capacity = 200},
+                                                   key);
+    for_each_call([&](const std::string& name, std::uint64_t, steady_time now) {
+        const auto admitted = limiter.try_take(name, now);
+        all.push_back(admitted ? 0 : static_cast<std::uint64_t>(admitted.error().wait.count()));
+        all.push_back(limiter.size());
+    });
+    return all;
+}
+
 retry::producer_sequencer<std::string> sequencer(const hash_key& key) {
     retry::producer_sequencer<std::string> numbers(1, key);
     for_each_call([&](const std::string& name, std::uint64_t, steady_time) {
@@ -88,6 +102,7 @@ TEST_CASE("what the tables of retry/ say does not depend on their hash key") {
     for (const hash_key& key : {hash_key{}, hash_key{.k0 = 7, .k1 = 7}, process_hash_key()}) {
         CHECK(of_dedup_window(key) == of_dedup_window(first));
         CHECK(of_idempotency_table(key) == of_idempotency_table(first));
+        CHECK(of_rate_limiter(key) == of_rate_limiter(first));
         CHECK(sequencer(key) == sequencer(first));
         CHECK(encode(sequencer(key)) == encode(sequencer(first)));
     }

@@ -13,6 +13,7 @@
 #include <coterie/retry/concurrency_limit.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/hedging_policy.hpp>
+#include <coterie/retry/keyed_rate_limiter.hpp>
 #include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
@@ -85,6 +86,13 @@ bool comes_back(const retry::token_rate& o) {
     return bucket.try_take(bucket.ready_at(start));
 }
 
+bool comes_back(const retry::keyed_rate_options& o) {
+    retry::keyed_rate_limiter<int> limiter(o);
+    auto admitted = limiter.try_take(1, start);
+    while (admitted) admitted = limiter.try_take(1, start);
+    return limiter.try_take(1, start + admitted.error().wait).has_value();
+}
+
 /// Whether options are refused, or work.
 template <class Options>
 bool makes_sense(const Options& o) {
@@ -128,5 +136,8 @@ TEST_CASE("options are refused at construction, or what they ask for happens") {
                                                      .backoff_ratio = uniform_real(random)}));
         CHECK(makes_sense(
             retry::token_rate{.per_second = a, .burst = static_cast<std::uint32_t>(b)}));
+        CHECK(makes_sense(retry::keyed_rate_options{
+            .rate = {.per_second = a, .burst = static_cast<std::uint32_t>(b)},
+            .capacity = static_cast<std::uint32_t>(c * 10)}));
     }
 }

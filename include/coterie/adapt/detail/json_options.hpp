@@ -16,6 +16,7 @@
 #include <coterie/retry/dedup_window.hpp>
 #include <coterie/retry/hedging_policy.hpp>
 #include <coterie/retry/idempotency_table.hpp>
+#include <coterie/retry/keyed_rate_limiter.hpp>
 #include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/retry_state.hpp>
 #include <coterie/retry/token_bucket.hpp>
@@ -155,6 +156,13 @@ template <class Fields>
 void list_options(Fields& field, retry::token_rate& o) {
     field("per_second", o.per_second);
     field("burst", o.burst);
+}
+
+template <class Fields>
+void list_options(Fields& field, retry::keyed_rate_options& o) {
+    field("rate", o.rate);
+    field("capacity", o.capacity);
+    field("protect_for", o.protect_for);
 }
 
 template <class Fields>
