@@ -32,6 +32,7 @@
 #include <coterie/retry/retry_async.hpp>
 #include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/retry_call.hpp>
+#include <coterie/retry/retry_counters.hpp>
 #include <coterie/retry/retry_state.hpp>
 #include <coterie/retry/sequence_window.hpp>
 #include <coterie/retry/token_bucket.hpp>
