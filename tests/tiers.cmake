@@ -14,7 +14,7 @@ set(slow_files
     adapt/host_log
     adapt/json
     adapt/print
-    adapt/prometheus
+    adapt/prometheus.*
     adapt/sqlite_state
     adapt/store_link
     adapt/zookeeper

@@ -96,6 +96,11 @@ public:
     /// Reports that a call succeeded.
     void on_success() noexcept { give(earned_); }
 
+    /// Returns the number of tokens.
+    [[nodiscard]] double tokens() const noexcept {
+        return tokens_.load(std::memory_order_relaxed) / 1000.0;
+    }
+
 private:
     void give(std::int32_t thousandths) noexcept;
 
