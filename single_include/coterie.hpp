@@ -24977,6 +24977,10 @@ public:
 
     void on_success() noexcept { give(earned_); }
 
+    [[nodiscard]] double tokens() const noexcept {
+        return tokens_.load(std::memory_order_relaxed) / 1000.0;
+    }
+
 private:
     void give(std::int32_t thousandths) noexcept;
 
@@ -25619,6 +25623,431 @@ struct coterie::codec<coterie::retry::call_ledger> {
         return r.result(x);
     }
 };
+
+// <coterie/retry/detail/bucket_table.hpp>
+namespace coterie::inline v0::retry::detail {
+
+template <class Node>
+class recency_list {
+public:
+    [[nodiscard]] Node* oldest() const noexcept { return oldest_; }
+    [[nodiscard]] std::size_t size() const noexcept { return size_; }
+
+    void push_newest(Node& node) noexcept { link(node, newest_, nullptr); }
+    void push_oldest(Node& node) noexcept { link(node, nullptr, oldest_); }
+    void remove(Node& node) noexcept {
+        link_after(node.older) = node.newer;
+        link_before(node.newer) = node.older;
+        --size_;
+    }
+
+private:
+    Node*& link_after(Node* node) noexcept { return node != nullptr ? node->newer : oldest_; }
+    Node*& link_before(Node* node) noexcept { return node != nullptr ? node->older : newest_; }
+    void link(Node& node, Node* older, Node* newer) noexcept {
+        node.older = older;
+        node.newer = newer;
+        link_after(older) = &node;
+        link_before(newer) = &node;
+        ++size_;
+    }
+
+    Node* oldest_ = nullptr;
+    Node* newest_ = nullptr;
+    std::size_t size_ = 0;
+};
+
+template <class Key>
+class bucket_table {
+public:
+    struct bucket {
+        Key key;
+        std::size_t hash = 0;
+        std::int64_t full_at = 0;
+        bool is_protected = false;
+        bucket* older = nullptr;
+        bucket* newer = nullptr;
+    };
+    using by_hash = std::unordered_multimap<std::size_t, bucket>;
+    using node = by_hash::node_type;
+
+    explicit bucket_table(std::size_t capacity)
+        : capacity_(capacity),
+          cells_(capacity * cells_per_bucket, std::numeric_limits<std::int64_t>::min()) {
+        buckets_.reserve(capacity);
+    }
+
+    bucket_table(const bucket_table&) = delete;
+    bucket_table& operator=(const bucket_table&) = delete;
+    bucket_table(bucket_table&&) noexcept = default;
+    bucket_table& operator=(bucket_table&&) noexcept = default;
+
+    [[nodiscard]] static node make_node(const Key& key, std::size_t hash) {
+        by_hash staging;
+        return staging.extract(staging.emplace(hash, bucket{.key = key, .hash = hash}));
+    }
+
+    [[nodiscard]] bucket* find(const Key& key, std::size_t hash) {
+        const auto [first, last] = buckets_.equal_range(hash);
+        for (auto at = first; at != last; ++at) {
+            if (coterie::detail::key_equality<Key>()(at->second.key, key)) return &at->second;
+        }
+        return nullptr;
+    }
+
+    bucket& insert(node& spare) {
+        node evicted = buckets_.size() == capacity_ ? evict() : node();
+        bucket& added = buckets_.insert(std::move(spare))->second;
+        added.full_at = cell_of(added);
+        probation_.push_newest(added);
+        spare = std::move(evicted);
+        return added;
+    }
+
+    void touch(bucket& used, std::int64_t idle_since) noexcept {
+        list_of(used).remove(used);
+        if (protected_.size() == capacity_ / 2) demote_if_idle(idle_since);
+        used.is_protected = protected_.size() < capacity_ / 2;
+        list_of(used).push_newest(used);
+    }
+
+    [[nodiscard]] std::size_t size() const noexcept { return buckets_.size(); }
+
+private:
+
+    static constexpr std::size_t cells_per_bucket = 8;
+
+    std::int64_t& cell_of(const bucket& b) noexcept { return cells_[b.hash % cells_.size()]; }
+    recency_list<bucket>& list_of(const bucket& b) noexcept {
+        return b.is_protected ? protected_ : probation_;
+    }
+
+    void demote_if_idle(std::int64_t idle_since) noexcept {
+        bucket* const oldest = protected_.oldest();
+        if (oldest == nullptr || oldest->full_at > idle_since) return;
+        protected_.remove(*oldest);
+        oldest->is_protected = false;
+        probation_.push_oldest(*oldest);
+    }
+
+    node evict() {
+        bucket& victim = *probation_.oldest();
+        probation_.remove(victim);
+
+        std::int64_t& cell = cell_of(victim);
+        if (victim.full_at > cell) cell = victim.full_at;
+        auto at = buckets_.equal_range(victim.hash).first;
+        while (&at->second != &victim) ++at;
+        return buckets_.extract(at);
+    }
+
+    std::size_t capacity_;
+    by_hash buckets_;
+    recency_list<bucket> probation_;
+    recency_list<bucket> protected_;
+    std::vector<std::int64_t> cells_;
+};
+
+}
+
+// <coterie/retry/detail/token_meter.hpp>
+namespace coterie::inline v0::retry::detail {
+
+class token_meter {
+public:
+    constexpr token_meter(double per_second, std::uint32_t burst) noexcept;
+
+    constexpr std::int64_t units(steady_time now) const noexcept;
+
+    constexpr std::uint32_t tokens(std::int64_t full_at, std::int64_t now) const noexcept {
+        return static_cast<std::uint32_t>(filled(full_at, now) / per_token_);
+    }
+
+    constexpr std::optional<std::int64_t> take(std::int64_t full_at, std::int64_t now,
+                                               std::uint32_t tokens) const noexcept;
+
+    constexpr steady_time ready_at(std::int64_t full_at, steady_time now,
+                                   std::uint32_t tokens) const noexcept;
+
+private:
+    static constexpr int places = 30;
+    static constexpr std::int64_t one = std::int64_t{1} << places;
+
+    constexpr std::int64_t per_burst() const noexcept { return per_token_ * burst_; }
+    constexpr std::int64_t filled(std::int64_t full_at, std::int64_t now) const noexcept;
+
+    std::int64_t per_token_;
+    std::uint32_t burst_;
+    std::uint32_t per_ns_ = one;
+};
+
+constexpr token_meter::token_meter(double per_second, std::uint32_t burst) noexcept
+    : burst_(burst) {
+    const double nanoseconds = 1e9 / per_second;
+    per_token_ = static_cast<std::int64_t>(nanoseconds);
+    if (static_cast<double>(per_token_) < nanoseconds) ++per_token_;
+    if (nanoseconds < 10'000) {
+
+        const auto rate = static_cast<std::uint64_t>(per_second * 0x1p24);
+        const std::uint64_t product = rate * static_cast<std::uint64_t>(per_token_);
+        per_ns_ = static_cast<std::uint32_t>((product << (places - 24)) / 1'000'000'000);
+    }
+}
+
+constexpr std::int64_t token_meter::units(steady_time now) const noexcept {
+    constexpr std::int64_t most = std::int64_t{1} << 61;
+    const std::int64_t t = now.time_since_epoch().count();
+    const std::int64_t ns = t > most ? most : t < -most ? -most : t;
+
+    return (ns >> places) * per_ns_ + ((ns & (one - 1)) * per_ns_ >> places);
+}
+
+constexpr std::int64_t token_meter::filled(std::int64_t full_at, std::int64_t now) const noexcept {
+    if (full_at <= now) return per_burst();
+
+    if (now < full_at - per_burst()) return 0;
+    return per_burst() - (full_at - now);
+}
+
+constexpr std::optional<std::int64_t> token_meter::take(std::int64_t full_at, std::int64_t now,
+                                                        std::uint32_t tokens) const noexcept {
+    if (tokens > burst_) return std::nullopt;
+    const std::int64_t needed = per_token_ * tokens;
+    if (filled(full_at, now) < needed) return std::nullopt;
+    return (full_at < now ? now : full_at) + needed;
+}
+
+constexpr steady_time token_meter::ready_at(std::int64_t full_at, steady_time now,
+                                            std::uint32_t tokens) const noexcept {
+    if (tokens > burst_) return steady_time::max();
+    const std::int64_t there = full_at - per_token_ * (burst_ - tokens);
+    if (there <= units(now)) return now;
+
+    std::int64_t whole = there / per_ns_, rest = there % per_ns_;
+    if (rest < 0) --whole, rest += per_ns_;
+    const std::int64_t ns = whole * one + ((rest << places) + per_ns_ - 1) / per_ns_;
+    return steady_time(std::chrono::nanoseconds(ns));
+}
+
+}
+
+// <coterie/retry/token_bucket.hpp>
+namespace coterie::inline v0::retry {
+
+struct token_rate {
+    double per_second = 1;
+    std::uint32_t burst = 1;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (!(0 < per_second && per_second <= 1e9)) {
+            return "per_second: expected more than 0, at most 10^9";
+        }
+        if (burst == 0) return "burst: expected at least 1";
+        if (1e9 / per_second > 0x1p61) return "per_second: expected a token within 73 years";
+        if (1e9 / per_second * burst > 0x1p61) {
+            return "burst: expected a bucket that per_second fills within 73 years";
+        }
+        return nullptr;
+    }
+};
+
+class token_bucket {
+public:
+    constexpr token_bucket(token_rate rate, steady_time now) noexcept
+        : meter_(coterie::detail::checked(rate).per_second, rate.burst),
+          full_at_(meter_.units(now)) {}
+
+    [[nodiscard]] constexpr bool try_take(steady_time now, std::uint32_t tokens = 1) noexcept {
+        const auto next = meter_.take(full_at_, meter_.units(now), tokens);
+        full_at_ = next.value_or(full_at_);
+        return next.has_value();
+    }
+
+    [[nodiscard]] constexpr std::uint32_t tokens(steady_time now) const noexcept {
+        return meter_.tokens(full_at_, meter_.units(now));
+    }
+
+    [[nodiscard]] constexpr steady_time ready_at(steady_time now,
+                                                 std::uint32_t tokens = 1) const noexcept {
+        return meter_.ready_at(full_at_, now, tokens);
+    }
+
+private:
+    detail::token_meter meter_;
+    std::int64_t full_at_;
+};
+
+namespace detail {
+
+template <class Sharing>
+class basic_token_bucket {
+public:
+    basic_token_bucket(token_rate rate, steady_time now) noexcept
+        : meter_(coterie::detail::checked(rate).per_second, rate.burst),
+          full_at_(meter_.units(now)) {}
+
+    basic_token_bucket(const basic_token_bucket&) = delete;
+    basic_token_bucket& operator=(const basic_token_bucket&) = delete;
+
+    [[nodiscard]] bool try_take(steady_time now, std::uint32_t tokens = 1) noexcept;
+
+    [[nodiscard]] std::uint32_t tokens(steady_time now) const noexcept {
+        return meter_.tokens(full_at_.load(std::memory_order_relaxed), meter_.units(now));
+    }
+
+    [[nodiscard]] steady_time ready_at(steady_time now, std::uint32_t tokens = 1) const noexcept {
+        return meter_.ready_at(full_at_.load(std::memory_order_relaxed), now, tokens);
+    }
+
+private:
+    detail::token_meter meter_;
+    typename Sharing::template cell<std::int64_t> full_at_;
+};
+
+}
+
+using atomic_token_bucket = detail::basic_token_bucket<coterie::detail::shared_by_threads>;
+
+template <class Sharing>
+inline bool detail::basic_token_bucket<Sharing>::try_take(steady_time now,
+                                                          std::uint32_t tokens) noexcept {
+    const std::int64_t t = meter_.units(now);
+    std::int64_t full_at = full_at_.load(std::memory_order_relaxed);
+    auto next = meter_.take(full_at, t, tokens);
+    while (next.has_value() &&
+           !full_at_.compare_exchange_weak(full_at, *next, std::memory_order_relaxed)) {
+        next = meter_.take(full_at, t, tokens);
+    }
+    return next.has_value();
+}
+
+}
+
+// <coterie/retry/keyed_rate_limiter.hpp>
+namespace coterie::inline v0::retry {
+
+struct keyed_rate_options {
+
+    token_rate rate{};
+
+    std::size_t capacity = 100'000;
+
+    std::chrono::nanoseconds protect_for = std::chrono::minutes(10);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (const char* const bad = rate.find_bad()) return bad;
+        if (capacity == 0 || capacity > ~std::size_t{0} / 256) {
+            return "capacity: expected more than 0, and few enough keys to reserve memory for";
+        }
+        if (protect_for.count() < 0) return "protect_for: expected at least 0";
+        return nullptr;
+    }
+};
+
+struct rate_refusal {
+
+    std::chrono::nanoseconds wait{};
+
+    [[nodiscard]] constexpr bool exceeds_burst() const noexcept {
+        return wait == std::chrono::nanoseconds::max();
+    }
+
+    [[nodiscard]] constexpr std::int64_t retry_after_seconds() const noexcept {
+        if (wait.count() <= 0) return 1;
+        return (wait.count() - 1) / 1'000'000'000 + 1;
+    }
+
+    friend constexpr bool operator==(const rate_refusal&, const rate_refusal&) = default;
+};
+
+namespace detail {
+
+template <keyed_hashable Key, class Sharing>
+class basic_keyed_rate_limiter {
+public:
+    explicit basic_keyed_rate_limiter(const keyed_rate_options& o = {},
+                                      const hash_key& k = default_hash_key())
+        : meter_(coterie::detail::checked(o).rate.per_second, o.rate.burst),
+          protect_for_(meter_.units(steady_time(o.protect_for))),
+          hasher_{k},
+          table_(o.capacity) {}
+
+    [[nodiscard]] std::expected<void, rate_refusal> try_take(const Key& key, steady_time now,
+                                                             std::uint32_t tokens = 1);
+
+    [[nodiscard]] std::size_t size() const noexcept {
+        const lock_holder held(lock_);
+        return table_.size();
+    }
+
+private:
+    using table = bucket_table<Key>;
+
+    class lock_holder {
+    public:
+        explicit lock_holder(Sharing::lock& lock) noexcept : lock_(&lock) { lock_->acquire(); }
+        lock_holder(const lock_holder&) = delete;
+        lock_holder& operator=(const lock_holder&) = delete;
+        ~lock_holder() { lock_->release(); }
+
+    private:
+        Sharing::lock* lock_;
+    };
+
+    std::expected<void, rate_refusal> take(table::bucket& from, steady_time now,
+                                           std::uint32_t tokens) const noexcept;
+
+    token_meter meter_;
+    std::int64_t protect_for_;
+    coterie::detail::key_hasher<Key> hasher_;
+    [[no_unique_address]] mutable Sharing::lock lock_;
+    table table_;
+};
+
+}
+
+template <keyed_hashable Key>
+using keyed_rate_limiter = detail::basic_keyed_rate_limiter<Key, coterie::detail::single_owner>;
+
+template <keyed_hashable Key>
+using shared_keyed_rate_limiter =
+    detail::basic_keyed_rate_limiter<Key, coterie::detail::shared_by_threads>;
+
+namespace detail {
+
+template <keyed_hashable Key, class Sharing>
+std::expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::try_take(
+    const Key& key, steady_time now, std::uint32_t tokens) {
+    const std::size_t hash = hasher_(key);
+    {
+        const lock_holder held(lock_);
+        if (auto* const known = table_.find(key, hash)) {
+            table_.touch(*known, meter_.units(now) - protect_for_);
+            return take(*known, now, tokens);
+        }
+    }
+
+    auto spare = table::make_node(key, hash);
+    const lock_holder held(lock_);
+
+    if (auto* const known = table_.find(key, hash)) return take(*known, now, tokens);
+    return take(table_.insert(spare), now, tokens);
+}
+
+template <keyed_hashable Key, class Sharing>
+std::expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::take(
+    table::bucket& from, steady_time now, std::uint32_t tokens) const noexcept {
+    if (const auto next = meter_.take(from.full_at, meter_.units(now), tokens)) {
+        from.full_at = *next;
+        return {};
+    }
+    const deadline ready(meter_.ready_at(from.full_at, now, tokens));
+    return std::unexpected(rate_refusal{ready.remaining(now)});
+}
+
+}
+
+}
 
 // <coterie/retry/detail/call_result.hpp>
 namespace coterie::inline v0::retry::detail {
@@ -26443,6 +26872,78 @@ inline void detail::basic_token_budget<Sharing>::take(std::int32_t thousandths) 
 
 }
 
+// <coterie/retry/retry_counters.hpp>
+namespace coterie::inline v0::retry {
+
+class retry_counters {
+public:
+
+    void on_retry(std::uint32_t  , error_class e,
+                  std::chrono::nanoseconds delay) noexcept {
+        add(retries_[static_cast<std::size_t>(e)], 1);
+        add_backoff(delay);
+    }
+    void on_stop(std::uint32_t attempt, error_class, stop_reason reason) noexcept {
+        add(stops_[static_cast<std::size_t>(reason)], 1);
+        add(attempts_, attempt);
+    }
+    void on_success(std::uint32_t attempt) noexcept {
+        add(successes_, 1);
+        add(attempts_, attempt);
+    }
+
+    [[nodiscard]] std::uint64_t successes() const noexcept { return read(successes_); }
+
+    [[nodiscard]] std::uint64_t failures() const noexcept {
+        std::uint64_t sum = 0;
+        for (const counter& stopped : stops_) sum += read(stopped);
+        return sum;
+    }
+
+    [[nodiscard]] std::uint64_t stops(stop_reason reason) const noexcept {
+        return read(stops_[static_cast<std::size_t>(reason)]);
+    }
+
+    [[nodiscard]] std::uint64_t attempts() const noexcept { return read(attempts_); }
+
+    [[nodiscard]] std::uint64_t retries(error_class e) const noexcept {
+        return read(retries_[static_cast<std::size_t>(e)]);
+    }
+
+    [[nodiscard]] std::chrono::microseconds backoff() const noexcept {
+        return std::chrono::microseconds(backoff_.load(std::memory_order_relaxed));
+    }
+
+private:
+    using counter = std::atomic<std::uint64_t>;
+
+    static void add(counter& to, std::uint64_t n) noexcept {
+        to.fetch_add(n, std::memory_order_relaxed);
+    }
+    static std::uint64_t read(const counter& from) noexcept {
+        return from.load(std::memory_order_relaxed);
+    }
+
+    void add_backoff(std::chrono::nanoseconds delay) noexcept {
+        constexpr std::int64_t most = std::chrono::microseconds::max().count();
+        const std::int64_t added = delay.count() / 1000;
+        if (added <= 0) return;
+        std::int64_t sum = backoff_.load(std::memory_order_relaxed);
+        while (!backoff_.compare_exchange_weak(sum, sum < most - added ? sum + added : most,
+                                               std::memory_order_relaxed)) {
+        }
+    }
+
+    counter successes_{0};
+    counter attempts_{0};
+
+    std::array<counter, static_cast<std::size_t>(error_class::cancelled) + 1> retries_{};
+    std::array<counter, static_cast<std::size_t>(stop_reason::cancelled) + 1> stops_{};
+    std::atomic<std::int64_t> backoff_{0};
+};
+
+}
+
 // <coterie/retry/sequence_window.hpp>
 namespace coterie::inline v0::retry {
 
@@ -26617,179 +27118,6 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
         return r.result(std::move(x));
     }
 };
-
-// <coterie/retry/detail/token_meter.hpp>
-namespace coterie::inline v0::retry::detail {
-
-class token_meter {
-public:
-    constexpr token_meter(double per_second, std::uint32_t burst) noexcept;
-
-    constexpr std::int64_t units(steady_time now) const noexcept;
-
-    constexpr std::uint32_t tokens(std::int64_t full_at, std::int64_t now) const noexcept {
-        return static_cast<std::uint32_t>(filled(full_at, now) / per_token_);
-    }
-
-    constexpr std::optional<std::int64_t> take(std::int64_t full_at, std::int64_t now,
-                                               std::uint32_t tokens) const noexcept;
-
-    constexpr steady_time ready_at(std::int64_t full_at, steady_time now,
-                                   std::uint32_t tokens) const noexcept;
-
-private:
-    static constexpr int places = 30;
-    static constexpr std::int64_t one = std::int64_t{1} << places;
-
-    constexpr std::int64_t per_burst() const noexcept { return per_token_ * burst_; }
-    constexpr std::int64_t filled(std::int64_t full_at, std::int64_t now) const noexcept;
-
-    std::int64_t per_token_;
-    std::uint32_t burst_;
-    std::uint32_t per_ns_ = one;
-};
-
-constexpr token_meter::token_meter(double per_second, std::uint32_t burst) noexcept
-    : burst_(burst) {
-    const double nanoseconds = 1e9 / per_second;
-    per_token_ = static_cast<std::int64_t>(nanoseconds);
-    if (static_cast<double>(per_token_) < nanoseconds) ++per_token_;
-    if (nanoseconds < 10'000) {
-
-        const auto rate = static_cast<std::uint64_t>(per_second * 0x1p24);
-        const std::uint64_t product = rate * static_cast<std::uint64_t>(per_token_);
-        per_ns_ = static_cast<std::uint32_t>((product << (places - 24)) / 1'000'000'000);
-    }
-}
-
-constexpr std::int64_t token_meter::units(steady_time now) const noexcept {
-    constexpr std::int64_t most = std::int64_t{1} << 61;
-    const std::int64_t t = now.time_since_epoch().count();
-    const std::int64_t ns = t > most ? most : t < -most ? -most : t;
-
-    return (ns >> places) * per_ns_ + ((ns & (one - 1)) * per_ns_ >> places);
-}
-
-constexpr std::int64_t token_meter::filled(std::int64_t full_at, std::int64_t now) const noexcept {
-    if (full_at <= now) return per_burst();
-
-    if (now < full_at - per_burst()) return 0;
-    return per_burst() - (full_at - now);
-}
-
-constexpr std::optional<std::int64_t> token_meter::take(std::int64_t full_at, std::int64_t now,
-                                                        std::uint32_t tokens) const noexcept {
-    if (tokens > burst_) return std::nullopt;
-    const std::int64_t needed = per_token_ * tokens;
-    if (filled(full_at, now) < needed) return std::nullopt;
-    return (full_at < now ? now : full_at) + needed;
-}
-
-constexpr steady_time token_meter::ready_at(std::int64_t full_at, steady_time now,
-                                            std::uint32_t tokens) const noexcept {
-    if (tokens > burst_) return steady_time::max();
-    const std::int64_t there = full_at - per_token_ * (burst_ - tokens);
-    if (there <= units(now)) return now;
-
-    std::int64_t whole = there / per_ns_, rest = there % per_ns_;
-    if (rest < 0) --whole, rest += per_ns_;
-    const std::int64_t ns = whole * one + ((rest << places) + per_ns_ - 1) / per_ns_;
-    return steady_time(std::chrono::nanoseconds(ns));
-}
-
-}
-
-// <coterie/retry/token_bucket.hpp>
-namespace coterie::inline v0::retry {
-
-struct token_rate {
-    double per_second = 1;
-    std::uint32_t burst = 1;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (!(0 < per_second && per_second <= 1e9)) {
-            return "per_second: expected more than 0, at most 10^9";
-        }
-        if (burst == 0) return "burst: expected at least 1";
-        if (1e9 / per_second > 0x1p61) return "per_second: expected a token within 73 years";
-        if (1e9 / per_second * burst > 0x1p61) {
-            return "burst: expected a bucket that per_second fills within 73 years";
-        }
-        return nullptr;
-    }
-};
-
-class token_bucket {
-public:
-    constexpr token_bucket(token_rate rate, steady_time now) noexcept
-        : meter_(coterie::detail::checked(rate).per_second, rate.burst),
-          full_at_(meter_.units(now)) {}
-
-    [[nodiscard]] constexpr bool try_take(steady_time now, std::uint32_t tokens = 1) noexcept {
-        const auto next = meter_.take(full_at_, meter_.units(now), tokens);
-        full_at_ = next.value_or(full_at_);
-        return next.has_value();
-    }
-
-    [[nodiscard]] constexpr std::uint32_t tokens(steady_time now) const noexcept {
-        return meter_.tokens(full_at_, meter_.units(now));
-    }
-
-    [[nodiscard]] constexpr steady_time ready_at(steady_time now,
-                                                 std::uint32_t tokens = 1) const noexcept {
-        return meter_.ready_at(full_at_, now, tokens);
-    }
-
-private:
-    detail::token_meter meter_;
-    std::int64_t full_at_;
-};
-
-namespace detail {
-
-template <class Sharing>
-class basic_token_bucket {
-public:
-    basic_token_bucket(token_rate rate, steady_time now) noexcept
-        : meter_(coterie::detail::checked(rate).per_second, rate.burst),
-          full_at_(meter_.units(now)) {}
-
-    basic_token_bucket(const basic_token_bucket&) = delete;
-    basic_token_bucket& operator=(const basic_token_bucket&) = delete;
-
-    [[nodiscard]] bool try_take(steady_time now, std::uint32_t tokens = 1) noexcept;
-
-    [[nodiscard]] std::uint32_t tokens(steady_time now) const noexcept {
-        return meter_.tokens(full_at_.load(std::memory_order_relaxed), meter_.units(now));
-    }
-
-    [[nodiscard]] steady_time ready_at(steady_time now, std::uint32_t tokens = 1) const noexcept {
-        return meter_.ready_at(full_at_.load(std::memory_order_relaxed), now, tokens);
-    }
-
-private:
-    detail::token_meter meter_;
-    typename Sharing::template cell<std::int64_t> full_at_;
-};
-
-}
-
-using atomic_token_bucket = detail::basic_token_bucket<coterie::detail::shared_by_threads>;
-
-template <class Sharing>
-inline bool detail::basic_token_bucket<Sharing>::try_take(steady_time now,
-                                                          std::uint32_t tokens) noexcept {
-    const std::int64_t t = meter_.units(now);
-    std::int64_t full_at = full_at_.load(std::memory_order_relaxed);
-    auto next = meter_.take(full_at, t, tokens);
-    while (next.has_value() &&
-           !full_at_.compare_exchange_weak(full_at, *next, std::memory_order_relaxed)) {
-        next = meter_.take(full_at, t, tokens);
-    }
-    return next.has_value();
-}
-
-}
 
 // <coterie/retry/watched_breaker.hpp>
 namespace coterie::inline v0::retry {
