@@ -13,6 +13,7 @@
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
 #include <coterie/retry/retry_async.hpp>
+#include <coterie/retry/retry_counters.hpp>
 
 #include "retry/call_scenarios.hpp"
 #include "retry/tasks.hpp"
@@ -158,9 +159,12 @@ TEST_CASE("a call that is destroyed in flight counts as a cancelled one") {
     stage here(s, seen);
     retry::circuit_breaker<> breaker({.slow_after = std::chrono::hours(1)});
     const policy_type policy;
+    retry::no_budget endless;
+    retry::retry_counters counters;
     const auto destroy_after = [&](std::chrono::nanoseconds wait) {
         auto call = retry::pipeline{retry::breaker_gate{breaker}}.start(
-            policy, here.until(), retry::retry_environment{here.clock, here, here.random});
+            policy, here.until(),
+            retry::retry_environment{here.clock, here, here.random, endless, counters});
         REQUIRE(call.begin_attempt());
         here.clock.advance(wait);
     };
@@ -170,4 +174,6 @@ TEST_CASE("a call that is destroyed in flight counts as a cancelled one") {
     CHECK(breaker.tally(stage::start) == retry::call_tally{1, 0, 1});
     destroy_after(std::chrono::hours(100));
     CHECK(breaker.tally(stage::start) == retry::call_tally{2, 1, 2});
+    CHECK(counters.stops(retry::stop_reason::cancelled) == 3);
+    CHECK(counters.attempts() == 3);
 }

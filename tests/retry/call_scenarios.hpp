@@ -99,7 +99,7 @@ inline retry::error_class classify_exception(const listed_error& e) { return e.w
 struct outcome {
     int attempts = 0;  // that reached the service
     std::vector<std::chrono::nanoseconds> delays;
-    std::string end = "exception";
+    std::string end;
 
     void on_retry(std::uint32_t /*attempt*/, retry::error_class /*e*/,
                   std::chrono::nanoseconds delay) {
@@ -109,6 +109,9 @@ struct outcome {
         end = describe(r);
     }
     void on_success(std::uint32_t /*attempt*/) { end = "success"; }
+    void on_destroyed(std::uint32_t /*attempt*/, retry::stop_reason r) {
+        end += r == retry::stop_reason::permanent_error ? "exception" : "destroyed";
+    }
 };
 
 /// A budget of one retry.
@@ -154,7 +157,8 @@ inline outcome model(const scenario& s, bool has_breaker, bool has_budget,
                       counts.slow + (s.is_slow ? 1U : 0U)};
         }
         if (f == fate::success) o.end = "success";
-        if (f == fate::success || f == fate::unlisted_exception) return o;
+        if (f == fate::unlisted_exception) o.end = "exception";
+        if (!o.end.empty()) return o;
         if (f == fate::cancelled || f == fate::cancelled_after_deadline) return stop(cancelled);
         if (f == fate::not_found) return stop(permanent_error);
         if (f == fate::timeout && !s.is_idempotent) return stop(not_idempotent);

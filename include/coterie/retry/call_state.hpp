@@ -52,22 +52,17 @@ public:
                          const Environment& here, std::tuple<Gates...> gates = {})
         : here_(here),
           retries_(policy, here.clock.now(), until, here.budget, here.observer),
-          gates_(std::move(gates)) {}
+          gates_(std::move(gates)) {
+        count_exceptions();
+    }
 
     call_state(const call_state&) = delete;
     call_state& operator=(const call_state&) = delete;
 
     /// Ends the call. An attempt in flight has failed if an exception unwinds the stack, and is cancelled otherwise.
     constexpr ~call_state() {
-        if constexpr (has_gates) {
-            if (!is_in_flight_) {
-                // If a user's gate has thrown, other gates still wait for their permits.
-                gates_.leave(asked_at_, gate_outcome::nothing);
-            } else if (std::uncaught_exceptions() > exceptions_before_) {
-                gates_.leave(here_.clock.now(), gate_outcome::failed);
-            } else {
-                leave_gates(here_.clock.now(), error_class::cancelled);
-            }
+        if constexpr (watches_destruction) {
+            if (!has_succeeded_ && !reason_) end_unfinished();
         }
     }
 
@@ -80,6 +75,7 @@ public:
             if (!keep_reason(retries_.on_wake(now, true, last_class_))) return false;
             if (!enter_gates(now)) return false;
         }
+        count_exceptions();
         is_in_flight_ = true;
         return true;
     }
@@ -94,6 +90,7 @@ public:
         const steady_time now = here_.clock.now();
         is_in_flight_ = false;
         gates_.leave(now, gate_outcome::answered);
+        has_succeeded_ = true;
         retries_.on_success(now);
     }
 
@@ -133,6 +130,32 @@ public:
 
 private:
     static constexpr bool has_gates = sizeof...(Gates) > 0;
+    static constexpr bool has_hook =
+        requires(Environment here) { here.observer.on_destroyed(1U, stop_reason::cancelled); };
+    static constexpr bool watches_destruction = has_gates || has_hook;
+
+    // A coroutine may resume on another thread, or inside a handler, so each attempt counts anew.
+    constexpr void count_exceptions() noexcept {
+        if constexpr (watches_destruction) exceptions_before_ = std::uncaught_exceptions();
+    }
+
+    void end_unfinished() {
+        const bool has_thrown = std::uncaught_exceptions() > exceptions_before_;
+        [[maybe_unused]] const bool is_waiting = !is_in_flight_ && retries_.attempts() > 1;
+        if (!is_in_flight_) {
+            // If a user's gate has thrown, other gates still wait for their permits.
+            gates_.leave(here_.clock.now(), gate_outcome::nothing);
+        } else if (has_thrown) {
+            gates_.leave(here_.clock.now(), gate_outcome::failed);
+        } else {
+            leave_gates(here_.clock.now(), error_class::cancelled);
+        }
+        if constexpr (has_hook) {
+            here_.observer.on_destroyed(
+                retries_.attempts() - (is_waiting ? 1 : 0),
+                has_thrown ? stop_reason::permanent_error : stop_reason::cancelled);
+        }
+    }
 
     /// Returns whether the call goes on.
     constexpr bool keep_reason(const std::expected<steady_time, stop_reason>& next) noexcept {
@@ -142,9 +165,7 @@ private:
 
     constexpr bool enter_gates([[maybe_unused]] steady_time now) {
         if constexpr (has_gates) {
-            asked_at_ = now;
             refused_by_ = gates_.try_enter(now, here_.random);
-            exceptions_before_ = std::uncaught_exceptions();
             if (refused_by_) (void)end_attempt(now, error_class::refused);
         }
         return !refused_by_;
@@ -178,9 +199,9 @@ private:
     error_class last_class_ = error_class::refused;
     std::optional<stop_reason> reason_;
     std::optional<gate_kind> refused_by_;
-    steady_time asked_at_;       // of the gates, for the last attempt
-    int exceptions_before_ = 0;  // in flight when that attempt began
+    int exceptions_before_ = 0;  // in flight when the last attempt began
     bool is_in_flight_ = false;
+    bool has_succeeded_ = false;
 };
 
 }  // namespace coterie::inline v0::retry

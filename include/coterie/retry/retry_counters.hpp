@@ -21,8 +21,8 @@ namespace coterie::inline v0::retry {
 
 /// Counts the results and the retries of calls.
 ///
-/// A call and its attempts are counted when it succeeds or stops. A call that an exception or the destruction of its
-/// coroutine ends is missing, except for its retries.
+/// A call and its attempts are counted when it ends. An exception that passes through counts as a permanent error.
+///
 /// Complexity: two atomic operations for a hook. Thread safety: any number of threads. Each counter is read on its
 /// own, so two of them may differ by the calls that end meanwhile.
 class retry_counters {
@@ -34,6 +34,9 @@ public:
         add_backoff(delay);
     }
     void on_stop(std::uint32_t attempt, error_class, stop_reason reason) noexcept {
+        on_destroyed(attempt, reason);
+    }
+    void on_destroyed(std::uint32_t attempt, stop_reason reason) noexcept {
         add(stops_[static_cast<std::size_t>(reason)], 1);
         add(attempts_, attempt);
     }

@@ -113,7 +113,9 @@ concept budget = requires(B& b, steady_time now, error_class e) {
 
 /// Observes nothing. An observer of your own has the same hooks, for metrics.
 ///
-/// To see the errors themselves, add the hook `on_error(error, failed_attempt)` of retry_call.hpp.
+/// To see the errors themselves, add the hook `on_error(error, failed_attempt)` of attempt.hpp. A call that an exception
+/// or its destruction ends reaches neither `on_stop` nor `on_success`. To see it, add `on_destroyed(attempts, reason)`,
+/// which must not throw. The reason is `permanent_error` for an exception, and `cancelled` otherwise.
 struct no_observer {
     /// Attempt number `attempt`, from 1, failed. The next one begins after `delay`.
     static constexpr void on_retry(std::uint32_t /*attempt*/, error_class,
