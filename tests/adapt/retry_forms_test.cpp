@@ -12,6 +12,8 @@
 #include <coterie/core/random.hpp>
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
+#include <coterie/retry/concurrency_budget.hpp>
+#include <coterie/retry/concurrency_limit.hpp>
 #include <coterie/retry/retry_async.hpp>
 #include <coterie/retry/retry_counters.hpp>
 
@@ -78,6 +80,8 @@ TEST_CASE("the blocking form with error values follows the manual") {
         const auto operation = [&](retry::attempt) { return respond(here.attempt()); };
         const auto check = [&](const auto& result) {
             CHECK((result ? "success" : describe(result.error().reason)) == here.seen.end);
+            if (here.s.attempts[0] == fate::cancelled_after_deadline)
+                CHECK(result.error().may_be_done);
         };
         if constexpr (std::is_same_v<decltype(gates), const retry::pipeline<>&>) {
             check(retry::retry_call(policy, here.until(), env, operation, classify_value));
@@ -151,6 +155,44 @@ TEST_CASE("the coroutine form follows the manual") {
                                                                   operation, classify_value));
         }
     });
+}
+
+TEST_CASE("callbacks that come after the end of a call, or twice, change nothing") {
+    const scenario s{"races", {}};
+    outcome seen;
+    stage here(s, seen);
+    retry::concurrency_budget budget;
+    retry::concurrency_limit limit;
+    retry::retry_counters counters;
+    const policy_type policy;
+    const auto transient = retry::error_class::transient;
+    auto call = retry::pipeline{retry::concurrency_gate{limit}}.start(
+        policy, {}, retry::retry_environment{here.clock, here, here.random, budget, counters});
+    REQUIRE(call.begin_attempt());
+    CHECK(!call.begin_attempt());
+    CHECK(!call.has_ended());
+
+    SECTION("a success") { call.on_success(); }
+    SECTION("a cancellation in flight") {
+        call.cancel();
+        CHECK(call.may_be_done());
+    }
+    SECTION("a cancellation in the backoff") {
+        const auto at = call.on_error(0, transient);
+        CHECK(call.on_error(0, transient) == at);
+        call.cancel();
+        CHECK(!call.may_be_done());
+    }
+    const auto reason = call.reason();
+    CHECK(!call.on_error(0, transient).has_value());
+    CHECK(!call.begin_attempt());
+    call.on_success();
+    call.cancel();
+    CHECK(call.has_ended());
+    CHECK(call.reason() == reason);
+    CHECK(counters.successes() + counters.failures() == 1);
+    CHECK(counters.attempts() == 1);
+    CHECK(budget.calls() + budget.retries() + limit.in_flight() == 0);
 }
 
 TEST_CASE("a call that is destroyed in flight counts as a cancelled one") {

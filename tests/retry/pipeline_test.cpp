@@ -399,6 +399,27 @@ TEST_CASE("a Retry-After is spread through gates too, in both drivers") {
     CHECK(ends.size() == 20);
 }
 
+namespace {
+
+struct quota_gate {
+    static constexpr gate_kind kind = gate_kind::rate;
+    mutable int left = 2;
+
+    std::optional<int> try_enter(steady_time, auto&) const {
+        return left > 0 ? std::optional(--left) : std::nullopt;
+    }
+    void leave(int, steady_time, retry::gate_outcome) const {}
+};
+
+}  // namespace
+
+TEST_CASE("a gate that holds its own state keeps it from one blocking call to the next") {
+    workbench b;
+    const pipeline guards{quota_gate{}};
+    for (const bool passes : {true, true, false})
+        CHECK(b.call(guards, [](attempt) -> answer { return 1; }).has_value() == passes);
+}
+
 TEST_CASE("a call without a value goes through as well") {
     workbench b;
     const auto result = b.all().call(

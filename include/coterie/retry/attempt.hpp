@@ -62,7 +62,8 @@ struct retry_error {
     stop_reason reason;
     /// The number of attempts. It is 0 if the deadline left no time for the first one.
     std::uint32_t attempts;
-    /// Whether an earlier attempt, or the last one, was `ambiguous`: the server may have done it.
+    /// Whether an earlier attempt, or the last one, was `ambiguous` or was cancelled after the deadline: the server may have
+    /// done it.
     bool may_be_done = false;
 
     friend bool operator==(const retry_error&, const retry_error&) = default;

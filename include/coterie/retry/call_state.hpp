@@ -11,6 +11,7 @@
 // A cancelled attempt is never retried. After the deadline it is a timeout for the gates. Before the deadline it counts
 // only as a slow call of a breaker, and only if it took `slow_after`.
 
+#include <cstdint>
 #include <exception>
 #include <expected>
 #include <optional>
@@ -42,17 +43,20 @@ struct error_hook {
 
 /// Decides for one call whether an attempt may start, and tells the gates, the budget and the observer its result.
 ///
-/// `Environment` is a retry_environment, whose sleeper is not used. The policy, the parts of the environment and the
-/// protections behind the gates must outlive the call. Thread safety: none.
-template <backoff_policy Backoff, class Environment, gate... Gates>
+/// Callbacks race with a cancellation. So each step does nothing once the call has ended, or if it was taken already.
+///
+/// `Environment` is a retry_environment, whose sleeper is not used. `Gates` is a tuple of gates, or a reference to one.
+/// The policy, the parts of the environment and the protections behind the gates must outlive the call. Thread safety:
+/// none.
+template <backoff_policy Backoff, class Environment, class Gates = std::tuple<>>
 class call_state {
 public:
     /// Begins the call. Requires: a valid policy.
     constexpr call_state(const retry_policy<Backoff>& policy, deadline until,
-                         const Environment& here, std::tuple<Gates...> gates = {})
+                         const Environment& here, Gates gates = {})
         : here_(here),
           retries_(policy, here.clock.now(), until, here.budget, here.observer),
-          gates_(std::move(gates)) {
+          gates_(std::forward<Gates>(gates)) {
         count_exceptions();
     }
 
@@ -62,14 +66,15 @@ public:
     /// Ends the call. An attempt in flight has failed if an exception unwinds the stack, and is cancelled otherwise.
     constexpr ~call_state() {
         if constexpr (watches_destruction) {
-            if (!has_succeeded_ && !reason_) end_unfinished();
+            if (!has_ended()) end_unfinished();
         }
     }
 
-    /// Asks the deadline and the gates for an attempt. Returns: whether to make it. Otherwise the call has ended.
+    /// Asks the deadline and the gates for an attempt. Returns: whether to make one now.
     ///
     /// Requires: the call is new, or the time that on_error() returned has come.
     [[nodiscard]] constexpr bool begin_attempt() {
+        if (has_ended() || is_in_flight_) return false;
         if (has_gates || retries_.until().exists()) {
             const steady_time now = here_.clock.now();
             if (!keep_reason(retries_.on_wake(now, true, last_class_))) return false;
@@ -87,6 +92,7 @@ public:
 
     /// Reports that the attempt succeeded. The call has ended.
     constexpr void on_success() {
+        if (has_ended()) return;
         const steady_time now = here_.clock.now();
         is_in_flight_ = false;
         gates_.leave(now, gate_outcome::answered);
@@ -98,6 +104,8 @@ public:
     template <class E>
     [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_error(const E& error,
                                                                              const failure& f) {
+        if (has_ended()) return std::unexpected(reason_.value_or(stop_reason::cancelled));
+        if (is_waiting()) return retry_at_;
         const steady_time now = here_.clock.now();
         failed_attempt failed{retries_.attempts(), f.what, std::nullopt};
         const auto next = end_attempt(now, f);
@@ -106,14 +114,21 @@ public:
         return next;
     }
 
-    /// Cancels the attempt in flight, or the wait for the next one. Requires: the call has not ended.
+    /// Cancels the attempt in flight, or the wait for the next one.
     constexpr void cancel() {
+        if (has_ended()) return;
         const steady_time now = here_.clock.now();
         if (is_in_flight_) {
+            is_outcome_unknown_ = true;
             (void)end_attempt(now, error_class::cancelled);
         } else {
             keep_reason(retries_.on_wake(now, false, last_class_));
         }
+    }
+
+    /// Returns whether the call has succeeded, or has a reason().
+    [[nodiscard]] constexpr bool has_ended() const noexcept {
+        return has_succeeded_ || reason_.has_value();
     }
 
     /// Returns why the call has ended without success, if it has.
@@ -125,14 +140,20 @@ public:
         return is_too_late ? refused_by_deadline : refused_by_;
     }
 
-    /// Returns whether a failed attempt may have been done after all: one was `ambiguous`.
-    [[nodiscard]] constexpr bool may_be_done() const noexcept { return retries_.may_be_done(); }
+    /// Returns whether a failed attempt may have been done after all: it was `ambiguous`, timed out, or cancel() ended it.
+    [[nodiscard]] constexpr bool may_be_done() const noexcept {
+        return is_outcome_unknown_ || retries_.may_be_done();
+    }
 
 private:
-    static constexpr bool has_gates = sizeof...(Gates) > 0;
+    static constexpr bool has_gates = detail::passage<Gates>::has_gates;
     static constexpr bool has_hook =
         requires(Environment here) { here.observer.on_destroyed(1U, stop_reason::cancelled); };
     static constexpr bool watches_destruction = has_gates || has_hook;
+
+    [[nodiscard]] constexpr bool is_waiting() const noexcept {
+        return !is_in_flight_ && retries_.attempts() > 1;
+    }
 
     // A coroutine may resume on another thread, or inside a handler, so each attempt counts anew.
     constexpr void count_exceptions() noexcept {
@@ -141,7 +162,8 @@ private:
 
     void end_unfinished() {
         const bool has_thrown = std::uncaught_exceptions() > exceptions_before_;
-        [[maybe_unused]] const bool is_waiting = !is_in_flight_ && retries_.attempts() > 1;
+        [[maybe_unused]] const std::uint32_t attempts =
+            retries_.attempts() - (is_waiting() ? 1 : 0);
         if (!is_in_flight_) {
             // If a user's gate has thrown, other gates still wait for their permits.
             gates_.leave(here_.clock.now(), gate_outcome::nothing);
@@ -152,8 +174,7 @@ private:
         }
         if constexpr (has_hook) {
             here_.observer.on_destroyed(
-                retries_.attempts() - (is_waiting ? 1 : 0),
-                has_thrown ? stop_reason::permanent_error : stop_reason::cancelled);
+                attempts, has_thrown ? stop_reason::permanent_error : stop_reason::cancelled);
         }
     }
 
@@ -176,7 +197,7 @@ private:
         leave_gates(now, f.what);
         last_class_ = f.what;
         const auto next = retries_.on_failure(now, f.what, f.retry_after, here_.random);
-        keep_reason(next);
+        if (keep_reason(next)) retry_at_ = *next;
         return next;
     }
 
@@ -186,6 +207,7 @@ private:
             gates_.leave(now, outcome_of(e));
         } else if (now >= retries_.until().at()) {
             // A timer that is raced against the whole call ends a hung attempt in this way.
+            is_outcome_unknown_ = true;
             gates_.leave(now, gate_outcome::overloaded);
         } else {
             gates_.cancel(now);
@@ -195,13 +217,15 @@ private:
     Environment here_;
     decltype(retry_state(std::declval<const retry_policy<Backoff>&>(), steady_time(), deadline(),
                          here_.budget, here_.observer)) retries_;
-    detail::passage<Gates...> gates_;
+    detail::passage<Gates> gates_;
     error_class last_class_ = error_class::refused;
+    steady_time retry_at_;
     std::optional<stop_reason> reason_;
     std::optional<gate_kind> refused_by_;
     int exceptions_before_ = 0;  // in flight when the last attempt began
     bool is_in_flight_ = false;
     bool has_succeeded_ = false;
+    bool is_outcome_unknown_ = false;
 };
 
 }  // namespace coterie::inline v0::retry

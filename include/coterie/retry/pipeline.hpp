@@ -55,7 +55,9 @@ public:
                             const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here,
                             Operation&& operation, Classify&& classify) const {
         using result = std::invoke_result_t<Operation&, attempt>;
-        auto steps = start(policy, until, here);
+        // A user's gate may hold state of its own, so the call must not work on a copy.
+        call_state<Backoff, std::remove_cvref_t<decltype(here)>, const std::tuple<Gates...>&> steps(
+            policy, until, here, gates_);
         return detail::make_attempts<detail::guarded<result>>(steps, here.sleeper, operation,
                                                               classify);
     }
@@ -77,12 +79,16 @@ public:
 
     /// Begins a call whose steps you take from the callbacks of an event loop. Returns: its call_state.
     ///
-    /// The policy must outlive the call, and the pipeline need not.
+    /// The policy must outlive the call. The gates are copied into it, so the pipeline need not.
     template <backoff_policy Backoff, class... Parts>
     [[nodiscard]] auto start(const retry_policy<Backoff>& policy, deadline until,
                              const retry_environment<Parts...>& here) const {
         return call_state(policy, until, here, gates_);
     }
+    /// A temporary policy would not outlive the call.
+    template <backoff_policy Backoff, class... Parts>
+    void start(const retry_policy<Backoff>&&, deadline,
+               const retry_environment<Parts...>&) const = delete;
 
 private:
     std::tuple<Gates...> gates_;

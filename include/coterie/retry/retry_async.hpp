@@ -47,7 +47,7 @@ Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environmen
             const bool is_time = co_await here.sleeper.sleep_until(*next);
             if (!is_time) call.cancel();
         }
-        if (call.reason() || !call.begin_attempt())
+        if (!call.begin_attempt())
             co_return detail::last_error<failed>(call, std::move(result.error()));
     }
 }

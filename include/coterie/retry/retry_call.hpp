@@ -46,7 +46,7 @@ constexpr retried<Reported> make_attempts(auto& call, auto& sleeper, auto& opera
         if (const auto next = call.on_error(error, failure(classify(error)))) {
             if (!sleeper.sleep_until(*next)) call.cancel();
         }
-        if (call.reason() || !call.begin_attempt())
+        if (!call.begin_attempt())
             return detail::last_error<failed>(call, std::move(result.error()));
     }
 }

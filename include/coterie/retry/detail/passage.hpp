@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <optional>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 
 #include <coterie/core/clock.hpp>
@@ -29,10 +30,17 @@ consteval bool is_asked_last() {
 }
 
 /// An attempt's way through the gates: in by their order, but for those that are asked last; out by the opposite one.
-template <class... Gates>
-class passage {
+///
+/// `Held` is the tuple of the gates, or a reference to it.
+template <class Held, class Tuple = std::remove_cvref_t<Held>>
+class passage;
+
+template <class Held, class... Gates>
+class passage<Held, std::tuple<Gates...>> {
 public:
-    explicit constexpr passage(std::tuple<Gates...> gates) : gates_(std::move(gates)) {}
+    static constexpr bool has_gates = sizeof...(Gates) > 0;
+
+    explicit constexpr passage(Held gates) : gates_(std::forward<Held>(gates)) {}
 
     /// Asks the gates. Returns: the gate that refused, if one did. Those before it wait for `leave`.
     constexpr std::optional<gate_kind> try_enter(steady_time now, auto& random) {
@@ -68,7 +76,7 @@ private:
         } else {
             using gate_type = std::tuple_element_t<I, std::tuple<Gates...>>;
             if constexpr (is_asked_last<gate_type>() == IsLast) {
-                std::get<I>(permits_) = std::get<I>(gates_).try_enter(now, random);
+                std::get<I>(permits_) = std::get<I>(std::as_const(gates_)).try_enter(now, random);
                 if (!std::get<I>(permits_)) return gate_type::kind;
             }
             return enter<I + 1, IsLast>(now, random);
@@ -84,7 +92,7 @@ private:
         }
     }
 
-    const std::tuple<Gates...> gates_;
+    Held gates_;
     std::tuple<permit_of<Gates>...> permits_;
 };
 
