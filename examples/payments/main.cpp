@@ -5,10 +5,14 @@
 //   payments --folder data --port 8080
 //   curl -H 'Idempotency-Key: order-17' -d '25 EUR' http://127.0.0.1:8080/payments
 
+#include <stdio.h>
+#include <unistd.h>
+
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <ios>
+#include <memory>
 #include <stdexcept>
 #include <string>
 
@@ -26,20 +30,27 @@ namespace {
 using namespace coterie;
 
 // This is the effect that must not happen twice: a line in the ledger, which is also the response.
-std::string book(const std::filesystem::path& ledger, const std::string& key,
-                 const std::string& payment, adapt::call_claim claim) {
+std::string book(const std::string& ledger, const std::string& key, const std::string& payment,
+                 adapt::call_claim claim) {
     const std::string booking = fmt::format("{:?} {:?}", key, payment);
+    std::string receipt;
     if (claim.is_rerun) {
         // An earlier run ended without a response, perhaps after it had booked the payment.
         std::ifstream booked(ledger);
         for (std::string line; std::getline(booked, line);)
-            if (line.substr(line.find(' ') + 1) == booking) return line + '\n';
+            if (line.substr(line.find(' ') + 1) == booking) receipt = line + '\n';
     }
-    const std::string line = fmt::format("{} {}\n", claim.token, booking);
-    std::ofstream out(ledger, std::ios::app);
-    out << line << std::flush;
-    if (!out) throw std::runtime_error("cannot write the ledger");
-    return line;
+    const std::unique_ptr<std::FILE, int (*)(std::FILE*)> out(std::fopen(ledger.c_str(), "a"),
+                                                              std::fclose);
+    if (!out) throw std::runtime_error("cannot open the ledger");
+    if (receipt.empty()) {
+        receipt = fmt::format("{} {}\n", claim.token, booking);
+        fmt::print(out.get(), "{}", receipt);
+    }
+    // The effect must be durable before its response is.
+    if (std::fflush(out.get()) != 0 || ::fsync(::fileno(out.get())) != 0)
+        throw std::runtime_error("cannot write the ledger");
+    return receipt;
 }
 
 int http_status(adapt::sqlite_call_errc code) {
@@ -50,6 +61,21 @@ int http_status(adapt::sqlite_call_errc code) {
         case adapt::sqlite_call_errc::unreadable_response: return 500;
         default: return 503;
     }
+}
+
+void handle(adapt::sqlite_idempotency_table<std::string>& calls, const std::string& ledger,
+            const httplib::Request& request, httplib::Response& response) try {
+    const std::string key = request.get_header_value("Idempotency-Key");
+    const auto receipt = calls.run(key, request.body, [&](adapt::call_claim claim) {
+        return book(ledger, key, request.body, claim);
+    });
+    response.status = receipt.has_value() ? 201 : http_status(receipt.error().code);
+    response.set_content(receipt.has_value() ? *receipt : describe(receipt.error().code),
+                         "text/plain");
+    if (response.status >= 500) examples::report_error("payments", to_string(receipt.error()));
+} catch (const std::runtime_error& error) {
+    response.status = 503;  // No response is stored, so a retry runs the work again.
+    examples::report_error("payments", error.what());
 }
 
 int run(int argc, char** argv) {
@@ -63,19 +89,15 @@ int run(int argc, char** argv) {
     if (const auto status = examples::parse(app, argc, argv)) return *status;
 
     std::filesystem::create_directories(folder);
+    const std::string ledger = folder + "/ledger";
+    std::ofstream(ledger, std::ios::app)
+        .close();  // SQLite then syncs the folder, with this name in it.
     auto calls = adapt::sqlite_idempotency_table<std::string>::open(folder + "/calls.sqlite");
     if (!calls.has_value()) return examples::report_error("payments", to_string(calls.error()), 1);
 
     httplib::Server server;
     server.Post("/payments", [&](const httplib::Request& request, httplib::Response& response) {
-        const std::string key = request.get_header_value("Idempotency-Key");
-        const auto receipt = calls->run(key, request.body, [&](adapt::call_claim claim) {
-            return book(folder + "/ledger", key, request.body, claim);
-        });
-        response.status = receipt.has_value() ? 201 : http_status(receipt.error().code);
-        response.set_content(receipt.has_value() ? *receipt : describe(receipt.error().code),
-                             "text/plain");
-        if (response.status >= 500) examples::report_error("payments", to_string(receipt.error()));
+        handle(*calls, ledger, request, response);
     });
 
     if (port == 0) {
