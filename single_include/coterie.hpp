@@ -23743,10 +23743,15 @@ consteval bool is_asked_last() {
     return false;
 }
 
-template <class... Gates>
-class passage {
+template <class Held, class Tuple = std::remove_cvref_t<Held>>
+class passage;
+
+template <class Held, class... Gates>
+class passage<Held, std::tuple<Gates...>> {
 public:
-    explicit constexpr passage(std::tuple<Gates...> gates) : gates_(std::move(gates)) {}
+    static constexpr bool has_gates = sizeof...(Gates) > 0;
+
+    explicit constexpr passage(Held gates) : gates_(std::forward<Held>(gates)) {}
 
     constexpr std::optional<gate_kind> try_enter(steady_time now, auto& random) {
         if (const auto refused_by = enter<0, false>(now, random)) return refused_by;
@@ -23779,7 +23784,7 @@ private:
         } else {
             using gate_type = std::tuple_element_t<I, std::tuple<Gates...>>;
             if constexpr (is_asked_last<gate_type>() == IsLast) {
-                std::get<I>(permits_) = std::get<I>(gates_).try_enter(now, random);
+                std::get<I>(permits_) = std::get<I>(std::as_const(gates_)).try_enter(now, random);
                 if (!std::get<I>(permits_)) return gate_type::kind;
             }
             return enter<I + 1, IsLast>(now, random);
@@ -23795,7 +23800,7 @@ private:
         }
     }
 
-    const std::tuple<Gates...> gates_;
+    Held gates_;
     std::tuple<permit_of<Gates>...> permits_;
 };
 
@@ -23815,38 +23820,35 @@ struct error_hook {
 
 }
 
-template <backoff_policy Backoff, class Environment, gate... Gates>
+template <backoff_policy Backoff, class Environment, class Gates = std::tuple<>>
 class call_state {
 public:
 
     constexpr call_state(const retry_policy<Backoff>& policy, deadline until,
-                         const Environment& here, std::tuple<Gates...> gates = {})
+                         const Environment& here, Gates gates = {})
         : here_(here),
           retries_(policy, here.clock.now(), until, here.budget, here.observer),
-          gates_(std::move(gates)) {}
+          gates_(std::forward<Gates>(gates)) {
+        count_exceptions();
+    }
 
     call_state(const call_state&) = delete;
     call_state& operator=(const call_state&) = delete;
 
     constexpr ~call_state() {
-        if constexpr (has_gates) {
-            if (!is_in_flight_) {
-
-                gates_.leave(asked_at_, gate_outcome::nothing);
-            } else if (std::uncaught_exceptions() > exceptions_before_) {
-                gates_.leave(here_.clock.now(), gate_outcome::failed);
-            } else {
-                leave_gates(here_.clock.now(), error_class::cancelled);
-            }
+        if constexpr (watches_destruction) {
+            if (!has_ended()) end_unfinished();
         }
     }
 
     [[nodiscard]] constexpr bool begin_attempt() {
+        if (has_ended() || is_in_flight_) return false;
         if (has_gates || retries_.until().exists()) {
             const steady_time now = here_.clock.now();
             if (!keep_reason(retries_.on_wake(now, true, last_class_))) return false;
             if (!enter_gates(now)) return false;
         }
+        count_exceptions();
         is_in_flight_ = true;
         return true;
     }
@@ -23856,15 +23858,19 @@ public:
     }
 
     constexpr void on_success() {
+        if (has_ended()) return;
         const steady_time now = here_.clock.now();
         is_in_flight_ = false;
         gates_.leave(now, gate_outcome::answered);
+        has_succeeded_ = true;
         retries_.on_success(now);
     }
 
     template <class E>
     [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_error(const E& error,
                                                                              const failure& f) {
+        if (has_ended()) return std::unexpected(reason_.value_or(stop_reason::cancelled));
+        if (is_waiting()) return retry_at_;
         const steady_time now = here_.clock.now();
         failed_attempt failed{retries_.attempts(), f.what, std::nullopt};
         const auto next = end_attempt(now, f);
@@ -23874,12 +23880,18 @@ public:
     }
 
     constexpr void cancel() {
+        if (has_ended()) return;
         const steady_time now = here_.clock.now();
         if (is_in_flight_) {
+            is_outcome_unknown_ = true;
             (void)end_attempt(now, error_class::cancelled);
         } else {
             keep_reason(retries_.on_wake(now, false, last_class_));
         }
+    }
+
+    [[nodiscard]] constexpr bool has_ended() const noexcept {
+        return has_succeeded_ || reason_.has_value();
     }
 
     [[nodiscard]] constexpr std::optional<stop_reason> reason() const noexcept { return reason_; }
@@ -23889,10 +23901,41 @@ public:
         return is_too_late ? refused_by_deadline : refused_by_;
     }
 
-    [[nodiscard]] constexpr bool may_be_done() const noexcept { return retries_.may_be_done(); }
+    [[nodiscard]] constexpr bool may_be_done() const noexcept {
+        return is_outcome_unknown_ || retries_.may_be_done();
+    }
 
 private:
-    static constexpr bool has_gates = sizeof...(Gates) > 0;
+    static constexpr bool has_gates = detail::passage<Gates>::has_gates;
+    static constexpr bool has_hook =
+        requires(Environment here) { here.observer.on_destroyed(1U, stop_reason::cancelled); };
+    static constexpr bool watches_destruction = has_gates || has_hook;
+
+    [[nodiscard]] constexpr bool is_waiting() const noexcept {
+        return !is_in_flight_ && retries_.attempts() > 1;
+    }
+
+    constexpr void count_exceptions() noexcept {
+        if constexpr (watches_destruction) exceptions_before_ = std::uncaught_exceptions();
+    }
+
+    void end_unfinished() {
+        const bool has_thrown = std::uncaught_exceptions() > exceptions_before_;
+        [[maybe_unused]] const std::uint32_t attempts =
+            retries_.attempts() - (is_waiting() ? 1 : 0);
+        if (!is_in_flight_) {
+
+            gates_.leave(here_.clock.now(), gate_outcome::nothing);
+        } else if (has_thrown) {
+            gates_.leave(here_.clock.now(), gate_outcome::failed);
+        } else {
+            leave_gates(here_.clock.now(), error_class::cancelled);
+        }
+        if constexpr (has_hook) {
+            here_.observer.on_destroyed(
+                attempts, has_thrown ? stop_reason::permanent_error : stop_reason::cancelled);
+        }
+    }
 
     constexpr bool keep_reason(const std::expected<steady_time, stop_reason>& next) noexcept {
         if (!next.has_value()) reason_ = next.error();
@@ -23901,9 +23944,7 @@ private:
 
     constexpr bool enter_gates([[maybe_unused]] steady_time now) {
         if constexpr (has_gates) {
-            asked_at_ = now;
             refused_by_ = gates_.try_enter(now, here_.random);
-            exceptions_before_ = std::uncaught_exceptions();
             if (refused_by_) (void)end_attempt(now, error_class::refused);
         }
         return !refused_by_;
@@ -23914,7 +23955,7 @@ private:
         leave_gates(now, f.what);
         last_class_ = f.what;
         const auto next = retries_.on_failure(now, f.what, f.retry_after, here_.random);
-        keep_reason(next);
+        if (keep_reason(next)) retry_at_ = *next;
         return next;
     }
 
@@ -23924,6 +23965,7 @@ private:
             gates_.leave(now, outcome_of(e));
         } else if (now >= retries_.until().at()) {
 
+            is_outcome_unknown_ = true;
             gates_.leave(now, gate_outcome::overloaded);
         } else {
             gates_.cancel(now);
@@ -23933,13 +23975,15 @@ private:
     Environment here_;
     decltype(retry_state(std::declval<const retry_policy<Backoff>&>(), steady_time(), deadline(),
                          here_.budget, here_.observer)) retries_;
-    detail::passage<Gates...> gates_;
+    detail::passage<Gates> gates_;
     error_class last_class_ = error_class::refused;
+    steady_time retry_at_;
     std::optional<stop_reason> reason_;
     std::optional<gate_kind> refused_by_;
-    steady_time asked_at_;
     int exceptions_before_ = 0;
     bool is_in_flight_ = false;
+    bool has_succeeded_ = false;
+    bool is_outcome_unknown_ = false;
 };
 
 }
@@ -25106,6 +25150,7 @@ bool hedge_state::on_failure(steady_time now, error_class e,
 }
 
 }
+#include <initializer_list>
 
 // <coterie/retry/detail/store_writer.hpp>
 namespace coterie::inline v0::retry::detail {
@@ -25132,6 +25177,15 @@ constexpr auto store_error_in([[maybe_unused]] const Written& written) {
     }
 }
 
+constexpr bool is_stored_time(steady_time found, steady_time wanted) noexcept {
+    for (const std::int64_t unit : {1'000, 1'000'000, 1'000'000'000}) {
+        const std::int64_t stored = found.time_since_epoch().count();
+        if (stored % unit == 0 && stored / unit == wanted.time_since_epoch().count() / unit)
+            return true;
+    }
+    return found >= wanted;
+}
+
 template <class Key, class Result, class Store>
 class store_writer {
     using put_result = decltype(std::declval<Store&>().put(std::declval<const Key&>(),
@@ -25146,9 +25200,8 @@ public:
         const auto is_stored = [&store, &key, token = record.token, until = record.until,
                                 is_over = record.is_over()] {
             const call_record<Result>* const found = store.find(key);
-
             return found != nullptr && found->token == token && found->is_over() == is_over &&
-                   saturating_add(found->until, std::chrono::seconds(1)) >= until;
+                   is_stored_time(found->until, until);
         };
         return set_ledger(store, ledger) &&
                check([&]() -> decltype(auto) { return store.put(key, std::move(record)); },
@@ -25166,9 +25219,12 @@ public:
 private:
     bool set_ledger([[maybe_unused]] Store& store, [[maybe_unused]] const call_ledger& ledger) {
         if constexpr (ledger_store<Store>) {
-            return check(
-                [&]() -> decltype(auto) { return store.set_ledger(ledger); },
-                [&] { return call_ledger(store.ledger()).last_token == ledger.last_token; });
+            const auto is_stored = [&] {
+                const call_ledger found = store.ledger();
+                return found.last_token == ledger.last_token &&
+                       is_stored_time(found.horizon, ledger.horizon);
+            };
+            return check([&]() -> decltype(auto) { return store.set_ledger(ledger); }, is_stored);
         } else {
             return true;
         }
@@ -25224,6 +25280,13 @@ public:
     }
 
     [[nodiscard]] constexpr steady_time reading() const noexcept { return reading_; }
+
+    [[nodiscard]] constexpr bool has_outlasted(steady_time began,
+                                               steady_time latest) const noexcept {
+        const bool is_known = began != steady_time::min();
+        return is_known && is_behind(reading_, latest) &&
+               saturating_add(began, tolerance_) <= reading_;
+    }
 
     [[nodiscard]] constexpr steady_time on_clock(steady_time t, steady_time latest) const noexcept {
         if (reading_ == latest) return t;
@@ -25445,8 +25508,9 @@ template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::answer(const Key& key,
                                                    const call_record<Result>& record,
                                                    std::uint64_t fingerprint) -> claim {
-    const claim_verdict verdict =
-        detail::verdict_of(record, fingerprint, ledger_.latest < record.until);
+    const bool is_leased =
+        ledger_.latest < record.until && !time_.has_outlasted(record.since, ledger_.latest);
+    const claim_verdict verdict = detail::verdict_of(record, fingerprint, is_leased);
     switch (verdict) {
         case claim_verdict::run: return take(key, fingerprint, record.since);
         case claim_verdict::wait: return {verdict, 0, on_clock(record.until)};
@@ -26128,7 +26192,7 @@ constexpr retried<Reported> make_attempts(auto& call, auto& sleeper, auto& opera
         if (const auto next = call.on_error(error, failure(classify(error)))) {
             if (!sleeper.sleep_until(*next)) call.cancel();
         }
-        if (call.reason() || !call.begin_attempt())
+        if (!call.begin_attempt())
             return detail::last_error<failed>(call, std::move(result.error()));
     }
 }
@@ -26173,7 +26237,7 @@ Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environmen
             const bool is_time = co_await here.sleeper.sleep_until(*next);
             if (!is_time) call.cancel();
         }
-        if (call.reason() || !call.begin_attempt())
+        if (!call.begin_attempt())
             co_return detail::last_error<failed>(call, std::move(result.error()));
     }
 }
@@ -26211,7 +26275,9 @@ public:
                             const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here,
                             Operation&& operation, Classify&& classify) const {
         using result = std::invoke_result_t<Operation&, attempt>;
-        auto steps = start(policy, until, here);
+
+        call_state<Backoff, std::remove_cvref_t<decltype(here)>, const std::tuple<Gates...>&> steps(
+            policy, until, here, gates_);
         return detail::make_attempts<detail::guarded<result>>(steps, here.sleeper, operation,
                                                               classify);
     }
@@ -26232,6 +26298,10 @@ public:
                              const retry_environment<Parts...>& here) const {
         return call_state(policy, until, here, gates_);
     }
+
+    template <backoff_policy Backoff, class... Parts>
+    void start(const retry_policy<Backoff>&&, deadline,
+               const retry_environment<Parts...>&) const = delete;
 
 private:
     std::tuple<Gates...> gates_;
@@ -26884,6 +26954,9 @@ public:
         add_backoff(delay);
     }
     void on_stop(std::uint32_t attempt, error_class, stop_reason reason) noexcept {
+        on_destroyed(attempt, reason);
+    }
+    void on_destroyed(std::uint32_t attempt, stop_reason reason) noexcept {
         add(stops_[static_cast<std::size_t>(reason)], 1);
         add(attempts_, attempt);
     }
@@ -50120,7 +50193,6 @@ using hybrid_clock = causality::hybrid_logical_clock<any_wall_clock>;
 
 }
 #include <variant>
-#include <initializer_list>
 
 // <coterie/replication/detail/leaderless/payload.hpp>
 namespace coterie::inline v0::replication::detail {
@@ -59625,7 +59697,6 @@ constexpr void append_duration(Out& out, std::chrono::nanoseconds d) {
 }
 
 }
-#include <initializer_list>
 
 #endif
 
@@ -60989,7 +61060,6 @@ fault_script draw_script(const nemesis_profile& profile, std::span<const std::st
 
 #if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
 #include <deque>
-#include <initializer_list>
 
 // <coterie/trace/trace_hash.hpp>
 namespace coterie::inline v0::trace {

@@ -120,6 +120,11 @@ TEMPLATE_TEST_CASE("there is no run and no success without a stored record", "",
         CHECK(is_refused(3, start));
         CHECK(table.begin(2, 7, start + seconds(200)).verdict == claim_verdict::replay);
     }
+    SECTION("the horizon, which must move before a record is erased") {
+        REQUIRE(table.complete(1, token, 201, start).has_value());
+        fails.ledger = true;
+        CHECK(table.begin(1, 7, start + seconds(200), start).verdict == claim_verdict::replay);
+    }
     CHECK(TestType::is_cause(table.store_error().value()));
     fails = {};
     CHECK(table.begin(4, 7, start + seconds(200)).verdict == claim_verdict::run);

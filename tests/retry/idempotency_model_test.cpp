@@ -232,3 +232,14 @@ TEST_CASE("no schedule runs a call twice, and a restart changes no answer") {
     }
     CHECK(run_again > 50);
 }
+
+TEST_CASE("a lease after a step of the clock ends, though each request has a process of its own") {
+    disk kept;
+    const auto begin = [&](int key, steady_time now) {
+        return table({}, on_disk{&kept}).begin(key, 1, now).verdict;
+    };
+    REQUIRE(begin(1, start + 12h) == claim_verdict::run);
+    REQUIRE(begin(2, start) == claim_verdict::run);
+    CHECK(begin(2, start + 29s) == claim_verdict::wait);
+    CHECK(begin(2, start + 30s) == claim_verdict::run);
+}

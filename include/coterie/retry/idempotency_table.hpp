@@ -282,8 +282,9 @@ template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::answer(const Key& key,
                                                    const call_record<Result>& record,
                                                    std::uint64_t fingerprint) -> claim {
-    const claim_verdict verdict =
-        detail::verdict_of(record, fingerprint, ledger_.latest < record.until);
+    const bool is_leased =
+        ledger_.latest < record.until && !time_.has_outlasted(record.since, ledger_.latest);
+    const claim_verdict verdict = detail::verdict_of(record, fingerprint, is_leased);
     switch (verdict) {
         case claim_verdict::run: return take(key, fingerprint, record.since);
         case claim_verdict::wait: return {verdict, 0, on_clock(record.until)};

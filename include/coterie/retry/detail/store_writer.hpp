@@ -3,8 +3,9 @@
 
 // Writes to the store of an idempotency table, and finds out whether each write succeeded. call_store.hpp has the rules.
 
-#include <chrono>
 #include <concepts>
+#include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -40,6 +41,16 @@ constexpr auto store_error_in([[maybe_unused]] const Written& written) {
     }
 }
 
+/// Returns whether a write has moved a time to `wanted`. A database may round it down to its own unit.
+constexpr bool is_stored_time(steady_time found, steady_time wanted) noexcept {
+    for (const std::int64_t unit : {1'000, 1'000'000, 1'000'000'000}) {
+        const std::int64_t stored = found.time_since_epoch().count();
+        if (stored % unit == 0 && stored / unit == wanted.time_since_epoch().count() / unit)
+            return true;
+    }
+    return found >= wanted;
+}
+
 template <class Key, class Result, class Store>
 class store_writer {
     using put_result = decltype(std::declval<Store&>().put(std::declval<const Key&>(),
@@ -55,9 +66,8 @@ public:
         const auto is_stored = [&store, &key, token = record.token, until = record.until,
                                 is_over = record.is_over()] {
             const call_record<Result>* const found = store.find(key);
-            // A database may keep whole seconds only.
             return found != nullptr && found->token == token && found->is_over() == is_over &&
-                   saturating_add(found->until, std::chrono::seconds(1)) >= until;
+                   is_stored_time(found->until, until);
         };
         return set_ledger(store, ledger) &&
                check([&]() -> decltype(auto) { return store.put(key, std::move(record)); },
@@ -76,9 +86,12 @@ public:
 private:
     bool set_ledger([[maybe_unused]] Store& store, [[maybe_unused]] const call_ledger& ledger) {
         if constexpr (ledger_store<Store>) {
-            return check(
-                [&]() -> decltype(auto) { return store.set_ledger(ledger); },
-                [&] { return call_ledger(store.ledger()).last_token == ledger.last_token; });
+            const auto is_stored = [&] {
+                const call_ledger found = store.ledger();
+                return found.last_token == ledger.last_token &&
+                       is_stored_time(found.horizon, ledger.horizon);
+            };
+            return check([&]() -> decltype(auto) { return store.set_ledger(ledger); }, is_stored);
         } else {
             return true;
         }

@@ -38,6 +38,16 @@ public:
     /// Returns the caller's clock, without its small steps back.
     [[nodiscard]] constexpr steady_time reading() const noexcept { return reading_; }
 
+    /// Returns whether a clock that is still behind `latest` has run for a whole lease since it read `began`.
+    ///
+    /// The table's time cannot tell this if each process sees only one reading.
+    [[nodiscard]] constexpr bool has_outlasted(steady_time began,
+                                               steady_time latest) const noexcept {
+        const bool is_known = began != steady_time::min();
+        return is_known && is_behind(reading_, latest) &&
+               saturating_add(began, tolerance_) <= reading_;
+    }
+
     /// Returns what the caller's clock will read when the table's time, now `latest`, is `t`.
     [[nodiscard]] constexpr steady_time on_clock(steady_time t, steady_time latest) const noexcept {
         if (reading_ == latest) return t;
