@@ -23869,14 +23869,13 @@ public:
     template <class E>
     [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_error(const E& error,
                                                                              const failure& f) {
-        if (has_ended()) return std::unexpected(reason_.value_or(stop_reason::cancelled));
-        if (is_waiting()) return retry_at_;
+        if (has_ended() || is_waiting()) return next_step();
         const steady_time now = here_.clock.now();
         failed_attempt failed{retries_.attempts(), f.what, std::nullopt};
-        const auto next = end_attempt(now, f);
-        if (next.has_value()) failed.delay = *next - now;
+        end_attempt(now, f);
+        if (!has_ended()) failed.delay = retry_at_ - now;
         detail::error_hook<E>::tell(here_.observer, error, failed);
-        return next;
+        return next_step();
     }
 
     constexpr void cancel() {
@@ -23884,7 +23883,7 @@ public:
         const steady_time now = here_.clock.now();
         if (is_in_flight_) {
             is_outcome_unknown_ = true;
-            (void)end_attempt(now, error_class::cancelled);
+            end_attempt(now, error_class::cancelled);
         } else {
             keep_reason(retries_.on_wake(now, false, last_class_));
         }
@@ -23897,7 +23896,9 @@ public:
     [[nodiscard]] constexpr std::optional<stop_reason> reason() const noexcept { return reason_; }
 
     [[nodiscard]] constexpr std::optional<gate_kind> refused_by() const noexcept {
-        const bool is_too_late = retries_.attempts() == 0 && reason_ == stop_reason::deadline;
+
+        const bool is_too_late =
+            retries_.attempts() == 0 && reason_ && *reason_ == stop_reason::deadline;
         return is_too_late ? refused_by_deadline : refused_by_;
     }
 
@@ -23945,18 +23946,21 @@ private:
     constexpr bool enter_gates([[maybe_unused]] steady_time now) {
         if constexpr (has_gates) {
             refused_by_ = gates_.try_enter(now, here_.random);
-            if (refused_by_) (void)end_attempt(now, error_class::refused);
+            if (refused_by_) end_attempt(now, error_class::refused);
         }
         return !refused_by_;
     }
 
-    constexpr std::expected<steady_time, stop_reason> end_attempt(steady_time now,
-                                                                  const failure& f) {
+    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> next_step() const noexcept {
+        if (has_ended()) return std::unexpected(reason_.value_or(stop_reason::cancelled));
+        return retry_at_;
+    }
+
+    constexpr void end_attempt(steady_time now, const failure& f) {
         leave_gates(now, f.what);
         last_class_ = f.what;
         const auto next = retries_.on_failure(now, f.what, f.retry_after, here_.random);
         if (keep_reason(next)) retry_at_ = *next;
-        return next;
     }
 
     constexpr void leave_gates(steady_time now, error_class e) {
@@ -25204,14 +25208,14 @@ public:
                    is_stored_time(found->until, until);
         };
         return set_ledger(store, ledger) &&
-               check([&]() -> decltype(auto) { return store.put(key, std::move(record)); },
-                     is_stored);
+               succeeds([&]() -> decltype(auto) { return store.put(key, std::move(record)); },
+                        is_stored);
     }
 
     bool erase(Store& store, const call_ledger& ledger, const Key& key) {
         return set_ledger(store, ledger) &&
-               check([&]() -> decltype(auto) { return store.erase(key); },
-                     [&] { return store.find(key) == nullptr; });
+               succeeds([&]() -> decltype(auto) { return store.erase(key); },
+                        [&] { return store.find(key) == nullptr; });
     }
 
     [[nodiscard]] const std::optional<error>& last_error() const noexcept { return last_error_; }
@@ -25224,14 +25228,15 @@ private:
                 return found.last_token == ledger.last_token &&
                        is_stored_time(found.horizon, ledger.horizon);
             };
-            return check([&]() -> decltype(auto) { return store.set_ledger(ledger); }, is_stored);
+            return succeeds([&]() -> decltype(auto) { return store.set_ledger(ledger); },
+                            is_stored);
         } else {
             return true;
         }
     }
 
     template <class Write>
-    bool check(const Write& write, [[maybe_unused]] const auto& is_visible) {
+    bool succeeds(const Write& write, [[maybe_unused]] const auto& is_visible) {
         using written_type = std::remove_cvref_t<std::invoke_result_t<const Write&>>;
         if constexpr (std::is_void_v<written_type>) {
             write();
@@ -25493,11 +25498,11 @@ template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::begin(const Key& key, std::uint64_t fingerprint,
                                                   steady_time now, steady_time issued) -> claim {
     advance(now);
+    const bool can_erase = forget_expired() && make_room(options_.capacity);
 
-    if (forget_expired()) (void)make_room(options_.capacity);
     if (const auto* const record = store_.find(key)) return answer(key, *record, fingerprint);
     if (issued <= ledger_.horizon) return {claim_verdict::expired};
-    if (!make_room(options_.capacity - 1)) return failed_claim();
+    if (!can_erase || !make_room(options_.capacity - 1)) return failed_claim();
     if (store_.size() >= options_.capacity) return {claim_verdict::full};
     if (issued <= ledger_.horizon) return {claim_verdict::expired};
 

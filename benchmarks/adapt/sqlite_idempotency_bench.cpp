@@ -96,7 +96,8 @@ void compare(const std::string& size, std::size_t bytes) {
                 (folder.path() / "calls.sqlite").string());
             bench::require(calls.has_value(), "the table opens");
             run_requests(state, [&](const std::string& key) {
-                const auto stored = calls->run(key, "25 EUR", [&] { return response; });
+                const auto stored =
+                    calls->run(key, "25 EUR", [&] { return std::string(response); });
                 bench::require(stored.has_value(), "the response is stored");
             });
         });

@@ -18,7 +18,8 @@
 
 #include <fmt/format.h>
 #include <httplib.h>
-#include <CLI/CLI.hpp>
+#include <CLI/App.hpp>
+#include <CLI/CLI.hpp>  // IWYU pragma: keep
 
 #include <coterie/adapt/sqlite_idempotency_table.hpp>
 #include <coterie/core/text.hpp>

@@ -170,6 +170,8 @@ namespace calls = test::calls;
 
 /// Plays a scenario of retry/call_scenarios.hpp on an io_context.
 struct stage {
+    stage(const calls::scenario& played, calls::outcome& o) : s(played), seen(o) {}
+
     net::awaitable<calls::fate> attempt(retry::attempt a) {
         const calls::fate f = s.attempts.at(static_cast<std::size_t>(seen.attempts++));
         net::steady_timer timer(io, milliseconds(1));
@@ -209,8 +211,8 @@ struct stage {
 
     const calls::scenario& s;
     calls::outcome& seen;
-    net::cancellation_signal signal{};
-    net::io_context io{};
+    net::cancellation_signal signal;
+    net::io_context io;
     bool is_to_cancel = false;
 };
 

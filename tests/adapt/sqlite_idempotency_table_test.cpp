@@ -142,7 +142,7 @@ TEST_CASE("work that throws or returns an error runs again, and is told so") {
     using fallible = std::expected<std::string, int>;
     SECTION("it throws") {
         const auto throws = []() -> std::string { throw std::runtime_error("down"); };
-        CHECK_THROWS_AS(s.calls->run("a", "request", throws), std::runtime_error);
+        CHECK_THROWS_AS(s.calls->run("a", "request", throws).has_value(), std::runtime_error);
     }
     SECTION("it returns an error") {
         const auto result =

@@ -2,7 +2,7 @@
 
 // The fault: retry_on gets a coroutine, which would throw only after retry_on has returned.
 
-#include <coroutine>
+#include <coroutine>  // IWYU pragma: keep
 #include <exception>
 
 #include <coterie/adapt/retry_on.hpp>

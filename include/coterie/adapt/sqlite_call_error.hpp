@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string>
 
-#include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
+#include <coterie/core/text.hpp>  // IWYU pragma: export
 
 namespace coterie::inline v0::adapt {
 

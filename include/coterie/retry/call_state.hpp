@@ -104,14 +104,13 @@ public:
     template <class E>
     [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_error(const E& error,
                                                                              const failure& f) {
-        if (has_ended()) return std::unexpected(reason_.value_or(stop_reason::cancelled));
-        if (is_waiting()) return retry_at_;
+        if (has_ended() || is_waiting()) return next_step();
         const steady_time now = here_.clock.now();
         failed_attempt failed{retries_.attempts(), f.what, std::nullopt};
-        const auto next = end_attempt(now, f);
-        if (next.has_value()) failed.delay = *next - now;
+        end_attempt(now, f);
+        if (!has_ended()) failed.delay = retry_at_ - now;
         detail::error_hook<E>::tell(here_.observer, error, failed);
-        return next;
+        return next_step();
     }
 
     /// Cancels the attempt in flight, or the wait for the next one.
@@ -120,7 +119,7 @@ public:
         const steady_time now = here_.clock.now();
         if (is_in_flight_) {
             is_outcome_unknown_ = true;
-            (void)end_attempt(now, error_class::cancelled);
+            end_attempt(now, error_class::cancelled);
         } else {
             keep_reason(retries_.on_wake(now, false, last_class_));
         }
@@ -136,7 +135,9 @@ public:
 
     /// Returns the gate that refused the last attempt, or `refused_by_deadline` if there was no time for the first.
     [[nodiscard]] constexpr std::optional<gate_kind> refused_by() const noexcept {
-        const bool is_too_late = retries_.attempts() == 0 && reason_ == stop_reason::deadline;
+        // Comparing the optional itself would ask whether a stop_reason is an error code, before error_code.hpp says so.
+        const bool is_too_late =
+            retries_.attempts() == 0 && reason_ && *reason_ == stop_reason::deadline;
         return is_too_late ? refused_by_deadline : refused_by_;
     }
 
@@ -187,18 +188,21 @@ private:
     constexpr bool enter_gates([[maybe_unused]] steady_time now) {
         if constexpr (has_gates) {
             refused_by_ = gates_.try_enter(now, here_.random);
-            if (refused_by_) (void)end_attempt(now, error_class::refused);
+            if (refused_by_) end_attempt(now, error_class::refused);
         }
         return !refused_by_;
     }
 
-    constexpr std::expected<steady_time, stop_reason> end_attempt(steady_time now,
-                                                                  const failure& f) {
+    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> next_step() const noexcept {
+        if (has_ended()) return std::unexpected(reason_.value_or(stop_reason::cancelled));
+        return retry_at_;
+    }
+
+    constexpr void end_attempt(steady_time now, const failure& f) {
         leave_gates(now, f.what);
         last_class_ = f.what;
         const auto next = retries_.on_failure(now, f.what, f.retry_after, here_.random);
         if (keep_reason(next)) retry_at_ = *next;
-        return next;
     }
 
     constexpr void leave_gates(steady_time now, error_class e) {

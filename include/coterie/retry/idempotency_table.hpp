@@ -267,11 +267,11 @@ template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::begin(const Key& key, std::uint64_t fingerprint,
                                                   steady_time now, steady_time issued) -> claim {
     advance(now);
+    const bool can_erase = forget_expired() && make_room(options_.capacity);
     // A store that cannot erase can still replay.
-    if (forget_expired()) (void)make_room(options_.capacity);
     if (const auto* const record = store_.find(key)) return answer(key, *record, fingerprint);
     if (issued <= ledger_.horizon) return {claim_verdict::expired};
-    if (!make_room(options_.capacity - 1)) return failed_claim();
+    if (!can_erase || !make_room(options_.capacity - 1)) return failed_claim();
     if (store_.size() >= options_.capacity) return {claim_verdict::full};
     if (issued <= ledger_.horizon) return {claim_verdict::expired};
     // The call may have been issued before the clock stepped back.

@@ -70,15 +70,15 @@ public:
                    is_stored_time(found->until, until);
         };
         return set_ledger(store, ledger) &&
-               check([&]() -> decltype(auto) { return store.put(key, std::move(record)); },
-                     is_stored);
+               succeeds([&]() -> decltype(auto) { return store.put(key, std::move(record)); },
+                        is_stored);
     }
 
     /// Sets the ledger, and then erases a record. Returns: whether both are done.
     bool erase(Store& store, const call_ledger& ledger, const Key& key) {
         return set_ledger(store, ledger) &&
-               check([&]() -> decltype(auto) { return store.erase(key); },
-                     [&] { return store.find(key) == nullptr; });
+               succeeds([&]() -> decltype(auto) { return store.erase(key); },
+                        [&] { return store.find(key) == nullptr; });
     }
 
     [[nodiscard]] const std::optional<error>& last_error() const noexcept { return last_error_; }
@@ -91,14 +91,15 @@ private:
                 return found.last_token == ledger.last_token &&
                        is_stored_time(found.horizon, ledger.horizon);
             };
-            return check([&]() -> decltype(auto) { return store.set_ledger(ledger); }, is_stored);
+            return succeeds([&]() -> decltype(auto) { return store.set_ledger(ledger); },
+                            is_stored);
         } else {
             return true;
         }
     }
 
     template <class Write>
-    bool check(const Write& write, [[maybe_unused]] const auto& is_visible) {
+    bool succeeds(const Write& write, [[maybe_unused]] const auto& is_visible) {
         using written_type = std::remove_cvref_t<std::invoke_result_t<const Write&>>;
         if constexpr (std::is_void_v<written_type>) {
             write();

@@ -43,7 +43,7 @@ public:
     call_claims(const call_claims&) = delete;
     call_claims& operator=(const call_claims&) = delete;
     // Each of these responses was reported as not stored already.
-    ~call_claims() { (void)store_responses(); }
+    ~call_claims() { [[maybe_unused]] const auto stored = store_responses(); }
 
     std::expected<claim, sqlite_call_error> begin(std::string_view key, std::uint64_t fingerprint,
                                                   std::chrono::nanoseconds uptime) {
