@@ -103,7 +103,7 @@ void compare(const std::string& size, std::size_t bytes) {
         });
 }
 
-[[maybe_unused]] const bool registered = [] {
+[[maybe_unused]] const bool sqlite_requests_registered = [] {
     compare("200B", 200);
     compare("4KB", 4000);
     return true;

@@ -84,7 +84,7 @@ void flood_of_keys(benchmark::State& state) {
     state.counters["percent"] = 100 * admitted / requests;
 }
 
-[[maybe_unused]] const bool registered = [] {
+[[maybe_unused]] const bool keyed_limits_registered = [] {
     using plain = retry::keyed_rate_limiter<std::uint64_t>;
     using shared = retry::shared_keyed_rate_limiter<std::uint64_t>;
     constexpr std::uint64_t new_keys = 2'000'000;

@@ -7,7 +7,7 @@
 
 #include <coterie/adapt/retry_on.hpp>
 
-void call() {
+void call_coroutine() {
 #if COTERIE_MUST_FAIL
     const auto operation = [] { return std::suspend_always(); };
 #else

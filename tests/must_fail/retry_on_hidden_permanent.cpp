@@ -7,7 +7,7 @@
 
 #include <coterie/adapt/retry_on.hpp>
 
-void call() {
+void call_with_permanent() {
     using not_found = coterie::adapt::permanent<std::out_of_range>;
 #if COTERIE_MUST_FAIL
     coterie::adapt::retry_on<std::exception, not_found>(coterie::retry::retry_policy{}, [] {});
