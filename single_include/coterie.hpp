@@ -23993,6 +23993,41 @@ private:
 }
 #include <unordered_map>
 
+// <coterie/retry/detail/recency_list.hpp>
+namespace coterie::inline v0::retry::detail {
+
+template <class Node>
+class recency_list {
+public:
+    [[nodiscard]] Node* oldest() const noexcept { return oldest_; }
+    [[nodiscard]] std::size_t size() const noexcept { return size_; }
+
+    void push_newest(Node& node) noexcept { link(node, newest_, nullptr); }
+    void push_oldest(Node& node) noexcept { link(node, nullptr, oldest_); }
+    void remove(Node& node) noexcept {
+        link_after(node.older) = node.newer;
+        link_before(node.newer) = node.older;
+        --size_;
+    }
+
+private:
+    Node*& link_after(Node* node) noexcept { return node != nullptr ? node->newer : oldest_; }
+    Node*& link_before(Node* node) noexcept { return node != nullptr ? node->older : newest_; }
+    void link(Node& node, Node* older, Node* newer) noexcept {
+        node.older = older;
+        node.newer = newer;
+        link_after(older) = &node;
+        link_before(newer) = &node;
+        ++size_;
+    }
+
+    Node* oldest_ = nullptr;
+    Node* newest_ = nullptr;
+    std::size_t size_ = 0;
+};
+
+}
+
 // <coterie/retry/call_store.hpp>
 namespace coterie::inline v0::retry {
 
@@ -24037,22 +24072,22 @@ public:
         held_record own = std::move(record);
         const auto [at, is_new] = nodes_.try_emplace(key, std::move(own));
         if (!is_new) {
-            unlink(at->second);
+            queue_of(at->second).remove(at->second);
 
             at->second.held = std::move(own);
         }
         at->second.key = &at->first;
-        link(at->second);
+        queue_of(at->second).push_newest(at->second);
     }
     void erase(const Key& key) {
         const auto at = nodes_.find(key);
         if (at == nodes_.end()) return;
-        unlink(at->second);
+        queue_of(at->second).remove(at->second);
         nodes_.erase(at);
     }
     [[nodiscard]] std::size_t size() const noexcept { return nodes_.size(); }
     stored_call<Key, Result> front(bool is_over) const noexcept {
-        const node* const first = queues_[is_over ? 1 : 0].first;
+        const node* const first = queues_[is_over ? 1 : 0].oldest();
         if (first == nullptr) return {};
         return {first->key, &first->record()};
     }
@@ -24070,27 +24105,12 @@ private:
 
         held_record held;
         const Key* key = nullptr;
-        node* previous = nullptr;
-        node* next = nullptr;
+        node* older = nullptr;
+        node* newer = nullptr;
     };
-    struct queue {
-        node* first = nullptr;
-        node* last = nullptr;
-    };
+    using queue = detail::recency_list<node>;
 
     queue& queue_of(const node& n) noexcept { return queues_[n.record().is_over() ? 1 : 0]; }
-    void link(node& n) noexcept {
-        queue& q = queue_of(n);
-        n.previous = q.last;
-        n.next = nullptr;
-        (q.last == nullptr ? q.first : q.last->next) = &n;
-        q.last = &n;
-    }
-    void unlink(node& n) noexcept {
-        queue& q = queue_of(n);
-        (n.previous == nullptr ? q.first : n.previous->next) = n.next;
-        (n.next == nullptr ? q.last : n.next->previous) = n.previous;
-    }
 
     std::unordered_map<Key, node, coterie::detail::key_hasher<Key>,
                        coterie::detail::key_equality<Key>>
@@ -25695,36 +25715,6 @@ struct coterie::codec<coterie::retry::call_ledger> {
 
 // <coterie/retry/detail/bucket_table.hpp>
 namespace coterie::inline v0::retry::detail {
-
-template <class Node>
-class recency_list {
-public:
-    [[nodiscard]] Node* oldest() const noexcept { return oldest_; }
-    [[nodiscard]] std::size_t size() const noexcept { return size_; }
-
-    void push_newest(Node& node) noexcept { link(node, newest_, nullptr); }
-    void push_oldest(Node& node) noexcept { link(node, nullptr, oldest_); }
-    void remove(Node& node) noexcept {
-        link_after(node.older) = node.newer;
-        link_before(node.newer) = node.older;
-        --size_;
-    }
-
-private:
-    Node*& link_after(Node* node) noexcept { return node != nullptr ? node->newer : oldest_; }
-    Node*& link_before(Node* node) noexcept { return node != nullptr ? node->older : newest_; }
-    void link(Node& node, Node* older, Node* newer) noexcept {
-        node.older = older;
-        node.newer = newer;
-        link_after(older) = &node;
-        link_before(newer) = &node;
-        ++size_;
-    }
-
-    Node* oldest_ = nullptr;
-    Node* newest_ = nullptr;
-    std::size_t size_ = 0;
-};
 
 template <class Key>
 class bucket_table {

@@ -13,6 +13,7 @@
 #include <coterie/core/detail/same_key.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/retry/call_record.hpp>
+#include <coterie/retry/detail/recency_list.hpp>
 
 namespace coterie::inline v0::retry {
 
@@ -75,22 +76,22 @@ public:
         held_record own = std::move(record);  // The copy that may throw is before all changes.
         const auto [at, is_new] = nodes_.try_emplace(key, std::move(own));
         if (!is_new) {
-            unlink(at->second);
+            queue_of(at->second).remove(at->second);
             // NOLINTNEXTLINE(bugprone-use-after-move): try_emplace moves only into a new node
             at->second.held = std::move(own);
         }
         at->second.key = &at->first;
-        link(at->second);
+        queue_of(at->second).push_newest(at->second);
     }
     void erase(const Key& key) {
         const auto at = nodes_.find(key);
         if (at == nodes_.end()) return;
-        unlink(at->second);
+        queue_of(at->second).remove(at->second);
         nodes_.erase(at);
     }
     [[nodiscard]] std::size_t size() const noexcept { return nodes_.size(); }
     stored_call<Key, Result> front(bool is_over) const noexcept {
-        const node* const first = queues_[is_over ? 1 : 0].first;
+        const node* const first = queues_[is_over ? 1 : 0].oldest();
         if (first == nullptr) return {};
         return {first->key, &first->record()};
     }
@@ -108,27 +109,12 @@ private:
 
         held_record held;
         const Key* key = nullptr;
-        node* previous = nullptr;
-        node* next = nullptr;
+        node* older = nullptr;
+        node* newer = nullptr;
     };
-    struct queue {
-        node* first = nullptr;
-        node* last = nullptr;
-    };
+    using queue = detail::recency_list<node>;
 
     queue& queue_of(const node& n) noexcept { return queues_[n.record().is_over() ? 1 : 0]; }
-    void link(node& n) noexcept {
-        queue& q = queue_of(n);
-        n.previous = q.last;
-        n.next = nullptr;
-        (q.last == nullptr ? q.first : q.last->next) = &n;
-        q.last = &n;
-    }
-    void unlink(node& n) noexcept {
-        queue& q = queue_of(n);
-        (n.previous == nullptr ? q.first : n.previous->next) = n.next;
-        (n.next == nullptr ? q.last : n.next->previous) = n.previous;
-    }
 
     std::unordered_map<Key, node, coterie::detail::key_hasher<Key>,
                        coterie::detail::key_equality<Key>>
