@@ -2,6 +2,8 @@
 
 // How an open SQLite store gets rid of damaged rows, and of the bytes of rows that have gone.
 
+#include <sqlite3.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
@@ -12,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/adapt/sqlite_store.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/store_operation.hpp>
@@ -134,4 +137,14 @@ TEST_CASE("an SQLite store gives back the bytes of values that have gone", "[sql
     file.reopen();
     CHECK(file.run(scan_all(false)).entries.size() == (action == store_action::merge ? 100 : 10));
     CHECK(file.run({.action = store_action::read_mark}).mark == 5);
+}
+
+TEST_CASE("the list of recent changes refuses a number that it has", "[sqlite_store]") {
+    const test::temporary_folder folder;
+    auto rows = adapt::sqlite_rows::open((folder.path() / "rows.sqlite").string(), {});
+    REQUIRE(rows.has_value());
+    const std::vector<std::byte> change(3);
+    REQUIRE(rows->begin() == SQLITE_OK);
+    REQUIRE(rows->add_recent(1, change) == SQLITE_OK);
+    CHECK(rows->add_recent(1, change) == SQLITE_CONSTRAINT_PRIMARYKEY);
 }

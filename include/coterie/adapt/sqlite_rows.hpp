@@ -170,8 +170,10 @@ public:
     int put(std::uint64_t number, std::span<const std::byte> key, std::span<const std::byte> value);
     int erase(std::uint64_t number, std::span<const std::byte> key);
     int set_mark(std::uint64_t mark);
-    /// Adds an element to a list under the next number, or replaces one. Removes the elements with a number up to `last`.
-    int add_recent(std::uint64_t number, std::span<const std::byte> what);
+    /// Adds an element to a list, under the next number. Removes the elements with a number up to `last`.
+    int add_recent(std::uint64_t number, std::span<const std::byte> what) {
+        return write_recent(recent_put_.get(), number, what);
+    }
     int drop_recent(std::uint64_t last);
     int commit() { return run(commit_.get()); }
     void roll_back();
@@ -244,6 +246,10 @@ private:
     }
     int step_to_row(sqlite3_stmt* s);
     int find_recent(std::uint64_t number);
+    int set_recent(std::uint64_t number, std::span<const std::byte> what) {
+        return write_recent(recent_set_.get(), number, what);
+    }
+    int write_recent(sqlite3_stmt* s, std::uint64_t number, std::span<const std::byte> what);
     static bool matches_sum(std::uint64_t number, std::span<const std::byte> key,
                             std::span<const std::byte> row) noexcept;
     statement prepare(const char* sql);
@@ -265,7 +271,7 @@ private:
     std::unique_ptr<detail::sqlite_connection> db_ = std::make_unique<detail::sqlite_connection>();
     std::string file_;
     int application_ = 0;
-    statement find_, scan_, begin_, put_, erase_, mark_put_, recent_put_, recent_find_,
+    statement find_, scan_, begin_, put_, erase_, mark_put_, recent_put_, recent_set_, recent_find_,
         recent_drop_, commit_, roll_back_;
     std::uint64_t number_ = 0;
     std::span<const std::byte> key_;
@@ -376,13 +382,14 @@ inline int sqlite_rows::set_mark(std::uint64_t mark) {
     return run(mark_put_.get());
 }
 
-inline int sqlite_rows::add_recent(std::uint64_t number, std::span<const std::byte> what) {
+inline int sqlite_rows::write_recent(sqlite3_stmt* s, std::uint64_t number,
+                                     std::span<const std::byte> what) {
     row_.resize(sum_bytes + what.size());
     coterie::detail::store<std::endian::little>(sum_of(number, {}, what), row_.data());
     std::copy(what.begin(), what.end(), row_.begin() + sum_bytes);
-    ::sqlite3_bind_int64(recent_put_.get(), 1, static_cast<std::int64_t>(number));
-    bind(recent_put_.get(), 2, row_);
-    return run(recent_put_.get());
+    ::sqlite3_bind_int64(s, 1, static_cast<std::int64_t>(number));
+    bind(s, 2, row_);
+    return run(s);
 }
 
 /// Finds an element of the list, as `find` finds a row.
@@ -522,14 +529,16 @@ inline std::expected<sqlite_rows, sqlite_error> sqlite_rows::open_as(int applica
     rows.put_ = rows.prepare("INSERT OR REPLACE INTO copies VALUES (?, ?, ?)");
     rows.erase_ = rows.prepare("DELETE FROM copies WHERE token = ? AND key = ?");
     rows.mark_put_ = rows.prepare("INSERT OR REPLACE INTO mark VALUES (1, ?)");
-    rows.recent_put_ = rows.prepare("INSERT OR REPLACE INTO recent VALUES (?, ?)");
+    rows.recent_put_ = rows.prepare("INSERT INTO recent VALUES (?, ?)");
+    rows.recent_set_ = rows.prepare("INSERT OR REPLACE INTO recent VALUES (?, ?)");
     rows.recent_find_ = rows.prepare("SELECT value FROM recent WHERE id = ?");
     rows.recent_drop_ = rows.prepare("DELETE FROM recent WHERE id <= ?");
     rows.commit_ = rows.prepare("COMMIT");
     rows.roll_back_ = rows.prepare("ROLLBACK");
-    for (const statement* s : {&rows.find_, &rows.scan_, &rows.begin_, &rows.put_, &rows.erase_,
-                               &rows.mark_put_, &rows.recent_put_, &rows.recent_find_,
-                               &rows.recent_drop_, &rows.commit_, &rows.roll_back_})
+    for (const statement* s :
+         {&rows.find_, &rows.scan_, &rows.begin_, &rows.put_, &rows.erase_, &rows.mark_put_,
+          &rows.recent_put_, &rows.recent_set_, &rows.recent_find_, &rows.recent_drop_,
+          &rows.commit_, &rows.roll_back_})
         if (*s == nullptr) return rows.fail(::sqlite3_errcode(db));
     rows.db_->keep_log(false);
     return rows;

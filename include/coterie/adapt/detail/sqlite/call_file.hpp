@@ -145,7 +145,7 @@ private:
         writer w(bytes_);
         encode_to(w, std::string(key));
         encode_to(w, r);
-        return rows_.add_recent(r.token, bytes_);
+        return rows_.set_recent(r.token, bytes_);
     }
 
     /// Stores a record under the next token, and erases a few expired ones.
