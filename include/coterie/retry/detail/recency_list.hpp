@@ -6,6 +6,8 @@
 
 #include <cstddef>
 
+#include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
+
 namespace coterie::inline v0::retry::detail {
 
 /// Nodes in the order of their last use. They are linked by their members `older` and `newer`.
