@@ -35,6 +35,7 @@ struct sqlite_state_options {
     std::size_t cache_bytes = std::size_t{32} << 20;  ///< bytes of the file that are kept in memory
     /// A checkpoint begins when SQLite's write-ahead log has this size in bytes. At four times as much, writes wait for it.
     std::size_t log_bytes = std::size_t{64} << 20;
+    const char* vfs = nullptr;  ///< the name of SQLite's file layer; null: that of the system
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -68,7 +69,7 @@ private:
     // The writer's connection closes first, while the worker still locks the folder.
     struct parts {
         parts(const std::string& directory, const sqlite_state_options& o)
-            : worker(directory, o.cache_bytes), log_bytes(o.log_bytes) {}
+            : worker(directory, o.cache_bytes, o.vfs), log_bytes(o.log_bytes) {}
 
         detail::sqlite_state_worker worker;
         detail::sqlite_state_worker::file writer;

@@ -34,7 +34,7 @@ public:
     static constexpr std::size_t page_bytes = 4096;
 
     /// Opens a file, or creates it.
-    sqlite_state_file(std::string path, journal mode, std::size_t cache_bytes);
+    sqlite_state_file(std::string path, journal mode, std::size_t cache_bytes, const char* vfs);
     sqlite_state_file(const sqlite_state_file&) = delete;
     sqlite_state_file& operator=(const sqlite_state_file&) = delete;
     ~sqlite_state_file() {
@@ -126,11 +126,12 @@ private:
     std::optional<sqlite_error> error_;
 };
 
-inline sqlite_state_file::sqlite_state_file(std::string path, journal mode, std::size_t cache_bytes)
+inline sqlite_state_file::sqlite_state_file(std::string path, journal mode, std::size_t cache_bytes,
+                                            const char* vfs)
     : path_(std::move(path)) {
     if (!is_ok(::sqlite3_open_v2(path_.c_str(), &db_,
                                  SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX,
-                                 "unix-excl")))
+                                 vfs == nullptr ? "unix-excl" : vfs)))
         return;
     // Closing must neither take long nor change a file that was refused.
     ::sqlite3_db_config(db_, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);

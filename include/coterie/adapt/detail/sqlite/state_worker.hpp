@@ -37,8 +37,8 @@ class sqlite_state_worker {
 public:
     using file = std::unique_ptr<sqlite_state_file>;
 
-    sqlite_state_worker(std::string directory, std::size_t cache_bytes)
-        : directory_(std::move(directory)), cache_bytes_(cache_bytes) {}
+    sqlite_state_worker(std::string directory, std::size_t cache_bytes, const char* vfs)
+        : directory_(std::move(directory)), cache_bytes_(cache_bytes), vfs_(vfs) {}
     sqlite_state_worker(const sqlite_state_worker&) = delete;
     sqlite_state_worker& operator=(const sqlite_state_worker&) = delete;
     ~sqlite_state_worker() {
@@ -111,6 +111,7 @@ private:
 
     const std::string directory_;
     const std::size_t cache_bytes_;
+    const char* const vfs_;
 
     // The thread has these for itself.
     posix_files files_;
@@ -187,11 +188,11 @@ inline auto sqlite_state_worker::open() -> std::expected<file, sqlite_error> {
 
 inline auto sqlite_state_worker::open_state() -> file {
     constexpr auto journal = sqlite_state_file::journal::write_ahead;
-    own_ = std::make_unique<sqlite_state_file>(path_of(generation_), journal, own_cache_bytes);
+    own_ = std::make_unique<sqlite_state_file>(path_of(generation_), journal, own_cache_bytes, vfs_);
     if (!is_ok(own_->error())) return nullptr;
-    auto writer = std::make_unique<sqlite_state_file>(path_of(generation_), journal, cache_bytes_);
+    auto writer = std::make_unique<sqlite_state_file>(path_of(generation_), journal, cache_bytes_, vfs_);
     if (is_ok(writer->error()))
-        reader_.use(std::make_unique<sqlite_state_file>(writer->path(), journal, own_cache_bytes));
+        reader_.use(std::make_unique<sqlite_state_file>(writer->path(), journal, own_cache_bytes, vfs_));
     return writer;
 }
 
@@ -276,7 +277,7 @@ inline void sqlite_state_worker::run_checkpoint() {
 inline sqlite_state_file& sqlite_state_worker::copy() {
     if (copy_ == nullptr)
         copy_ = std::make_unique<sqlite_state_file>(copy_path(), sqlite_state_file::journal::none,
-                                                    own_cache_bytes);
+                                                    own_cache_bytes, vfs_);
     return *copy_;
 }
 
