@@ -135,7 +135,7 @@ TEST_CASE("a row that has rotted stops its node, and reaches no follower") {
         seconds(3'600)));
     c.with(c.first, [](auto& ledger) {
         CHECK(ledger.call([](auto& r, auto, auto&) { return r.storage_problem(); })
-                  .ends_with("state-1.sqlite: damaged (a row does not match its checksum)"));
+                  .ends_with("state-1.sqlite: damaged (a page does not match its checksum)"));
     });
     CHECK(c.status(c.late).snapshots_installed == 0);
 }
@@ -159,7 +159,7 @@ TEST_CASE("a state folder that cannot be used is refused, and its file is left a
         REQUIRE(first.has_value());
         CHECK(sqlite_state::open(directory).error().code == sqlite_errc::in_use);
     }
-    run_sql(file, "PRAGMA user_version = 2");
+    run_sql(file, "PRAGMA user_version = 3");
     CHECK(refusal() == sqlite_errc::unsupported_version);
     run_sql(file, "PRAGMA application_id = 7");
     CHECK(refusal() == sqlite_errc::foreign);

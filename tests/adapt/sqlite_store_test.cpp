@@ -271,36 +271,45 @@ TEST_CASE("an SQLite store refuses a damaged file, or reads it as it was", "[sql
     }
 }
 
-TEST_CASE("an SQLite store with a damaged log is as it was at some sync", "[sqlite_store]") {
+TEST_CASE("an SQLite store refuses a log in which a synced commit is damaged", "[sqlite_store]") {
     sqlite_disk disk(test::seed());
     store_writer changes(5);
-    std::vector<store_content> possible;
     {
         store s = opened(on_disk, {.vfs = disk.name()});
-        possible.push_back(changes.content);
-        for (int i = 0; i < 20; ++i) {
-            REQUIRE(changes.write(s).has_value());
-            REQUIRE(s.sync().has_value());
-            possible.push_back(changes.content);
-        }
+        write_and_sync(s, changes);
         disk.fail_after(0, SQLITE_IOERR_WRITE);  // else the log is gone when the store is closed
     }
     disk.mend();
     const std::string log = in_disk + "-wal";
     const sqlite_disk::bytes good = disk.content(log), file = disk.content(in_disk);
     REQUIRE(good.size() > std::size_t{20} * 4096);
-    std::size_t older = 0;
-    for (std::size_t at = 0; at < good.size(); at += 211) {
+    const auto open_with = [&](const sqlite_disk::bytes& bytes) {
+        disk.write(in_disk, file);
+        disk.write(log, bytes);
+        return store::open(on_disk, {.vfs = disk.name()});
+    };
+    // Each field of the first and the last frame is hit. The seal behind them is 24 bytes.
+    const std::size_t frames_end = good.size() - 24;
+    const std::size_t last_frame = frames_end - 24 - 4096;
+    for (std::size_t at = 0; at < frames_end; ++at) {
+        if (at % 211 != 0 && at >= 32 + 24 && (at < last_frame || at >= last_frame + 24)) continue;
         CAPTURE(at);
-        disk.content(in_disk) = file;
-        disk.write(log, good);
-        disk.content(log)[at] ^= std::byte{0x10};
-        store s = opened(on_disk, {.vfs = disk.name()});
-        const auto found = content_of(s).value();
-        CHECK(std::ranges::find(possible, found) != possible.end());
-        older += found != changes.content;
+        sqlite_disk::bytes bytes = good;
+        bytes[at] ^= std::byte{0x10};
+        const auto refused = open_with(bytes);
+        REQUIRE(!refused.has_value());
+        CHECK(refused.error().code == sqlite_errc::damaged);
+        CHECK((disk.content(log) == bytes));
     }
-    CHECK(older > 100);
+    // A crash may take the seal. Then the commits that follow the damage give it away.
+    sqlite_disk::bytes unsealed = good;
+    unsealed.resize(frames_end);
+    {
+        store whole = open_with(unsealed).value();
+        CHECK(content_of(whole) == changes.content);
+    }
+    unsealed[frames_end / 2] ^= std::byte{1};
+    CHECK(open_with(unsealed).error().code == sqlite_errc::damaged);
 }
 
 TEST_CASE("an SQLite store says why it takes a file not", "[sqlite_store]") {

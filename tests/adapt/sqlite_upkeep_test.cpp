@@ -59,6 +59,16 @@ public:
         for (auto at = bytes.find(text); at != std::string::npos; at = bytes.find(text, at + 1))
             file.seekp(static_cast<std::streamoff>(at + text.size() - 1)).put('!');
     }
+    /// Flips a bit at a distance from a text, wherever the file has it.
+    void flip(const std::string& text, std::streamoff distance) const {
+        std::fstream file(path(), std::ios::binary | std::ios::in | std::ios::out);
+        const std::string bytes(std::istreambuf_iterator<char>(file), {});
+        REQUIRE(bytes.contains(text));
+        for (auto at = bytes.find(text); at != std::string::npos; at = bytes.find(text, at + 1)) {
+            const std::streamoff hit = static_cast<std::streamoff>(at) + distance;
+            file.seekp(hit).put(static_cast<char>(bytes[static_cast<std::size_t>(hit)] ^ 1));
+        }
+    }
     void sync() { REQUIRE(rows_.sync().has_value()); }
     void reopen() {
         {
@@ -95,8 +105,12 @@ TEST_CASE("a row that rots in an open SQLite store is dropped", "[sqlite_store]"
     operation finds = scan_all(true);
     SECTION("a scan finds it in the value") { file.rot("value 7."); }
     SECTION("a scan finds it in the key") { file.rot("key 7."); }
+    // The token's last byte stands before the size of the key. With 6 in place of 7, the rows stay in order.
+    SECTION("a scan finds it in the token") { file.flip("key 7.", -2); }
     SECTION("a read finds it") {
-        file.rot("value 7.");
+        SECTION("in the value") { file.rot("value 7."); }
+        SECTION("in the key") { file.rot("key 7."); }
+        SECTION("in the token") { file.flip("key 7.", -2); }
         finds = {.action = store_action::read, .token = 7, .key = "key 7.", .drops_damaged = true};
     }
     const auto failed = file.run(finds);
@@ -119,6 +133,20 @@ TEST_CASE("a rotten row stays where no other replica has its key", "[sqlite_stor
         CHECK(!failed.outcome.has_value());
         CHECK(failed.damaged.empty());
     }
+}
+
+TEST_CASE("a key that a rotten row may have had is not reported as absent", "[sqlite_store]") {
+    filled_file file(500);
+    file.flip("key 7.", -2);
+    const auto read = [&](std::uint64_t token, const char* key) {
+        return file.run({.action = store_action::read, .token = token, .key = key}).outcome;
+    };
+    CHECK(!read(7, "key 7.").has_value());
+    CHECK(!file.run({.action = store_action::scan, .token = 7, .last = 9, .limit = 9}).outcome);
+    CHECK(read(8, "key 8.").has_value());
+    CHECK(read(50, "never written").has_value());
+    CHECK(file.run({.action = store_action::scan, .token = 9, .last = 11, .limit = 9})
+              .entries.size() == 3);
 }
 
 TEST_CASE("an SQLite store gives back the bytes of values that have gone", "[sqlite_store]") {

@@ -123,7 +123,7 @@ TEST_CASE("a state on disk of a newer version is refused and not changed") {
         REQUIRE(file.extension() == ".sqlite");
         sqlite3* db = nullptr;
         REQUIRE(sqlite3_open(file.c_str(), &db) == SQLITE_OK);
-        CHECK(sqlite3_exec(db, "PRAGMA user_version = 2", nullptr, nullptr, nullptr) == SQLITE_OK);
+        CHECK(sqlite3_exec(db, "PRAGMA user_version = 3", nullptr, nullptr, nullptr) == SQLITE_OK);
         sqlite3_close(db);
 
         const std::string before = content_of(file);

@@ -176,6 +176,7 @@ private:
 
     bool recover();
     void apply(change c);
+    void note_damage();
     view list_unsynced();
     void note_size(const place& at, std::size_t size);
     std::expected<void, store_errc> compact();
@@ -199,7 +200,8 @@ private:
     std::uint64_t next_mark_;
     bytes key_;
     detail::decoded_rows<stored<Value>> decoded_;
-    std::optional<place> damaged_;  // the row at which the last failed call has stopped
+    std::optional<place> damaged_;     // the row at which the last failed call has stopped
+    std::uint64_t damaged_token_ = 0;  // under which it was written
     bool has_dropped_ = false;      // The file still has a damaged row, which `open` would refuse.
     std::uint64_t read_token_ = 0;  // of the last `get`
     std::size_t read_bytes_ = 0;    // of its row
@@ -222,7 +224,7 @@ auto sqlite_store<Key, Value>::get(std::uint64_t token, const Key& key, stored<V
     } else {
         const int result = rows_.find(token, at.key);
         if (result == SQLITE_DONE) return false;
-        if (rows_.is_row_damaged()) damaged_ = place{token, key_};
+        note_damage();
         if (result != SQLITE_ROW) return fail(result);
         row = rows_.value();
     }
@@ -239,13 +241,21 @@ void sqlite_store<Key, Value>::note_size(const place& at, std::size_t size) {
     if (size < before / 2) freed_bytes_ += before - size;
 }
 
+// A row that a recent change hides must not be dropped, because that would erase the change.
+template <encodable_with_default Key, replication::replicated_value Value>
+void sqlite_store<Key, Value>::note_damage() {
+    if (!rows_.is_row_damaged() || recent_.contains(place_ref{rows_.number(), rows_.key()})) return;
+    damaged_ = place{rows_.number(), bytes(rows_.key().begin(), rows_.key().end())};
+    damaged_token_ = rows_.written_number();
+}
+
 template <encodable_with_default Key, replication::replicated_value Value>
 std::vector<std::uint64_t> sqlite_store<Key, Value>::drop_damaged() {
     if (!damaged_.has_value()) return {};
     batch_.push_back({.at = *std::move(damaged_), .row = std::nullopt});
     damaged_.reset();
     has_dropped_ = true;
-    return {batch_.back().at.token};
+    return {damaged_token_};
 }
 
 template <encodable_with_default Key, replication::replicated_value Value>
@@ -291,6 +301,7 @@ auto sqlite_store<Key, Value>::commit() -> std::expected<void, store_errc> {
 template <encodable_with_default Key, replication::replicated_value Value>
 void sqlite_store<Key, Value>::apply(change c) {
     if (damaged_.has_value() && compare(*damaged_, c.at) == 0) damaged_.reset();
+    rows_.forget_damage(c.at.token, c.at.key);
     auto at = recent_.lower_bound(c.at);
     if (at == recent_.end() || compare(at->first, c.at) != 0)
         at = recent_.emplace_hint(at, std::move(c.at), entry{.row = {}, .is_synced = true});
@@ -362,8 +373,7 @@ auto sqlite_store<Key, Value>::scan(std::uint64_t first, std::uint64_t last, con
     for (bool goes_on = true; goes_on;) {
         while (rows_.is_row_damaged() && recent_.contains(place_ref{rows_.number(), rows_.key()}))
             result = rows_.next();
-        if (rows_.is_row_damaged())
-            damaged_ = place{rows_.number(), bytes(rows_.key().begin(), rows_.key().end())};
+        note_damage();
         const bool has_row = result == SQLITE_ROW;
         if (!has_row && result != SQLITE_DONE) break;
         const bool has_fresh = fresh != recent_.end() && fresh->first.token <= last;

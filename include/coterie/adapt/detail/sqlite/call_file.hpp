@@ -12,7 +12,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -38,7 +37,8 @@ public:
 
     /// Opens a file or creates one. Complexity: linear in the file.
     static std::expected<call_file, sqlite_error> open(const std::string& path, const char* vfs) {
-        auto rows = sqlite_rows::open_as(application, path, {.vfs = vfs}, nullptr);
+        auto rows = sqlite_rows::open_as(application, path,
+                                         {.log_bytes = checkpoint_bytes, .vfs = vfs}, nullptr);
         if (!rows.has_value()) return std::unexpected(std::move(rows.error()));
         call_file file(*std::move(rows));
         if (auto read = file.read_list(); !read.has_value())
@@ -62,7 +62,7 @@ public:
     /// Stores a claim, and sets its token. Fails unless this call and `others` in flight have room for their responses.
     outcome claim(std::string_view key, record& claimed, std::size_t others) {
         const auto calls = static_cast<std::int64_t>(others) + 1;
-        const int reserved = space_->reserve(claim_bytes + calls * response_bytes);
+        const int reserved = space_.reserve(*rows_.file_, claim_bytes + calls * response_bytes);
         if (reserved != SQLITE_OK) return rows_.fail(reserved);
         return append(key, claimed);
     }
@@ -85,12 +85,9 @@ private:
     // These are generous for the pages that the two transactions change, with a response of 64 KiB.
     static constexpr std::int64_t claim_bytes = 256 << 10;
     static constexpr std::int64_t response_bytes = 128 << 10;
-    static constexpr std::int64_t checkpoint_bytes = 4 << 20;
+    static constexpr std::size_t checkpoint_bytes = 4 << 20;
 
-    explicit call_file(sqlite_rows rows)
-        : rows_(std::move(rows)),
-          space_(std::make_unique<log_space>(rows_.db_->get(), rows_.ask("PRAGMA page_size"),
-                                             checkpoint_bytes)) {}
+    explicit call_file(sqlite_rows rows) : rows_(std::move(rows)) {}
 
     static std::span<const std::byte> bytes_of(std::string_view text) noexcept {
         return std::as_bytes(std::span(text));
@@ -198,7 +195,7 @@ private:
     }
 
     sqlite_rows rows_;
-    std::unique_ptr<log_space> space_;  // SQLite has its address.
+    log_space space_;
     std::uint64_t first_token_ = 1;
     std::uint64_t last_token_ = 0;
     steady_time latest_;

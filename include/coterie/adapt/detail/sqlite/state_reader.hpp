@@ -2,7 +2,7 @@
 #pragma once
 
 // A thread that reads rows of adapt/sqlite_state.hpp ahead, so that the protocol thread finds their pages in the kernel's
-// cache. It is not the thread of the checkpoints, which waits for syncs. Errors are left for the real read to find.
+// cache. It is not the thread that writes, which waits for syncs. Errors are left for the real read to find.
 
 #include <condition_variable>
 #include <cstddef>
@@ -15,23 +15,23 @@
 #include <thread>
 #include <utility>
 
-#include <coterie/adapt/detail/sqlite/state_file.hpp>
+#include <coterie/adapt/detail/sqlite/state_rows.hpp>
 
 namespace coterie::inline v0::adapt::detail {
 
 /// Thread safety: any thread may call.
-class sqlite_state_reader {
+class state_reader {
 public:
-    sqlite_state_reader() = default;
-    sqlite_state_reader(const sqlite_state_reader&) = delete;
-    sqlite_state_reader& operator=(const sqlite_state_reader&) = delete;
-    ~sqlite_state_reader() {
+    state_reader() = default;
+    state_reader(const state_reader&) = delete;
+    state_reader& operator=(const state_reader&) = delete;
+    ~state_reader() {
         change([this] { is_stopping_ = true; });
         thread_.join();
     }
 
     /// Reads by this connection from now on.
-    void use(std::unique_ptr<sqlite_state_file> file) {
+    void use(std::unique_ptr<state_rows> file) {
         change([&] { next_file_ = std::move(file); });
     }
     /// Requests the row of a key, or with `bytes` about so many of the rows from it on.
@@ -52,7 +52,7 @@ private:
         wake_.notify_one();
     }
 
-    static void read_now(sqlite_state_file& file, std::string_view key, std::size_t bytes) {
+    static void read_now(state_rows& file, std::string_view key, std::size_t bytes) {
         if (bytes == 0) return (void)file.get(key);
         std::size_t visited = 0;
         const auto visit = [&](std::string_view row, std::string_view value) {
@@ -62,7 +62,7 @@ private:
     }
 
     void run() {
-        std::unique_ptr<sqlite_state_file> file;
+        std::unique_ptr<state_rows> file;
         std::unique_lock lock(mutex_);
         for (;;) {
             wake_.wait(lock, [this] { return is_stopping_ || next_file_ || !requests_.empty(); });
@@ -87,7 +87,7 @@ private:
     std::mutex mutex_;
     std::condition_variable wake_;
     std::deque<std::pair<std::string, std::size_t>> requests_;
-    std::unique_ptr<sqlite_state_file> next_file_;
+    std::unique_ptr<state_rows> next_file_;
     std::uint64_t done_ = 0;
     bool is_stopping_ = false;
     std::thread thread_{[this] { run(); }};
