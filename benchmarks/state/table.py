@@ -153,6 +153,7 @@ class Result:
     restart: float
     fill_seconds: float
     fill_ratio: float
+    load_rate: float
 
 
 @contextlib.contextmanager
@@ -179,10 +180,12 @@ def measure_state(kv: pathlib.Path, folder: pathlib.Path, size: int, value: byte
         follower = next(name for name in NAMES if name != leader)
         client, batch = Client(cluster.clients[leader]), max(1, 500_000 // len(value))
         term = cluster.status(leader)["term"]
+        start = time.monotonic()
         for first in range(0, keys, batch):
             client.set_all(list(range(first, min(first + batch, keys))), value)
         for name in NAMES:
             cluster.wait_for_read(name)
+        load_rate = size / (time.monotonic() - start)
 
         written, pause = multiprocessing.RawValue(ctypes.c_int64), multiprocessing.RawValue(ctypes.c_double)
         began = time.monotonic()
@@ -213,7 +216,7 @@ def measure_state(kv: pathlib.Path, folder: pathlib.Path, size: int, value: byte
         rate, longest = written.value / (filled - began), pause.value
         elections = int(cluster.status(leader)["term"]) - int(term)
     return Result(cluster.peak_memory, longest, elections, rate, statistics.median(restarts), filled - start,
-                  received / (keys * (len(value) + 12)))
+                  received / (keys * (len(value) + 12)), load_rate)
 
 
 def measure_groups(program: pathlib.Path, folder: pathlib.Path, groups: int) -> tuple[float, list[int]]:
@@ -262,6 +265,7 @@ def main() -> None:
     small, large = states
     rows: list[tuple[str, Callable[[Result], str], str]] = [
         ("peak memory of a node", lambda r: f"{r.memory / 1e6:.0f} MB", f"{large.memory / small.memory:.2f}"),
+        ("loading the state, at full speed", lambda r: f"{r.load_rate / 1e6:.1f} MB/s", ""),
         ("longest PING, to the election timeout", lambda r: f"{r.pause / ELECTION_TIMEOUT:.3f}", ""),
         ("elections", lambda r: str(r.elections), ""),
         ("bytes to fill an empty node less new writes, to the state", lambda r: f"{r.fill_ratio:.2f}", ""),
