@@ -39,7 +39,8 @@ namespace coterie::inline v0::consensus {
 
 namespace detail {
 class disk_state;
-}
+class snapshot_check;
+}  // namespace detail
 
 /// A command of a log: a value with a codec.
 ///
@@ -220,6 +221,7 @@ public:
 
 private:
     friend detail::disk_state;
+    friend detail::snapshot_check;
     using nanoseconds = std::chrono::nanoseconds;
 
     static constexpr std::size_t nobody = ~std::size_t{0};

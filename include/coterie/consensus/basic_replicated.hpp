@@ -20,6 +20,7 @@
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/detail/command_check.hpp>
+#include <coterie/consensus/detail/snapshot_check.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
@@ -80,6 +81,9 @@ struct replicated_options {
     /// The largest encoding of a state in memory. Above it `submit` returns state_too_large, unless the machine has
     /// `bool may_grow(const command&) const` and that returns false. Each snapshot pauses the node in proportion to it.
     std::size_t max_state_bytes = std::size_t{256} << 20;
+    /// Whether a snapshot of 1 MiB or more is verified on another thread. Set it to false if decoding a state, or destroying
+    /// it, uses data that is shared and not thread-safe.
+    bool verifies_in_background = true;
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -109,6 +113,7 @@ enum class replicated_event_kind : std::uint8_t {
     snapshot_failed,  ///< no snapshot brings `node` up to date; the leader retries with backoff
     state_too_large,  ///< the state in memory has grown to `number` bytes, above `max_state_bytes`
     storage_failed,   ///< the store has failed, and this node has stopped; see `storage_problem()`
+    storage_stalled,  ///< the store has taken no entry for ten election timeouts; a leader hands over
 };
 
 /// An event of a replicated state: `if (e.what == e.answered)`.
@@ -153,6 +158,8 @@ struct replicated_status {
     std::size_t sessions = 0;                ///< clients that are remembered
     std::uint64_t unreadable_snapshots = 0;  ///< states that their codec did not decode
     std::size_t state_bytes = 0;             ///< the size of a state in memory at its last snapshot
+    bool is_storage_stalled =
+        false;  ///< from the event `storage_stalled` until the next applied entry
 
     /// Appends name=value for each.
     void append_to(std::string& out) const {
@@ -161,6 +168,7 @@ struct replicated_status {
         append_field(out, "sessions", sessions);
         append_field(out, "unreadable_snapshots", unreadable_snapshots);
         append_field(out, "state_bytes", state_bytes);
+        append_field(out, "is_storage_stalled", is_storage_stalled);
     }
 };
 
@@ -323,7 +331,14 @@ private:
     [[nodiscard]] static std::expected<std::pair<session_table<answer>, State>, decode_error>
     decode_state(std::span<const std::byte> state);
     [[nodiscard]] std::expected<void, decode_error> load_state(std::span<const std::byte> state);
+    [[nodiscard]] static bool decodes(std::span<const std::byte> state) {
+        return decode_state<Machine>(state).has_value();
+    }
     bool is_readable(std::span<const std::byte> own_state);
+    [[nodiscard]] bool is_verified_in_background(std::span<const std::byte> state) const noexcept {
+        return options_.verifies_in_background &&
+               state.size() >= detail::snapshot_check::least_bytes;
+    }
     [[nodiscard]] bool is_snapshot_due() const noexcept;
     void save_state(steady_time now, output& out);
     [[gnu::noinline]] bool has_room_for(std::span<const typename Machine::command> commands,
@@ -347,6 +362,7 @@ private:
     bool has_used_options_ = false;  // An entry of ec43dc4 was applied since the last snapshot.
     std::optional<raft_errc> stopped_by_;  // Why this node takes no part.
     std::uint64_t unreadable_snapshots_ = 0;
+    detail::snapshot_check verifying_;
     steady_time measure_at_ =
         steady_time::min();  // A state above its limit is measured again then.
 

@@ -38,6 +38,7 @@ public:
         std::vector<std::byte> header;
         std::uint64_t index = 0;  ///< of the last entry that the rows contain
         bool is_failing = false;  ///< whether the next write fails
+        bool is_hanging = false;  ///< whether background work stands still, and writes wait for it
     };
 
     /// Opens a disk, which must outlive the store.
@@ -108,6 +109,12 @@ private:
     }
 
     store_progress poll() override {
+        if (disk_->is_hanging)
+            return {.durable = disk_->index,
+                    .is_busy = true,
+                    .is_writable = false,
+                    .copy_has_room = false,
+                    .prefetched = prefetched_};
         const bool is_replaced =
             chance(is_checkpointing_ || step_ != copy_step::filling ? 3 : 50) && step();
         if (chance(2)) prefetched_ = requested_;

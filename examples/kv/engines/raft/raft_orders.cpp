@@ -148,6 +148,10 @@ void raft_orders::hear(const shared_keys::event& e) {
                                   "with --state-on-disk");
         case coterie::consensus::replicated_event_kind::storage_failed:
             return options_->on_failure(options_->rows->failure());
+        case coterie::consensus::replicated_event_kind::storage_stalled:
+            return options_->tell(
+                "the disk of the keys hangs, so this node applies no commands and lets another one "
+                "lead; check the disk");
         case coterie::consensus::replicated_event_kind::other_cluster: {
             const auto until = node_->now() + 3 * options_->election_timeout;
             if (other_clusters_.insert_or_assign(e.node, until).second)

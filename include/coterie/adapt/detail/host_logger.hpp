@@ -161,6 +161,8 @@ private:
                 log(level::error, &p, describe(consensus::raft_errc::state_too_large));
             else if (kind == Kind::storage_failed)
                 log(level::error, &p, describe(consensus::raft_errc::storage_failed));
+            else if (kind == Kind::storage_stalled)
+                log(level::error, &p, "the state store takes no entries; check its disk");
         }
     }
 

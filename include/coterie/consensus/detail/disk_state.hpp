@@ -23,6 +23,7 @@
 #include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/detail/row_stream.hpp>
 #include <coterie/consensus/detail/transfer_window.hpp>
+#include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/state_store.hpp>
@@ -58,6 +59,7 @@ public:
         return is_overloaded_ && !m.entries.empty();
     }
     [[nodiscard]] steady_time next_deadline() const noexcept { return wake_at_; }
+    [[nodiscard]] bool is_stalled() const noexcept { return is_stalled_; }
 
 private:
     // The state in Raft's snapshot. No session table begins so, and the second byte is a version.
@@ -120,6 +122,8 @@ private:
     template <class R>
     void commit(R& r);
     template <class R>
+    void watch_for_stall(R& r, bool has_moved, steady_time now, typename R::output& out);
+    template <class R>
     void stop(R& r, typename R::output& out);
 
     // The transfer.
@@ -149,6 +153,8 @@ private:
     bool is_overloaded_ = false;
     steady_time check_load_at_ = steady_time::min();
     steady_time wake_at_ = steady_time::max();
+    steady_time stalls_at_ = steady_time::max();  // unless an entry is applied before
+    bool is_stalled_ = false;
 
     std::vector<outgoing> outgoing_;
     std::uint64_t last_stream_ = 0;
@@ -302,6 +308,7 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
     prefetched_ = progress.prefetched;
     prefetch(r);
     const bool may_write = progress.is_writable && !installing_;
+    const std::uint64_t applied_before = raft.applied();
     if (may_write) apply(r, now, out);
     // The engine may not know of a failure of the machine, and would commit the rows of half an import.
     if (!store.failure().empty()) return stop(r, out);
@@ -326,6 +333,7 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
     if (!store.failure().empty()) return stop(r, out);
 
     const bool is_behind = raft.applied() < raft.committed();
+    watch_for_stall(r, !is_behind || raft.applied() > applied_before, now, out);
     if (!is_behind || now >= check_load_at_) {
         is_overloaded_ =
             is_behind && end_within(raft.log(), raft.applied() + 1,
@@ -397,6 +405,32 @@ void disk_state::commit(R& r) {
     header_bytes_ = header.size();
     uncommitted_bytes_ = 0;
     is_dirty_ = false;
+}
+
+// Raft cannot see a store that hangs, because the log is healthy. But once the backlog is full, this node refuses entries.
+// It hands over rather than stepping down, since no other node may have all entries that an election needs.
+template <class R>
+void disk_state::watch_for_stall(R& r, bool has_moved, steady_time now, typename R::output& out) {
+    using event = typename R::event;
+    auto& raft = r.raft_;
+    if (has_moved) {
+        stalls_at_ = steady_time::max();
+        is_stalled_ = false;
+        return;
+    }
+    const bool is_due = now >= stalls_at_;
+    if (is_due || stalls_at_ == steady_time::max())
+        stalls_at_ = saturating_add(now, 10 * raft.options_.election_timeout);
+    if (!is_due) return;
+    if (!std::exchange(is_stalled_, true))
+        out.events.push_back({event(event::storage_stalled, raft.applied())});
+    if (raft.role() != raft_role::leader) return;
+    const peer_progress* successor = nullptr;
+    for (const peer_progress& p : raft.peers_) {
+        if (p.name == r.name_ || p.is_learner || !raft.is_responding(p, now)) continue;
+        if (successor == nullptr || p.match > successor->match) successor = &p;
+    }
+    if (successor != nullptr) (void)raft.transfer_to(successor->name, now, out);
 }
 
 // The results in this output may come from rows that could not be read.

@@ -44,11 +44,14 @@ template <replicable_machine S, class M>
 replicated_status basic_replicated<S, M>::status() const {
     const auto open = std::count_if(requests_.begin() + static_cast<std::ptrdiff_t>(begin_),
                                     requests_.end(), [](const request& r) { return !r.is_done; });
+    bool is_stalled = false;
+    if constexpr (is_stored) is_stalled = disk_.is_stalled();
     return {.raft = raft_.status(),
             .under_way = static_cast<std::size_t>(open),
             .sessions = sessions_.size(),
             .unreadable_snapshots = unreadable_snapshots_,
-            .state_bytes = snapshot_bytes_};
+            .state_bytes = snapshot_bytes_,
+            .is_storage_stalled = is_stalled};
 }
 
 template <replicable_machine S, class M>
@@ -97,8 +100,8 @@ void basic_replicated<S, M>::tick(steady_time now, output& out) {
 template <replicable_machine S, class M>
 std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcept {
     if (stopped_by_) return std::nullopt;
-    steady_time next =
-        std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_, time_at_});
+    steady_time next = std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_,
+                                 time_at_, verifying_.due_at()});
     if constexpr (is_stored) next = std::min(next, disk_.next_deadline());
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }

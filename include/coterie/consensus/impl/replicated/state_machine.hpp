@@ -62,13 +62,17 @@ void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
             raft_.refuse_snapshot();
         }
     }
+    // The output has one place for a snapshot.
+    if (now >= verifying_.due_at() && !out.snapshot && !verifying_.finish(raft_, now, out))
+        ++unreadable_snapshots_;
     if (raft_.applied() < raft_.committed()) {
         raft_.apply(now, out, [&](std::uint64_t index, const entry& e) { take(index, e, out); });
-        if (is_snapshot_due()) save_state(now, out);
+        if (is_snapshot_due() && !verifying_.is_in_flight()) save_state(now, out);
     }
     if (!raft_.is_state_wanted()) return;
     const std::vector<std::byte> state = encode_state();
-    if (is_readable(state))
+    // A large state is left for the follower to verify, since sending it replaces no entries here.
+    if (is_verified_in_background(state) || is_readable(state))
         (void)raft_.send_snapshot(state, now, out);
     else
         raft_.decline_snapshot(now, out);
@@ -156,7 +160,7 @@ auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
 
 template <replicable_machine S, class M>
 bool basic_replicated<S, M>::is_readable(std::span<const std::byte> own_state) {
-    if (decode_state<S>(own_state).has_value()) return true;
+    if (decodes(own_state)) return true;
     ++unreadable_snapshots_;
     return false;
 }
@@ -180,7 +184,10 @@ void basic_replicated<S, M>::save_state(steady_time now, output& out) {
     has_used_options_ = false;
     measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
     // The entries are the only other copy of the state.
-    if (is_readable(state)) raft_.save_snapshot(std::move(state), now, out);
+    if (is_verified_in_background(state))
+        verifying_.begin(raft_, std::move(state), decodes, now);
+    else if (is_readable(state))
+        raft_.save_snapshot(std::move(state), now, out);
 }
 
 // Requires: the state was above its limit at the last snapshot.
@@ -194,7 +201,8 @@ bool basic_replicated<S, M>::has_room_for(std::span<const typename S::command> c
     }
     // The commands since then may have made room. The output has one place for a snapshot.
     if constexpr (encodable<S>)
-        if (applied_bytes_ > 0 && now >= measure_at_ && !out.snapshot) save_state(now, out);
+        if (applied_bytes_ > 0 && now >= measure_at_ && !out.snapshot && !verifying_.is_in_flight())
+            save_state(now, out);
     return snapshot_bytes_ <= options_.max_state_bytes;
 }
 

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Decodes a large snapshot on a thread of its own, before the snapshot replaces any entry. For `replicated`.
+//
+// Building and destroying a second state takes several times as long as its encoding, and a codec cannot be interrupted.
+// The result is taken at a time that follows from the size alone, so that a simulation stays deterministic.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include <coterie/consensus/raft_message.hpp>
+#include <coterie/core/clock.hpp>
+
+// <thread> would add 5,000 lines to each user of Raft. These C libraries have threads without a flag for the linker.
+#if defined(__APPLE__) || (defined(__GLIBC__) && __GLIBC__ * 1000 + __GLIBC_MINOR__ >= 2034) || \
+    (defined(__linux__) && !defined(__GLIBC__))
+#define COTERIE_DETAIL_HAS_PTHREADS 1
+#include <pthread.h>
+#else
+#define COTERIE_DETAIL_HAS_PTHREADS 0
+#endif
+
+namespace coterie::inline v0::consensus::detail {
+
+/// At most one check in flight. A copy has none.
+class snapshot_check {
+public:
+    using decoder = bool (*)(std::span<const std::byte> state);
+    /// A smaller state is decoded in a few milliseconds.
+    static constexpr std::size_t least_bytes = std::size_t{1} << 20;
+
+    snapshot_check() = default;
+    snapshot_check(const snapshot_check& /*other*/) noexcept {}
+    snapshot_check(snapshot_check&& other) noexcept : job_(std::exchange(other.job_, {})) {}
+    snapshot_check& operator=(snapshot_check other) noexcept {
+        job_.swap(other.job_);
+        return *this;
+    }
+    ~snapshot_check() {
+        if (is_in_flight()) wait(job_.front());
+    }
+
+    [[nodiscard]] bool is_in_flight() const noexcept { return !job_.empty(); }
+    /// Returns when to call `finish`.
+    [[nodiscard]] steady_time due_at() const noexcept {
+        return is_in_flight() ? job_.front().due_at : steady_time::max();
+    }
+
+    /// Takes the state after the last applied entry. Where no thread can be started, it decodes at once. Requires: no
+    /// check is in flight.
+    template <class Raft>
+    void begin(const Raft& raft, std::vector<std::byte> state, decoder decodes, steady_time now) {
+        job& j = job_.emplace_back();
+        j.due_at = saturating_add(now, time_per_byte * static_cast<std::int64_t>(state.size()));
+        j.snapshot = raft.snapshot_of_applied(std::move(state));
+        j.decodes = decodes;
+        if (!start_thread(j)) run(&j);
+    }
+    /// Waits for the check in flight, if any, and compacts the log. Returns: false if the state was not decoded.
+    template <class Raft>
+    [[nodiscard]] bool finish(Raft& raft, steady_time now, typename Raft::output& out) {
+        if (!is_in_flight()) return true;
+        std::vector<job> taken = std::exchange(job_, {});
+        job& j = taken.front();
+        wait(j);
+        // A leader's snapshot may have overtaken it.
+        if (j.is_decoded && j.snapshot.index >= raft.log().first())
+            raft.compact(std::move(j.snapshot), false, now, out);
+        return j.is_decoded;
+    }
+
+private:
+    // A std::map of short strings takes up to a third of this time.
+    static constexpr std::chrono::nanoseconds time_per_byte{50};
+
+    struct job {
+        raft_snapshot snapshot;
+        decoder decodes = nullptr;
+        steady_time due_at;
+        bool is_decoded = false;
+#if COTERIE_DETAIL_HAS_PTHREADS
+        // NOLINTNEXTLINE(misc-include-cleaner): <pthread.h> has it
+        std::optional<pthread_t> thread;
+#endif
+    };
+
+    static void* run(void* address) noexcept {
+        job& j = *static_cast<job*>(address);
+#ifdef __cpp_exceptions
+        try {
+            j.is_decoded = j.decodes(j.snapshot.state);
+        } catch (...) {
+            j.is_decoded = false;
+        }
+#else
+        j.is_decoded = j.decodes(j.snapshot.state);
+#endif
+        return nullptr;
+    }
+
+#if COTERIE_DETAIL_HAS_PTHREADS
+    // NOLINTBEGIN(misc-include-cleaner): <pthread.h> has the types
+    static bool start_thread(job& j) noexcept {
+        // Some C libraries give a thread 128 KiB, which is too little for a recursive codec.
+        constexpr std::size_t stack_bytes = std::size_t{8} << 20;
+        pthread_attr_t attributes;
+        if (::pthread_attr_init(&attributes) != 0) return false;
+        ::pthread_attr_setstacksize(&attributes, stack_bytes);
+        pthread_t thread{};
+        if (::pthread_create(&thread, &attributes, run, &j) == 0) j.thread = thread;
+        ::pthread_attr_destroy(&attributes);
+        return j.thread.has_value();
+    }
+    // NOLINTEND(misc-include-cleaner)
+    static void wait(const job& j) noexcept {
+        if (j.thread) ::pthread_join(*j.thread, nullptr);
+    }
+#else
+    static bool start_thread(job& /*j*/) noexcept { return false; }
+    static void wait(const job& /*j*/) noexcept {}
+#endif
+
+    std::vector<job> job_;  // It holds none or one, whose address the thread has.
+};
+
+}  // namespace coterie::inline v0::consensus::detail
