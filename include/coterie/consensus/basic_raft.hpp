@@ -20,6 +20,7 @@
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_check.hpp>
 #include <coterie/consensus/detail/record_positions.hpp>
+#include <coterie/consensus/detail/transfer_window.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/quorum_config.hpp>
@@ -186,7 +187,7 @@ public:
     result<void> send_snapshot(std::span<const std::byte> state, steady_time now, output& out);
     /// Tells Raft that the application has no state to send. `snapshot_wanted` comes again after a backoff.
     void decline_snapshot(steady_time now, output& out) {
-        decline_snapshot(options_.heartbeat_interval, now, out);
+        decline_snapshot(transfer_failure::interrupted, now, out);
     }
     /// Returns whether a follower waits for `send_snapshot`.
     [[nodiscard]] bool is_state_wanted() const noexcept { return is_state_wanted_; }
@@ -223,6 +224,7 @@ private:
     friend detail::disk_state;
     friend detail::snapshot_check;
     using nanoseconds = std::chrono::nanoseconds;
+    using transfer_failure = detail::transfer_failure;
 
     static constexpr std::size_t nobody = ~std::size_t{0};
     // The members are sent before the state.
@@ -492,18 +494,19 @@ private:
     // Snapshots.
     [[nodiscard]] raft_snapshot snapshot_of_applied(std::vector<std::byte> state) const;
     void compact(raft_snapshot s, bool keeps_for_all, steady_time now, output& out);
-    [[nodiscard]] std::uint64_t first_kept(const raft_snapshot& s, bool keeps_for_all,
-                                           steady_time now) const;
+    [[nodiscard]] std::uint64_t first_kept(const raft_snapshot& s, bool keeps_for_all) const;
     [[nodiscard]] bool is_responding(const peer_progress& p, steady_time now) const noexcept {
         return now < saturating_add(p.heard_at, 4 * options_.election_timeout);
     }
     [[gnu::noinline]] void begin_snapshot(std::size_t peer, steady_time now, output& out);
-    [[gnu::noinline]] void end_snapshot(std::size_t peer, steady_time now, output& out);
+    [[gnu::noinline]] void end_snapshot(std::size_t peer);
     void continue_snapshot(std::size_t peer, steady_time now, output& out);
-    void fail_snapshot(std::size_t peer, nanoseconds least_wait, steady_time now, output& out);
-    void decline_snapshot(nanoseconds least_wait, steady_time now, output& out);
+    void expire_snapshots(steady_time now, output& out);
+    void release_state() noexcept;
+    void fail_snapshot(std::size_t peer, transfer_failure why, steady_time now, output& out);
+    void decline_snapshot(transfer_failure why, steady_time now, output& out);
     void send_parts(std::size_t peer, steady_time now, output& out);
-    std::size_t send_part(peer_progress& p, std::size_t most, output& out);
+    void send_part(peer_progress& p, std::uint64_t offset, std::size_t size, output& out);
     [[nodiscard]] result<void> check_part(const message& m) const;
     result<void> take_snapshot(const std::string& from, const message& m, steady_time now,
                                output& out);
@@ -598,6 +601,7 @@ private:
     std::uint64_t fresh_clock_ = 0;
     std::uint64_t fresh_commit_ = 0;
     arriving_snapshot arriving_;
+    std::uint64_t rows_received_ = 0;  // bytes of a state on disk that is not installed yet
 
     std::uint64_t elections_ = 0;
     std::uint64_t refused_messages_ = 0;

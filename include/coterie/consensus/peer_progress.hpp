@@ -108,6 +108,7 @@ struct peer_progress {
     std::uint64_t catch_up_from = 0;
     detail::transfer_window transfer{};  ///< the parts of a snapshot in flight
     detail::transfer_backoff backoff{};  ///< the wait after a snapshot that has failed
+    std::uint64_t rows_received = 0;     ///< bytes of a state on disk that it has acknowledged
     // NOLINTEND(readability-redundant-member-init)
 
     /// Sends one message at a time from now on.

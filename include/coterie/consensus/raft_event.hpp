@@ -145,6 +145,10 @@ struct follower_status {
     std::uint64_t matched = 0;              ///< the last entry that it certainly has
     std::uint64_t lag = 0;                  ///< the number of entries that it may lack
     std::chrono::nanoseconds silent_for{};  ///< the time since its last answer
+    /// Bytes that it has acknowledged of the snapshot that it gets; 0 if it gets none.
+    std::uint64_t snapshot_received = 0;
+    /// The size of that snapshot; 0 for a state on disk, whose size is not known in advance.
+    std::uint64_t snapshot_size = 0;
 };
 
 /// Counters and state of `raft`, for an operator.
@@ -170,8 +174,12 @@ struct raft_status {
     std::uint64_t snapshots_installed = 0;
     std::uint64_t cluster_id = 0;  ///< the id that the cluster has drawn; 0: none yet
     bool is_hibernating = false;   ///< then `has_quorum` tells how it was when the node fell silent
+    /// Bytes that have arrived of a leader's snapshot, until it is installed; 0 if none arrives.
+    std::uint64_t snapshot_received = 0;
+    /// The size of that snapshot; 0 for a state on disk, whose size is not known in advance.
+    std::uint64_t snapshot_size = 0;
 
-    /// Appends name=value for each field, and the lag of each follower.
+    /// Appends name=value for each field, and the lag of each follower. The bytes of snapshots appear during a transfer.
     void append_to(std::string& out) const {
         append_field(out, "role", std::string_view(describe(role)));
         append_field(out, "term", term);
@@ -190,6 +198,12 @@ struct raft_status {
             for (const follower_status& f : followers)
                 lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
             append_field(out, "lag", lags);
+            std::string sent;
+            for (const follower_status& f : followers)
+                if (f.snapshot_received != 0)
+                    sent += (sent.empty() ? "" : " ") + f.node + ':' +
+                            std::to_string(f.snapshot_received);
+            if (!sent.empty()) append_field(out, "snapshot_sent", sent);
         }
         append_field(out, "elections", elections);
         append_field(out, "refused_messages", refused_messages);
@@ -198,6 +212,7 @@ struct raft_status {
         append_field(out, "snapshots_installed", snapshots_installed);
         append_field(out, "cluster_id", cluster_id);
         append_field(out, "is_hibernating", is_hibernating);
+        if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
     }
 };
 

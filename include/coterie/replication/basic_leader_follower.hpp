@@ -16,6 +16,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/snapshot_transfer.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/replication/epoch_log.hpp>
@@ -28,7 +29,7 @@ namespace coterie::inline v0::replication {
 
 /// Copies a log from a leader to followers. Use it by its name `leader_follower`.
 ///
-/// It satisfies `persistent_protocol` and `stream_protocol`. `Mistakes` is deprecated and has no effect.
+/// It satisfies `persistent_protocol`, `stream_protocol` and `peer_protocol`. `Mistakes` is deprecated and has no effect.
 /// Complexity: a call takes time linear in the members and in the bytes that it moves. Memory: the entries since the
 /// last snapshot and the limits of leader_follower_options, whatever peers send; for uncommitted entries see
 /// `max_log_bytes`. Thread safety: none.
@@ -123,7 +124,7 @@ public:
 
     /// Takes the boot number and the size limits of the host. See core/host_traits.hpp.
     void run_on(const host_traits& host);
-    /// See `persistent_protocol`, `stream_protocol`.
+    /// See `persistent_protocol`, `stream_protocol`, `peer_protocol`.
     void start(steady_time now, output& out);
     result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
     void tick(steady_time now, output& out);
@@ -132,11 +133,17 @@ public:
     void replay(persist_token token, const record& r);
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
+    void met(const std::string& peer, steady_time /*now*/, output& /*out*/) {
+        // Its new process may load what the last one could not.
+        if (follower* const f = find(peer)) f->backoff = {};
+    }
 
 private:
+    using transfer_failure = coterie::detail::transfer_failure;
     using kind = leader_follower_event::kind;
 
     static constexpr std::size_t most_writes = 1'024;
+    static constexpr std::size_t most_parts_in_flight = 256;
     // The most bytes that the fields of a message take beside one command, and that the start of an epoch takes.
     static constexpr std::size_t header_bytes = 192;
     static constexpr std::size_t start_bytes = 27;
@@ -164,13 +171,14 @@ private:
         std::uint64_t ignored_until = 0;  // responses up to here may be from an earlier disk
         std::uint64_t matched_at = 0;     // the last one sent when `matched` was raised
         std::uint64_t answered = 0;       // the last one that it has responded to
-        std::uint64_t has_all_of = 0;     // the last state that it has received whole
         std::uint64_t state_from = 0;     // the first entry after which a state helps it
-        std::uint64_t part_of = 0;        // the state that is sent
-        std::uint64_t part_at = 0;        // the part that is under way
+        std::uint64_t part_of = 0;        // the state that is sent; 0: none
+        std::uint64_t catch_up_from = 0;  // the entry after that state, until it has caught up
         // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
         steady_time progress_at{};
         steady_time heard_at{};
+        coterie::detail::transfer_window transfer{};
+        coterie::detail::transfer_backoff backoff{};
         // NOLINTEND(readability-redundant-member-init)
     };
     /// A state that comes in parts, or from this node's disk.
@@ -235,7 +243,14 @@ private:
     // Snapshots.
     void want_state(follower& f, std::uint64_t from, steady_time now, output& out);
     void serve_states(steady_time now, output& out);
-    void send_part(follower& f, std::uint64_t at, steady_time now, output& out);
+    [[nodiscard]] std::uint64_t retain_for_followers(std::uint64_t first);
+    [[nodiscard]] coterie::detail::transfer_limits transfer_limits() const noexcept;
+    [[nodiscard]] bool is_served(const follower& f) const noexcept {
+        return f.wants_state && f.part_of != 0 && f.part_of == leaving_.number;
+    }
+    void expire_transfer(follower& f, steady_time now, output& out);
+    void fail_transfer(follower& f, transfer_failure why, steady_time now, output& out);
+    void send_parts(follower& f, steady_time now, output& out);
     result<void> take_state(const std::string& from, const message& m, output& out);
     void take_state_answer(follower& f, const message& m, steady_time now, output& out);
     void replace_log(arriving_state a, output& out);

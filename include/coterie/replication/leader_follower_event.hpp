@@ -82,6 +82,7 @@ struct leader_follower_event {
         other_cluster,  ///< `node` and this node belong to different clusters, and exchange no entries
         log_reverted,  ///< `node` has lost entries that it had on disk; do not choose it before `in_sync`
         undeliverable,  ///< an entry or a state to or from `node` is above a limit: raise that limit
+        snapshot_failed,  ///< no snapshot brings `node` up to date; the leader retries with backoff
     };
     using enum kind;
 
@@ -102,6 +103,9 @@ struct shipping_status {
     std::uint64_t lag = 0;      ///< entries that it is not known to have
     bool needs_state = false;   ///< it applies nothing until it has loaded the leader's state
     bool is_other_cluster = false;  ///< it has the log of another cluster
+    /// Bytes that it has acknowledged of the snapshot that it gets; 0 if it gets none.
+    std::uint64_t snapshot_received = 0;
+    std::uint64_t snapshot_size = 0;  ///< the size of that snapshot
 };
 
 /// The state of a node and its counters, for operators.
@@ -122,8 +126,11 @@ struct leader_follower_status {
     std::uint64_t snapshots_installed = 0;
     std::uint64_t unreadable_snapshots = 0;  ///< states that the application could not load
     bool needs_state = false;  ///< this node applies nothing until it has loaded a state
+    /// Bytes that have arrived of a leader's snapshot, until it is installed; 0 if none arrives.
+    std::uint64_t snapshot_received = 0;
+    std::uint64_t snapshot_size = 0;  ///< the size of that snapshot
 
-    /// Appends name=value for each; of followers their lag.
+    /// Appends name=value for each; of followers their lag. The bytes of snapshots appear during a transfer.
     void append_to(std::string& out) const {
         append_field(out, "role", std::string_view(is_leader ? "leader" : "follower"));
         append_field(out, "epoch", epoch);
@@ -141,6 +148,12 @@ struct leader_follower_status {
                         (f.is_other_cluster ? ":other_cluster" : "") +
                         (f.needs_state ? ":needs_state" : "");
             append_field(out, "lag", lags);
+            std::string sent;
+            for (const shipping_status& f : followers)
+                if (f.snapshot_received != 0)
+                    sent += (sent.empty() ? "" : " ") + f.node + ':' +
+                            std::to_string(f.snapshot_received);
+            if (!sent.empty()) append_field(out, "snapshot_sent", sent);
         }
         append_field(out, "refused_messages", refused_messages);
         append_field(out, "refused_appends", refused_appends);
@@ -148,6 +161,7 @@ struct leader_follower_status {
         append_field(out, "snapshots_installed", snapshots_installed);
         append_field(out, "unreadable_snapshots", unreadable_snapshots);
         append_field(out, "needs_state", needs_state);
+        if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
     }
 };
 

@@ -57,19 +57,19 @@ struct leader_follower_options {
     std::size_t max_command_bytes = std::size_t{8} << 20;  ///< the largest command, in bytes
     /// The bytes of entries in a message; a larger entry goes alone.
     std::size_t max_message_bytes = std::size_t{64} << 10;
-    /// Bytes to a follower that are not answered.
+    /// Bytes to a follower that are not answered: of entries, and of the parts of a state.
     std::size_t max_in_flight_bytes = std::size_t{4} << 20;
     /// The bytes of entries that are not acknowledged. Above it, appends are refused.
     std::size_t max_waiting_bytes = std::size_t{32} << 20;
     /// The bytes of all entries in memory. Above it, appends are refused until a snapshot is saved. The event
     /// `snapshot_due` comes at half of it. A follower that no snapshot can relieve holds up to twice this or twice the
-    /// default, whichever is more.
+    /// default, whichever is more. A leader keeps up to a quarter of it for a follower that gets a state.
     std::size_t max_log_bytes = std::size_t{256} << 20;
     /// The bytes of entries that stay after a snapshot, for followers that are a little behind.
     std::size_t kept_bytes = std::size_t{4} << 20;
     /// The largest state that a leader sends or a follower accepts, in bytes.
     std::size_t max_snapshot_bytes = std::size_t{1} << 30;
-    /// The bytes of a state in one message; one message is under way.
+    /// The bytes of a state in one message.
     std::size_t snapshot_part_bytes = std::size_t{256} << 10;
 
     /// Returns the first option that makes no sense and what was expected, or null.

@@ -17,6 +17,7 @@
 
 #include <coterie/consensus/detail/disk_state.hpp>
 #include <coterie/consensus/detail/row_stream.hpp>
+#include <coterie/consensus/detail/transfer_window.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
@@ -63,6 +64,7 @@ void disk_state::send_rows(R& r, steady_time now, typename R::output& out) {
                         [&](const outgoing& o) { return o.to == p.name; }))
             continue;
         p.catch_up_from = 0;
+        p.rows_received = 0;
         outgoing_.push_back(
             {.to = p.name, .number = ++last_stream_, .began = now, .rows = {}, .window = {}});
     }
@@ -78,28 +80,27 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
     const std::size_t peer = raft.find(o.to);
     if (peer == raft.nobody) return false;
     peer_progress& p = raft.peers_[peer];
-    if (p.state != progress_state::snapshot || !p.backoff.is_over(now) ||
-        !raft.is_responding(p, now))
-        return false;
+    if (p.state != progress_state::snapshot || !p.backoff.is_over(now)) return false;
+    const auto limits = transfer_limits_of(options);
     // A follower without a store never responds. One that is slower than the writes never gets to the end.
     const bool is_ignored = o.window.acknowledged() == 0 &&
                             now >= saturating_add(o.began, 16 * options.election_timeout);
     const bool is_too_slow = o.rows.end() - o.window.next() >
                              std::max(options.max_catch_up_bytes, options.max_uncommitted_bytes);
-    if (is_ignored || is_too_slow) {
-        raft.fail_snapshot(peer, options.election_timeout, now, out);
+    const bool has_sent_all = o.rows.is_finished() && o.window.next() == o.rows.end();
+    if (is_ignored || is_too_slow || o.window.is_stuck(has_sent_all, p.heard_at, now, limits)) {
+        raft.fail_snapshot(peer, transfer_failure::stuck, now, out);
         return false;
     }
-    const auto send = [&](std::size_t most) {
-        const auto part = o.rows.part(o.window.next(), most);
+    const auto send = [&](std::uint64_t offset, std::size_t size) {
+        const auto part = o.rows.part(offset, size);
         auto& m = raft.send(o.to, raft_kind::snapshot, out);
         m.sum = o.number;
-        m.offset = o.window.next();
+        m.offset = offset;
         m.part.assign(part.begin(), part.end());
-        return part.size();
     };
     const bool wants_rows =
-        !o.rows.is_finished() && o.window.next() == o.rows.end() && o.window.has_room(options);
+        !o.rows.is_finished() && o.window.next() == o.rows.end() && o.window.has_room(limits);
     const std::size_t bytes = std::min(options.snapshot_part_bytes, slice_bytes);
     state_store& store = store_of(r);
     if (wants_rows && o.prefetch != 0 && prefetched_ >= o.prefetch) {
@@ -116,11 +117,10 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
         store.prefetch(o.rows.cursor(), bytes);
         o.prefetch = store.prefetches_;
     }
-    while (o.window.next() < o.rows.end() && o.window.has_room(options))
-        o.window.sent(send(options.snapshot_part_bytes), now);
-    if (!o.rows.is_finished() && o.window.has_room(options))
+    o.window.fill(o.rows.end(), now, limits, send);
+    if (!o.rows.is_finished() && o.window.has_room(limits))
         wake_at_ = saturating_add(now, poll_interval);
-    if (o.window.begin_probe(now, options)) (void)send(0);
+    o.window.probe(p.heard_at, now, limits, send);
     return true;
 }
 
@@ -137,10 +137,12 @@ void disk_state::take_response(R& r, const std::string& from, const typename R::
     if (m.offset != 0 && m.offset < before) return;  // A later response has overtaken it.
     if (m.offset > before) raft.peers_[peer].moved_at = now;
     // A follower that asks for the first byte has restarted, or has refused the stream.
-    if (o->window.take_response(m.offset, now, raft.options_) && m.offset == 0) {
+    if (o->window.take_response(m.offset, now, transfer_limits_of(raft.options_)) &&
+        m.offset == 0) {
         outgoing_.erase(o);
-        return raft.fail_snapshot(peer, raft.options_.heartbeat_interval, now, out);
+        return raft.fail_snapshot(peer, transfer_failure::interrupted, now, out);
     }
+    raft.peers_[peer].rows_received = o->window.acknowledged();
     o->rows.release(o->window.acknowledged());
 }
 
@@ -163,10 +165,13 @@ void disk_state::take_rows(R& r, typename R::output& out) {
         response.sum = incoming_.term_and_number.second;
         response.offset = incoming_.rows->end();
     }
+    raft.rows_received_ = incoming_.rows->end();
     if (next.what == kind::incomplete) return;
     incoming_.rows.reset();
     if (next.what == kind::end) finish_copy(r, next.header);
-    if (!installing_) store_of(r).drop_copy();
+    if (installing_) return;
+    store_of(r).drop_copy();
+    raft.rows_received_ = 0;
 }
 
 template <class R>

@@ -154,6 +154,7 @@ void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
         (void)append_own([this](entry_run<C>& log) { log.push_nothing(term_); }, now, out);
     if (now < heartbeat_at_) return;
     send_heartbeats(now, out);
+    expire_snapshots(now, out);
     change_by_itself(now, out);
 }
 
@@ -171,24 +172,27 @@ std::optional<steady_time> basic_raft<C, E, M>::next_deadline() const noexcept {
 
 template <replicable C, class E, class M>
 raft_status basic_raft<C, E, M>::status() const {
-    raft_status s{.role = role_,
-                  .term = term_,
-                  .leader = leader_,
-                  .committed = commit_,
-                  .applied = applied_,
-                  .first = log_.first(),
-                  .last = last_index(),
-                  .durable = durable_,
-                  .members = {},
-                  .uncommitted_bytes = waiting_bytes_,
-                  .followers = {},
-                  .elections = elections_,
-                  .refused_messages = refused_messages_,
-                  .refused_proposals = refused_proposals_,
-                  .too_large_snapshots = too_large_snapshots_,
-                  .snapshots_installed = snapshots_installed_,
-                  .cluster_id = cluster_id_,
-                  .is_hibernating = is_hibernating_};
+    raft_status s{
+        .role = role_,
+        .term = term_,
+        .leader = leader_,
+        .committed = commit_,
+        .applied = applied_,
+        .first = log_.first(),
+        .last = last_index(),
+        .durable = durable_,
+        .members = {},
+        .uncommitted_bytes = waiting_bytes_,
+        .followers = {},
+        .elections = elections_,
+        .refused_messages = refused_messages_,
+        .refused_proposals = refused_proposals_,
+        .too_large_snapshots = too_large_snapshots_,
+        .snapshots_installed = snapshots_installed_,
+        .cluster_id = cluster_id_,
+        .is_hibernating = is_hibernating_,
+        .snapshot_received = arriving_.size != 0 ? arriving_.bytes.size() : rows_received_,
+        .snapshot_size = arriving_.size};
     members_.append_to(s.members);
     if (role_ != raft_role::leader) return s;
     // The latest moment that this node knows of.
@@ -208,6 +212,11 @@ raft_status basic_raft<C, E, M>::status() const {
                                .matched = has,
                                .lag = last_index() - has,
                                .silent_for = latest - p.heard_at});
+        if (p.state != progress_state::snapshot) continue;
+        const bool is_in_memory = p.transfer.next() != 0;
+        s.followers.back().snapshot_received =
+            is_in_memory ? p.transfer.acknowledged() : p.rows_received;
+        s.followers.back().snapshot_size = is_in_memory ? leaving_.bytes.size() : 0;
     }
     return s;
 }

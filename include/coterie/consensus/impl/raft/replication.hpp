@@ -200,7 +200,7 @@ auto basic_raft<C, E, M>::take_append_answer(std::size_t peer, const message& m,
     switch (p.state) {
         case progress_state::probe: p.replicate(); break;
         case progress_state::replicate: p.window.answered(m.index); break;
-        case progress_state::snapshot: end_snapshot(peer, now, out); break;
+        case progress_state::snapshot: end_snapshot(peer); break;
     }
     // Nothing more is committed by who has what was committed before.
     if (p.match > commit_ && try_commit(now, out))
@@ -406,7 +406,9 @@ void basic_raft<C, E, M>::set_applied(std::uint64_t index, steady_time now, outp
     const std::uint64_t before = std::exchange(applied_, index);
     // No event has come for what was committed while the application was at work.
     if (before < index && index < commit_) tell_committed(commit_, out);
-    if (arriving_.is_ready && arriving_.index <= index) refuse_snapshot();  // it is older by now
+    // A state that has arrived, whole or in part, may be older by now.
+    if (arriving_.index != 0 && arriving_.index <= index && !arriving_.is_installed)
+        refuse_snapshot();
     if (detail::has_marks_from(log_, before + 1)) apply_members(before, now, out);
     if (role_ == raft_role::leader) change_by_itself(now, out);
     if (!reads_.empty()) release_reads(out);

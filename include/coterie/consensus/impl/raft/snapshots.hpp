@@ -16,6 +16,7 @@
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
+#include <coterie/consensus/detail/transfer_window.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
@@ -57,14 +58,19 @@ void basic_raft<C, E, M>::compact(raft_snapshot s, bool keeps_for_all, steady_ti
                                   output& out) {
     const persist_token covers = positions_.cover(s.index);
     if (covers == 0) return;  // there is nothing that it would take the place of
-    const std::uint64_t first = first_kept(s, keeps_for_all, now);
+    const std::uint64_t first = first_kept(s, keeps_for_all);
     out.snapshot = {.covers = covers, .snapshot = snapshot_of_applied(std::move(s.state))};
     out.snapshot->snapshot.index = s.index;
     out.snapshot->snapshot.log_term = s.log_term;
     out.snapshot->snapshot.members = std::move(s.members);
     base_term_ = term_of(first - 1);
     log_.drop_before(first);
-    for (peer_progress& p : peers_) {
+    for (std::size_t i = 0; i < peers_.size(); ++i) {
+        peer_progress& p = peers_[i];
+        // The rest of its state would be sent in vain.
+        if (role_ == raft_role::leader && p.state == progress_state::snapshot &&
+            p.catch_up_from != 0 && p.catch_up_from < first)
+            fail_snapshot(i, transfer_failure::outrun, now, out);
         if (p.state == progress_state::snapshot || p.match + 1 < first) continue;
         // It has caught up once it needs nothing that is kept for its sake.
         if (p.match >= s.index || p.match + 1 > first) {
@@ -73,28 +79,28 @@ void basic_raft<C, E, M>::compact(raft_snapshot s, bool keeps_for_all, steady_ti
         }
     }
     // A node that leads no longer keeps a state that it was sending: it may lead again, and a large one takes time to
-    // make.
-    if (role_ != raft_role::leader && leaving_.index + 1 < first) leaving_ = {};
+    // make. Without the entries after it, the state helps nobody.
+    if (leaving_.index + 1 < first) leaving_ = {};
 }
 
 // A follower that finds the entries after its snapshot gone needs another snapshot, and under steady writes it would
 // never catch up.
 template <replicable C, class E, class M>
-std::uint64_t basic_raft<C, E, M>::first_kept(const raft_snapshot& s, bool keeps_for_all,
-                                              steady_time now) const {
+std::uint64_t basic_raft<C, E, M>::first_kept(const raft_snapshot& s, bool keeps_for_all) const {
     const std::uint64_t kept = std::min(options_.kept_entries, s.index);
     std::uint64_t first = std::max(s.index - kept + 1, log_.first());
     std::size_t bytes = detail::bytes_between(log_, first, s.index + 1);
     for (; bytes > options_.max_in_flight_bytes; ++first)
         bytes -= detail::bytes_between(log_, first, first + 1);
     if (role_ != raft_role::leader) return first;
-    const std::size_t most = std::max(options_.max_catch_up_bytes, s.state.size());
+    const std::size_t budget = std::max(options_.max_catch_up_bytes, s.state.size());
+    const auto bytes_from = [&](std::uint64_t index) {
+        return detail::bytes_between(log_, index, s.index + 1);
+    };
     for (const peer_progress& p : peers_) {
-        if (!keeps_for_all && (p.catch_up_from == 0 || !is_responding(p, now))) continue;
-        const std::uint64_t needed = std::max(p.catch_up_from, p.match + 1);
-        if (log_.first() <= needed && needed < first &&
-            detail::bytes_between(log_, needed, s.index + 1) <= most)
-            first = needed;
+        if (!keeps_for_all && p.catch_up_from == 0) continue;
+        const std::uint64_t needed = coterie::detail::first_needed(p.catch_up_from, p.match);
+        first = coterie::detail::retain(needed, log_.first(), first, budget, bytes_from);
     }
     return first;
 }
@@ -107,7 +113,7 @@ void basic_raft<C, E, M>::begin_snapshot(std::size_t peer, steady_time now, outp
     if (!p.was_heard) return;  // who is not there needs none
     // It has lost the race with the log after its last snapshot.
     if (p.state != progress_state::snapshot && p.catch_up_from != 0)
-        fail_snapshot(peer, options_.heartbeat_interval, now, out);
+        fail_snapshot(peer, transfer_failure::interrupted, now, out);
     p.state = progress_state::snapshot;
     p.transfer = {};
     p.window.clear();
@@ -124,43 +130,61 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::continue_snapshot(std::size_t peer, steady_time now, output& out) {
     peer_progress& p = peers_[peer];
     if (p.transfer.next() == 0) return begin_snapshot(peer, now, out);
-    if (p.transfer.begin_probe(now, options_)) (void)send_part(p, 0, out);
+    p.transfer.probe(
+        p.heard_at, now, detail::transfer_limits_of(options_),
+        [&](std::uint64_t offset, std::size_t size) { send_part(p, offset, size, out); });
 }
 
-// The follower has acknowledged more entries than before.
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::end_snapshot(std::size_t peer, steady_time now, output& out) {
-    peer_progress& p = peers_[peer];
-    if (p.match + 1 < log_.first()) {
-        if (p.catch_up_from != 0 && p.match + 1 >= p.catch_up_from)
-            fail_snapshot(peer, options_.heartbeat_interval, now, out);
-        return;
+void basic_raft<C, E, M>::expire_snapshots(steady_time now, output& out) {
+    for (std::size_t i = 0; i < peers_.size(); ++i) {
+        const peer_progress& p = peers_[i];
+        const bool has_sent_all = p.transfer.next() == leaving_.bytes.size();
+        if (p.state != progress_state::snapshot ||
+            !p.transfer.is_stuck(has_sent_all, p.heard_at, now,
+                                 detail::transfer_limits_of(options_)))
+            continue;
+        fail_snapshot(i, transfer_failure::stuck, now, out);
+        release_state();
     }
-    p.replicate();
-    if (std::none_of(peers_.begin(), peers_.end(), [](const peer_progress& other) {
-            return other.state == progress_state::snapshot;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::release_state() noexcept {
+    if (std::none_of(peers_.begin(), peers_.end(), [](const peer_progress& p) {
+            return p.state == progress_state::snapshot && p.transfer.next() != 0;
         }))
         leaving_ = {};
 }
 
+// The follower has acknowledged more entries than before.
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::fail_snapshot(std::size_t peer, nanoseconds least_wait, steady_time now,
+void basic_raft<C, E, M>::end_snapshot(std::size_t peer) {
+    peer_progress& p = peers_[peer];
+    if (p.match + 1 < log_.first()) return;
+    p.replicate();
+    release_state();
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::fail_snapshot(std::size_t peer, transfer_failure why, steady_time now,
                                         output& out) {
     peer_progress& p = peers_[peer];
     p.transfer = {};
     p.catch_up_from = 0;
-    if (p.backoff.fail(now, least_wait, options_))
+    p.rows_received = 0;
+    if (p.backoff.fail(why, now, detail::transfer_limits_of(options_)))
         tell({.what = raft_event::kind::snapshot_failed, .node = p.name}, out);
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::decline_snapshot(nanoseconds least_wait, steady_time now, output& out) {
+void basic_raft<C, E, M>::decline_snapshot(transfer_failure why, steady_time now, output& out) {
     is_state_wanted_ = false;
     if (role_ != raft_role::leader) return;
     for (std::size_t i = 0; i < peers_.size(); ++i) {
         const peer_progress& p = peers_[i];
         if (p.state == progress_state::snapshot && p.transfer.next() == 0 && p.backoff.is_over(now))
-            fail_snapshot(i, least_wait, now, out);
+            fail_snapshot(i, why, now, out);
     }
 }
 
@@ -171,7 +195,7 @@ auto basic_raft<C, E, M>::send_snapshot(std::span<const std::byte> state, steady
     if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
     if (state.size() > options_.max_snapshot_bytes) {
         ++too_large_snapshots_;
-        decline_snapshot(4 * options_.election_timeout, now, out);
+        decline_snapshot(transfer_failure::too_large, now, out);
         return std::unexpected(raft_errc::too_large);
     }
     leaving_ = {.index = applied_, .log_term = term_of(applied_), .bytes = {}};
@@ -191,14 +215,15 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::send_parts(std::size_t peer, steady_time now, output& out) {
     peer_progress& p = peers_[peer];
     p.catch_up_from = leaving_.index + 1;
-    while (p.transfer.next() < leaving_.bytes.size() && p.transfer.has_room(options_))
-        p.transfer.sent(send_part(p, options_.snapshot_part_bytes, out), now);
+    p.transfer.fill(
+        leaving_.bytes.size(), now, detail::transfer_limits_of(options_),
+        [&](std::uint64_t offset, std::size_t size) { send_part(p, offset, size, out); });
 }
 
-// Returns: the size of the part.
 template <replicable C, class E, class M>
-std::size_t basic_raft<C, E, M>::send_part(peer_progress& p, std::size_t most, output& out) {
-    p.part_at = p.transfer.next();
+void basic_raft<C, E, M>::send_part(peer_progress& p, std::uint64_t offset, std::size_t size,
+                                    output& out) {
+    p.part_at = offset;
     p.part_round = round_;
     message& m = send(p.name, raft_kind::snapshot, out);
     m.index = leaving_.index;
@@ -206,10 +231,8 @@ std::size_t basic_raft<C, E, M>::send_part(peer_progress& p, std::size_t most, o
     m.offset = p.part_at;
     m.size = leaving_.bytes.size();
     m.sum = leaving_.sum;
-    const auto rest = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(m.offset));
-    const auto part = rest.first(std::min(rest.size(), most));
+    const auto part = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(offset), size);
     m.part.assign(part.begin(), part.end());
-    return part.size();
 }
 
 template <replicable C, class E, class M>
@@ -222,8 +245,9 @@ auto basic_raft<C, E, M>::take_snapshot_answer(std::size_t peer, const message& 
     if (m.offset > p.transfer.acknowledged()) p.moved_at = now;
     const bool has_sent_all = p.transfer.next() == leaving_.bytes.size();
     // A follower that cannot load a state drops it, and then asks for its first byte.
-    if (p.transfer.take_response(m.offset, now, options_) && m.offset == 0 && has_sent_all)
-        fail_snapshot(peer, options_.heartbeat_interval, now, out);
+    if (p.transfer.take_response(m.offset, now, detail::transfer_limits_of(options_)) &&
+        m.offset == 0 && has_sent_all)
+        fail_snapshot(peer, transfer_failure::interrupted, now, out);
     else
         send_parts(peer, now, out);
     return {};
@@ -265,7 +289,7 @@ auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& 
              .sum = m.sum,
              .bytes = {},
              .members = {}};
-    if (m.offset == a.bytes.size()) a.bytes.insert(a.bytes.end(), m.part.begin(), m.part.end());
+    coterie::detail::add_part(a.bytes, m.part, m.offset);
     if (a.bytes.size() < m.size) {
         message& answer = send(from, raft_kind::snapshot_answer, out);
         answer.index = m.index;
@@ -293,6 +317,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
     arriving_snapshot a = std::exchange(arriving_, {});
     if (!a.is_ready) return;
+    rows_received_ = 0;
     // Meanwhile the log may have got there. Then what comes after stays: others may count on it.
     const bool is_known =
         a.index <= commit_ || (a.index <= last_index() && term_of(a.index) == a.log_term);

@@ -139,11 +139,10 @@ void basic_leader_follower<M>::stream_changed(const std::string& peer, stream_st
     if (f == nullptr) return;
     if (state == stream_state::too_large) warn(kind::undeliverable, peer, now, out);
     f->is_full = state == stream_state::full;
-    // What was sent may be lost.
+    // What was sent may be lost. A probe finds the parts of a state that were.
     if (!f->is_probed) f->next = f->matched + 1;
     f->is_probed = true;
     f->is_asked = false;
-    f->part_of = 0;
     if (state != stream_state::ready) return;
     send_entries(*f, now, out);
     serve_states(now, out);

@@ -158,9 +158,9 @@ void basic_leader_follower<M>::tick(steady_time now, output& out) {
             f.is_probed = true;
             f.next = f.matched + 1;
         }
-        if (is_late) f.part_of = 0;  // its answer will tell how much of a state it has
-        // Who is not there needs none, and asks again when it is.
-        if (now >= saturating_add(f.heard_at, 4 * options_.answer_timeout)) f.wants_state = false;
+        // A silent follower needs no state, and asks again when it is back. A transfer that has begun waits for it.
+        if (!is_served(f) && now >= saturating_add(f.heard_at, 4 * options_.answer_timeout))
+            f.wants_state = false;
         send_heartbeat(f, out);
     }
     serve_states(now, out);
@@ -187,14 +187,18 @@ leader_follower_status basic_leader_follower<M>::status() const {
                              .discarded = discarded_,
                              .snapshots_installed = snapshots_installed_,
                              .unreadable_snapshots = unreadable_snapshots_,
-                             .needs_state = is_state_lost_ || arriving_.is_own};
+                             .needs_state = is_state_lost_ || arriving_.is_own,
+                             .snapshot_received = arriving_.is_own ? 0 : arriving_.bytes.size(),
+                             .snapshot_size = arriving_.size};
     for (const follower& f : followers_)
         s.followers.push_back({.node = f.name,
                                .counts = f.counts,
                                .matched = f.matched,
                                .lag = log_.last() - f.matched,
                                .needs_state = f.wants_state,
-                               .is_other_cluster = f.is_foreign});
+                               .is_other_cluster = f.is_foreign,
+                               .snapshot_received = is_served(f) ? f.transfer.acknowledged() : 0,
+                               .snapshot_size = is_served(f) ? leaving_.bytes.size() : 0});
     return s;
 }
 

@@ -119,10 +119,12 @@ auto basic_leader_follower<M>::take_taken(follower& f, const message& m, steady_
     f.next = std::max(f.next, f.matched + 1);
     f.is_probed = f.is_asked = false;
     // The follower's own snapshot may hold all that is committed, and its log begins after that.
-    if (m.wants_state)
+    if (m.wants_state) {
         want_state(f, f.wants_state ? begin_ : std::max(begin_, commit_), now, out);
-    else
+    } else if (f.wants_state && f.matched >= std::max(f.state_from, log_.base())) {
+        // A response for an earlier entry is one to a heartbeat, and must not end the transfer.
         f.wants_state = false;
+    }
     if (m.index == f.matched) count_in(f, out);
     advance(out);
     send_entries(f, now, out);

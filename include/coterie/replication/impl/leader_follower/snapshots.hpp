@@ -5,6 +5,7 @@
 // catch up by the log. replication/leader_follower.hpp includes it.
 
 #include <algorithm>
+#include <chrono>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -15,6 +16,7 @@
 
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/snapshot_transfer.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/replication/basic_leader_follower.hpp>
 #include <coterie/replication/epoch_log.hpp>
@@ -37,12 +39,38 @@ void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, outpu
         const std::uint64_t middle = base + (left + 1) / 2;
         if (log_.memory(middle - 1, applied_) > options_.kept_bytes) base = middle;
     }
-    log_.drop_until(base);
+    log_.drop_until(retain_for_followers(base + 1) - 1);
     saved_ = applied_;
     const std::uint64_t index = applied_;
+    // No transfer outlives a restart, so what is retained for one stays off the disk.
     out.snapshot = {.covers = last_token_,
-                    .snapshot = {.epoch = epoch_, .index = index, .log = log_, .state = {}}};
+                    .snapshot = {.epoch = epoch_,
+                                 .index = index,
+                                 .log = log_.part(base, log_.last(), true),
+                                 .state = {}}};
     out.snapshot->snapshot.state = std::move(state);
+}
+
+// A follower that finds the entries after its state gone needs another state, and under steady writes it would never
+// catch up. The budget leaves the log room to grow before `snapshot_due` comes again, at half of its limit.
+// Returns: the first entry to keep, which is `first` unless a follower needs earlier ones.
+template <class M>
+std::uint64_t basic_leader_follower<M>::retain_for_followers(std::uint64_t first) {
+    const auto bytes_from = [this](std::uint64_t index) {
+        return log_.memory(index - 1, applied_);
+    };
+    std::uint64_t retained = first;
+    for (follower& f : followers_) {
+        if (f.catch_up_from == 0) continue;
+        const std::uint64_t needed = coterie::detail::first_needed(f.catch_up_from, f.matched);
+        retained = coterie::detail::retain(needed, log_.base() + 1, retained,
+                                           options_.max_log_bytes / 4, bytes_from);
+        // It has caught up once it needs nothing that is kept for its sake.
+        if (f.wants_state || f.matched + 1 < first) continue;
+        f.catch_up_from = 0;
+        f.backoff = {};
+    }
+    return retained;
 }
 
 template <class M>
@@ -66,23 +94,63 @@ void basic_leader_follower<M>::want_state(follower& f, std::uint64_t from, stead
 }
 
 template <class M>
+coterie::detail::transfer_limits basic_leader_follower<M>::transfer_limits() const noexcept {
+    constexpr std::chrono::nanoseconds day = std::chrono::hours(24);
+    // Each part repeats where the epochs began.
+    const std::size_t starts = leaving_.starts.starts().size() * start_bytes;
+    const std::size_t room = message_room_ > starts ? message_room_ - starts : 1;
+    return {.part_bytes = std::clamp(options_.snapshot_part_bytes, std::size_t{1}, room),
+            .max_in_flight_bytes = options_.max_in_flight_bytes,
+            .max_in_flight_parts = most_parts_in_flight,
+            .heartbeat_interval = std::min(options_.heartbeat_interval, day),
+            .timeout = std::min(options_.answer_timeout, day)};
+}
+
+template <class M>
 void basic_leader_follower<M>::serve_states(steady_time now, output& out) {
-    bool is_wanted = false;
+    bool is_served_to_any = false;
     for (follower& f : followers_) {
-        if (!f.wants_state) continue;
-        is_wanted = true;
-        // The entries after it have to be here.
-        const std::uint64_t least = std::max(f.state_from, log_.base());
-        if (leaving_.number != 0 && leaving_.starts.base() >= least) {
-            if (f.part_of != leaving_.number) send_part(f, 0, now, out);
-        } else if (applied_ >= least && !arriving_.is_own && !is_state_lost_ &&
+        expire_transfer(f, now, out);
+        if (!f.wants_state || !f.backoff.is_over(now)) continue;
+        // The entries after the state have to be here, or at the follower.
+        const std::uint64_t index = leaving_.starts.base();
+        if (leaving_.number != 0 && index >= f.state_from &&
+            std::max(index, f.matched) >= log_.base()) {
+            is_served_to_any = true;
+            send_parts(f, now, out);
+        } else if (applied_ >= std::max(f.state_from, log_.base()) && !arriving_.is_own &&
+                   !is_state_lost_ &&
                    (!state_asked_at_.has_value() ||
                     now >= saturating_add(*state_asked_at_, options_.answer_timeout))) {
             state_asked_at_ = now;
             tell({.what = kind::snapshot_wanted}, out);
         }
     }
-    if (!is_wanted) leaving_ = {};
+    // So the attempt after a failure gets a new state, which the follower may be able to load.
+    if (!is_served_to_any) leaving_ = {};
+}
+
+template <class M>
+void basic_leader_follower<M>::expire_transfer(follower& f, steady_time now, output& out) {
+    if (f.catch_up_from == 0) return;
+    const bool has_sent_all = f.transfer.next() == leaving_.bytes.size();
+    if (coterie::detail::first_needed(f.catch_up_from, f.matched) <= log_.base()) {
+        // A follower that has loaded its state may just have stopped since.
+        fail_transfer(f, is_served(f) ? transfer_failure::outrun : transfer_failure::interrupted,
+                      now, out);
+    } else if (is_served(f) &&
+               f.transfer.is_stuck(has_sent_all, f.heard_at, now, transfer_limits())) {
+        fail_transfer(f, transfer_failure::stuck, now, out);
+    }
+}
+
+template <class M>
+void basic_leader_follower<M>::fail_transfer(follower& f, transfer_failure why, steady_time now,
+                                             output& out) {
+    f.part_of = 0;
+    f.catch_up_from = 0;
+    if (f.backoff.fail(why, now, transfer_limits()))
+        tell({.what = kind::snapshot_failed, .node = f.name}, out);
 }
 
 template <class M>
@@ -90,7 +158,12 @@ auto basic_leader_follower<M>::send_snapshot(std::vector<std::byte> state, stead
                                              output& out) -> result<void> {
     if (!is_leader_) return no(error::not_leader);
     if (arriving_.is_own || is_state_lost_) return no(error::no_state);
-    if (state.size() > options_.max_snapshot_bytes) return no(error::too_large);
+    if (state.size() > options_.max_snapshot_bytes) {
+        for (follower& f : followers_)
+            if (f.wants_state && !is_served(f) && f.backoff.is_over(now))
+                fail_transfer(f, transfer_failure::too_large, now, out);
+        return no(error::too_large);
+    }
     state_asked_at_.reset();
     const std::uint64_t index = applied_;
     leaving_ = {.number = ++last_state_, .starts = log_.part(index, index, true), .bytes = {}};
@@ -99,26 +172,26 @@ auto basic_leader_follower<M>::send_snapshot(std::vector<std::byte> state, stead
     return {};
 }
 
-// The first message of a state has no bytes: its answer tells which part the follower needs.
 template <class M>
-void basic_leader_follower<M>::send_part(follower& f, std::uint64_t at, steady_time now,
-                                         output& out) {
+void basic_leader_follower<M>::send_parts(follower& f, steady_time now, output& out) {
+    if (std::exchange(f.part_of, leaving_.number) != leaving_.number) f.transfer = {};
+    f.catch_up_from = leaving_.starts.base() + 1;
     if (f.is_full) return;
-    const bool is_first = std::exchange(f.part_of, leaving_.number) != leaving_.number;
-    f.part_at = is_first ? max_log_number : at;
-    f.progress_at = now;
-    message& m = send(f.name, shipping_kind::state, out);
-    out.messages.back().via = channel::stream;
-    m.number = leaving_.number;
-    m.offset = at;
-    m.size = leaving_.bytes.size();
-    m.entries = leaving_.starts;
-    const auto rest = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(at));
-    const std::size_t starts = m.entries.starts().size() * start_bytes;
-    const std::size_t room = message_room_ > starts ? message_room_ - starts : 1;
-    const auto part = rest.first(
-        is_first ? 0 : std::min(std::min(rest.size(), options_.snapshot_part_bytes), room));
-    m.part.assign(part.begin(), part.end());
+    const auto send_part = [&](std::uint64_t offset, std::size_t size) {
+        message& m = send(f.name, shipping_kind::state, out);
+        out.messages.back().via = channel::stream;
+        m.number = leaving_.number;
+        m.offset = offset;
+        m.size = leaving_.bytes.size();
+        m.entries = leaving_.starts;
+        const auto part = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(offset), size);
+        m.part.assign(part.begin(), part.end());
+    };
+    // An empty state gives the window nothing to count, so it is repeated until it is loaded.
+    if (leaving_.bytes.empty()) return send_part(0, 0);
+    const coterie::detail::transfer_limits limits = transfer_limits();
+    f.transfer.fill(leaving_.bytes.size(), now, limits, send_part);
+    f.transfer.probe(f.heard_at, now, limits, send_part);
 }
 
 template <class M>
@@ -127,15 +200,12 @@ void basic_leader_follower<M>::take_state_answer(follower& f, const message& m, 
     // The follower asks for a tag (see asks_for_tag), and the host now knows that it reads one.
     if (m.number == 0 && !std::exchange(f.is_greeted, true))
         return stream_changed(f.name, stream_state::ready, now, out);
-    const bool is_it = f.wants_state && f.part_of == m.number && m.number == leaving_.number;
-    // An answer that comes twice must not send everything after it twice.
-    if (!is_it || m.number == 0 || m.offset == f.part_at) return;
-    f.progress_at = now;
-    if (m.offset >= leaving_.bytes.size()) return void(f.has_all_of = m.number);
-    for (const follower& x : followers_)
-        if (x.wants_state && x.has_all_of != m.number) return send_part(f, m.offset, now, out);
-    // All that want this state have had it whole and could not load it. The next one may be readable.
-    leaving_ = {};
+    const std::size_t size = leaving_.bytes.size();
+    if (!is_served(f) || m.number != leaving_.number || size == 0 || m.offset > size) return;
+    const bool has_sent_all = f.transfer.next() == size;
+    // A follower that cannot load a state drops it, and then asks for its first byte.
+    if (f.transfer.take_response(m.offset, now, transfer_limits()) && m.offset == 0 && has_sent_all)
+        fail_transfer(f, transfer_failure::interrupted, now, out);
     serve_states(now, out);
 }
 
@@ -157,7 +227,7 @@ auto basic_leader_follower<M>::take_state(const std::string& from, const message
         a.number = m.number;
         a.starts = m.entries;
         a.size = m.size;
-        if (m.offset == a.bytes.size()) a.bytes.insert(a.bytes.end(), m.part.begin(), m.part.end());
+        coterie::detail::add_part(a.bytes, m.part, m.offset);
     }
     if (a.bytes.size() >= a.size && !std::exchange(a.is_ready, true))
         tell({.what = kind::snapshot_ready, .index = a.starts.base()}, out);
