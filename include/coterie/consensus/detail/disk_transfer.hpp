@@ -89,7 +89,7 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
                              std::max(options.max_catch_up_bytes, options.max_uncommitted_bytes);
     const bool has_sent_all = o.rows.is_finished() && o.window.next() == o.rows.end();
     if (is_ignored || is_too_slow || o.window.is_stuck(has_sent_all, p.heard_at, now, limits)) {
-        raft.fail_snapshot(peer, transfer_failure::stuck, now, out);
+        raft.fail_snapshot(peer, o.window.explain(transfer_failure::stuck, p.heard_at), now, out);
         return false;
     }
     const auto send = [&](std::uint64_t offset, std::size_t size) {

@@ -32,6 +32,15 @@ struct transfer_limits {
     std::chrono::nanoseconds timeout{};  ///< for a response; at most a day
 };
 
+/// Why an attempt has failed.
+enum class transfer_failure : std::uint8_t {
+    absent,       ///< the follower was down from the start, which says nothing about snapshots
+    interrupted,  ///< a lost message or a restart can explain it, so only a series is reported
+    outrun,       ///< the entries after the state have exceeded their budget
+    stuck,        ///< the follower takes no parts, or too few
+    too_large,    ///< the state is above its limit, and costly to encode again
+};
+
 /// The sender's side of one attempt.
 class transfer_window {
 public:
@@ -64,9 +73,14 @@ public:
     /// no further probes, because they would only pile up in its stream.
     template <class Send>
     void probe(steady_time heard_at, steady_time now, const transfer_limits& limits, Send send) {
-        if (next_ == 0 || heard_at < active_at_ ||
-            now < saturating_add(active_at_, 2 * limits.heartbeat_interval))
-            return;
+        // A follower that returns from a pause first works off the parts and probes that have waited for it.
+        if (heard_at > saturating_add(std::exchange(heard_at_, heard_at), 2 * limits.timeout))
+            active_at_ = heard_at;
+        // A response does not say what it is for. On a slow link, that to a repeated part would pass for that to a probe,
+        // and each retransmission would cause the next one. So the wait exceeds the time that a part takes.
+        const auto wait =
+            std::max(2 * limits.heartbeat_interval, 2 * std::min(pace_, 2 * limits.timeout));
+        if (next_ == 0 || heard_at < active_at_ || now < saturating_add(active_at_, wait)) return;
         active_at_ = now;
         is_probing_ = true;
         send(next_, std::size_t{0});
@@ -75,18 +89,22 @@ public:
     bool take_response(std::uint64_t offset, steady_time now,
                        const transfer_limits& limits) noexcept {
         const bool goes_back = offset <= acknowledged_;
+        active_at_ = now;
         if (goes_back && !is_probing_) return false;
         if (now >= period_ends_at_) {
             last_period_ = std::exchange(this_period_, 0);
             period_ends_at_ = saturating_add(now, limits.timeout / 2);
         }
-        if (!goes_back) {
+        if (goes_back) {
+            // The parts in flight may yet arrive, so the window starts again from one part.
+            last_period_ = this_period_ = 0;
+        } else {
             this_period_ += std::min(offset, next_) - acknowledged_;
+            pace_ = now - std::min(now, moved_at_);
             moved_at_ = now;
         }
         next_ = goes_back ? offset : std::max(next_, offset);
         acknowledged_ = offset;
-        active_at_ = now;
         is_probing_ = false;
         return goes_back;
     }
@@ -98,6 +116,12 @@ public:
         const bool may_install = has_sent_all && acknowledged_ > 0;
         const steady_time since = may_install ? std::max(moved_at_, heard_at) : moved_at_;
         return now >= saturating_add(since, std::max(64 * limits.timeout, least_patience));
+    }
+    /// Returns `why`, or `absent` if the follower has been silent since the first part left.
+    [[nodiscard]] transfer_failure explain(transfer_failure why,
+                                           steady_time heard_at) const noexcept {
+        const bool is_absent = moved_at_ != never && acknowledged_ == 0 && heard_at <= moved_at_;
+        return is_absent ? transfer_failure::absent : why;
     }
 
 private:
@@ -111,16 +135,10 @@ private:
     std::uint64_t last_period_ = 0;
     steady_time period_ends_at_ = steady_time::min();
     steady_time active_at_;
-    steady_time moved_at_ = never;  // when the first part left, or more was acknowledged
+    steady_time heard_at_ = never;     // as `probe` has last seen it
+    steady_time moved_at_ = never;     // when the first part left, or more was acknowledged
+    std::chrono::nanoseconds pace_{};  // between the last two moves
     bool is_probing_ = false;
-};
-
-/// Why an attempt has failed.
-enum class transfer_failure : std::uint8_t {
-    interrupted,  ///< a lost message or a restart can explain it, so only a series is reported
-    outrun,       ///< the entries after the state have exceeded their budget
-    stuck,        ///< the follower takes no parts, or too few
-    too_large,    ///< the state is above its limit, and costly to encode again
 };
 
 /// Exponential backoff between the attempts to bring one follower up to date by a snapshot.
@@ -130,6 +148,7 @@ public:
 
     /// Begins the next wait. Returns: whether to report the failure, which is so once.
     bool fail(transfer_failure why, steady_time now, const transfer_limits& limits) noexcept {
+        if (why == transfer_failure::absent) return false;
         std::chrono::nanoseconds least = limits.heartbeat_interval;
         if (why == transfer_failure::stuck) least = limits.timeout;
         if (why == transfer_failure::too_large) least = 4 * limits.timeout;

@@ -70,7 +70,7 @@ void basic_raft<C, E, M>::compact(raft_snapshot s, bool keeps_for_all, steady_ti
         // The rest of its state would be sent in vain.
         if (role_ == raft_role::leader && p.state == progress_state::snapshot &&
             p.catch_up_from != 0 && p.catch_up_from < first)
-            fail_snapshot(i, transfer_failure::outrun, now, out);
+            fail_snapshot(i, p.transfer.explain(transfer_failure::outrun, p.heard_at), now, out);
         if (p.state == progress_state::snapshot || p.match + 1 < first) continue;
         // It has caught up once it needs nothing that is kept for its sake.
         if (p.match >= s.index || p.match + 1 > first) {
@@ -78,8 +78,8 @@ void basic_raft<C, E, M>::compact(raft_snapshot s, bool keeps_for_all, steady_ti
             p.backoff = {};
         }
     }
-    // A node that leads no longer keeps a state that it was sending: it may lead again, and a large one takes time to
-    // make. Without the entries after it, the state helps nobody.
+    // A state that was being sent helps nobody without the entries after it. Until then even a former leader keeps it:
+    // it may lead again, and a large one takes time to make.
     if (leaving_.index + 1 < first) leaving_ = {};
 }
 
@@ -144,7 +144,7 @@ void basic_raft<C, E, M>::expire_snapshots(steady_time now, output& out) {
             !p.transfer.is_stuck(has_sent_all, p.heard_at, now,
                                  detail::transfer_limits_of(options_)))
             continue;
-        fail_snapshot(i, transfer_failure::stuck, now, out);
+        fail_snapshot(i, p.transfer.explain(transfer_failure::stuck, p.heard_at), now, out);
         release_state();
     }
 }

@@ -147,6 +147,7 @@ void basic_leader_follower<M>::expire_transfer(follower& f, steady_time now, out
 template <class M>
 void basic_leader_follower<M>::fail_transfer(follower& f, transfer_failure why, steady_time now,
                                              output& out) {
+    if (is_served(f)) why = f.transfer.explain(why, f.heard_at);
     f.part_of = 0;
     f.catch_up_from = 0;
     if (f.backoff.fail(why, now, transfer_limits()))
