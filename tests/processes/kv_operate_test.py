@@ -9,7 +9,7 @@ import time
 import unittest
 
 import nodes
-from links import Network
+from links import Network, PublicNetwork
 
 KV = nodes.PROGRAMS.parents[1] / "examples/bin/kv"
 KEY = "5f1d0b8f64b5a3c2e7986a1b0c4d3e2f5f1d0b8f64b5a3c2e7986a1b0c4d3e2f"
@@ -182,6 +182,43 @@ class Operators(OperatorTest):
                  for name, node in others.items()]
         await self.until(lambda: self.ask(again[0], "EXISTS", "colour"), ["^:1"])
         await self.shows(["--at", again[0].clients], "^coordination: [bc] leads")
+
+    async def test_members_add_shows_the_bytes_of_a_snapshot(self) -> None:
+        network = PublicNetwork("ab", seed=1)
+        await network.open()
+        self.addAsyncCleanup(network.close)
+
+        async def start(name: str, *options: str) -> Store:
+            node = await self.run_node(name, "--engine", "raft", "--state-on-disk", "--advertise",
+                                       network.doors[name].address, *options)
+            network.ports[name] = node.port
+            return node
+
+        a = await start("a")
+        at = ["--at", a.clients]
+        await self.until(lambda: self.ask(a, "SET", "colour", "red"), ["OK"])
+        # The log is compacted after 16 MiB. The keys repeat, so the state has 5 MB.
+        host, _, port = a.clients.rpartition(":")
+        reader, writer = await asyncio.open_connection(host, int(port))
+        for i in range(250):
+            writer.write(b"*3\r\n$3\r\nSET\r\n$2\r\n%02d\r\n$100000\r\n%s\r\n" % (i % 50, b"v" * 100000))
+            self.assertEqual(await asyncio.wait_for(reader.readline(), nodes.PATIENCE), b"+OK\r\n")
+        writer.close()
+        b = await start("b", "--join", network.doors["a"].address)
+        await self.shows(at, r"\bb +alive .* no member")
+
+        link = network.link("a", "b")
+        link.delay, link.most_bytes = 0.02, 8192
+        adding = asyncio.create_task(run("members", "add", "b", *at))
+        await self.shows(at, r"^b gets a snapshot: 0\.[5-9] MB so far|^b gets a snapshot: [1-9]")
+        link.mend()
+        status, said = await adding
+        self.assertEqual((status, said.splitlines()[-1]), (0, "b is a member; the voters are a b"))
+        shown = [float(x) for x in re.findall(r"waits: b gets a snapshot: ([\d.]+) MB so far", said)]
+        self.assertGreater(len(set(shown)), 1, said)
+        self.assertEqual(shown, sorted(shown))
+        await self.until(lambda: self.ask(b, "EXISTS", "colour", "49"), ["^:2"])
+        self.assertNotIn("snapshot", (await run("status", *at))[1])
 
     async def test_repair_of_dynamo_with_secrets(self):
         network = Network("abc", seed=1)

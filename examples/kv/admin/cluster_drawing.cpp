@@ -228,7 +228,11 @@ std::string draw_raft(std::vector<node_view> nodes) {
                    has_lag ? bar(shown - std::min(lag, shown), shown) : "",
                    has_lag ? std::to_string(lag) : "", is_silent ? "" : node.text("keys")});
     }
-    return text + lines.text() + describe_obstacles(nodes, view) + describe_silence(nodes);
+    text += lines.text();
+    for (const node_view& node : nodes)
+        if (const std::string snapshot = view.describe_snapshot(node.name); !snapshot.empty())
+            text += snapshot + '\n';
+    return text + describe_obstacles(nodes, view) + describe_silence(nodes);
 }
 
 // --- dynamo ---

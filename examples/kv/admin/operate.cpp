@@ -151,8 +151,11 @@ private:
 };
 
 /// How far a new member is.
-std::string describe_progress(const node_view& node, const node_view& leader) {
+std::string describe_progress(const node_view& node, const raft_view& view) {
+    const node_view& leader = *view.leader();
     if (node.has_full_disk()) return "the disk of " + node.name + " is full";
+    if (std::string snapshot = view.describe_snapshot(node.name); !snapshot.empty())
+        return snapshot;
     if (has_name(split_names(node.text("counted")), node.name))
         return node.name + " gets the coordination store";
     return fmt::format("{} gets the data: {} of {} keys, entry {} of {}", node.name,
@@ -205,9 +208,11 @@ int change_members(const cluster_address& cluster, member_order order, const std
                                 : "kv status shows which do"));
         }
         if (order == member_order::add && has_name(split_names(leader->text("voters")), name)) {
-            if (!has_name(view->counted(), name)) waits.note_progress(node->number("applied"));
+            // A node applies nothing while it gets a snapshot.
+            if (!has_name(view->counted(), name))
+                waits.note_progress(node->number("applied") + view->snapshot_received(name));
             is_done = true;
-            waits.wait_for(describe_progress(*node, *leader));
+            waits.wait_for(describe_progress(*node, *view));
             continue;
         }
         if (is_done) {

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "kv/admin/cluster_view.hpp"
 #include "kv/engines/name_list.hpp"
 #include "kv/engines/raft/founding_state.hpp"
@@ -106,6 +108,25 @@ std::string raft_view::find_obstacle(const std::string& name) const {
         node->text("state") != known_.text("state") && known_.text("state") == "disk")
         return name + " cannot take keys that are on disk; start it with --state-on-disk";
     return {};
+}
+
+// Both ends count, but one of them may be silent, or run a release that does not.
+std::uint64_t raft_view::snapshot_received(const std::string& name) const {
+    const node_view* const node = find(name);
+    return std::max(node == nullptr ? 0 : node->number("snapshot_received"),
+                    known_.number("snapshot_sent." + name));
+}
+
+std::string raft_view::describe_snapshot(const std::string& name) const {
+    const std::uint64_t received = snapshot_received(name);
+    if (received == 0) return {};
+    const auto megabytes = [](std::uint64_t bytes) { return static_cast<double>(bytes) / 1e6; };
+    const node_view* const node = find(name);
+    const std::uint64_t size = node == nullptr ? 0 : node->number("snapshot_size");
+    if (size == 0)
+        return fmt::format("{} gets a snapshot: {:.1f} MB so far", name, megabytes(received));
+    return fmt::format("{} gets a snapshot: {:.1f} of {:.1f} MB", name, megabytes(received),
+                       megabytes(size));
 }
 
 }  // namespace kv

@@ -4,6 +4,7 @@
 // What the nodes of the engine raft say, put together: which of them are the cluster, who leads, and whose vote counts.
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,10 @@ public:
     [[nodiscard]] std::string find_needed_full_disk(const name_list& voters) const;
     /// Returns why a node cannot become a voter with the folder that it has, and what to do; empty if it can.
     [[nodiscard]] std::string find_obstacle(const std::string& name) const;
+    /// Returns the bytes that a node has of the snapshot that it gets; 0 if it gets none.
+    [[nodiscard]] std::uint64_t snapshot_received(const std::string& name) const;
+    /// Returns how far the snapshot of a node has come; empty if it gets none.
+    [[nodiscard]] std::string describe_snapshot(const std::string& name) const;
 
 private:
     std::vector<node_view> nodes_;
