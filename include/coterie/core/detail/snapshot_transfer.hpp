@@ -98,9 +98,10 @@ public:
         if (goes_back) {
             // The parts in flight may yet arrive, so the window starts again from one part.
             last_period_ = this_period_ = 0;
+            went_back_at_ = now;
         } else {
             this_period_ += std::min(offset, next_) - acknowledged_;
-            pace_ = now - std::min(now, moved_at_);
+            pace_ = now - std::min(now, std::max(moved_at_, went_back_at_));
             moved_at_ = now;
         }
         next_ = goes_back ? offset : std::max(next_, offset);
@@ -135,9 +136,11 @@ private:
     std::uint64_t last_period_ = 0;
     steady_time period_ends_at_ = steady_time::min();
     steady_time active_at_;
-    steady_time heard_at_ = never;     // as `probe` has last seen it
-    steady_time moved_at_ = never;     // when the first part left, or more was acknowledged
-    std::chrono::nanoseconds pace_{};  // between the last two moves
+    steady_time heard_at_ = never;  // as `probe` has last seen it
+    steady_time moved_at_ = never;  // when the first part left, or more was acknowledged
+    steady_time went_back_at_ = steady_time::min();
+    std::chrono::nanoseconds
+        pace_{};  // how long the last move took, without the time to find a loss
     bool is_probing_ = false;
 };
 
