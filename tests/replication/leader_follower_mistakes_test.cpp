@@ -42,7 +42,7 @@ std::vector<planted_here> shipping_mistakes() {
         {"previous_not_checked", 6},
         {"discarded_stays_applied", 48},
         {"snapshot_covers_too_much", 20},
-        {"parts_mixed", 383},
+        {"parts_mixed", 34},
     };
 }
 
