@@ -315,6 +315,52 @@ TEST_CASE("a follower that cannot read its own snapshot gets the leader's state"
     CHECK(c.state("b") == strings{"x", "y"});
 }
 
+TEST_CASE("a state that is too large or unreadable is reported once, and retried with backoff") {
+    const bool is_too_large = GENERATE(false, true);
+    CAPTURE(is_too_large);
+    auto c = three_with({"x"}, {.kept_bytes = 0, .max_snapshot_bytes = is_too_large ? 1U : 1'000U});
+    c.save_snapshot("a");
+    c.set_loading("c", false);
+    c.lose_disk("c");
+    c.run(seconds(200));
+    REQUIRE(c.events("a", kind::snapshot_failed).size() == 1);
+    CHECK(c.events("a", kind::snapshot_failed)[0].node == "c");
+    // The wait doubles from 0.1 s to 64 s.
+    const std::size_t attempts = c.events("a", kind::snapshot_wanted).size();
+    CHECK(attempts <= 12);
+    c.call("a", [](auto& n, steady_time now, auto& out) { n.met("c", now, out); });
+    c.run(std::chrono::milliseconds(200));
+    CHECK(c.events("a", kind::snapshot_wanted).size() == attempts + 1);
+}
+
+TEST_CASE("an empty state arrives although its first message is lost") {
+    auto c = three_with({"x"}, {.kept_bytes = 0});
+    c.save_snapshot("a");
+    replication::leader_follower leader = c["a"];
+    replication::leader_follower follower({.name = "c", .cluster = 7});
+    replication::leader_follower::output sent;
+    int states = 0;
+    for (int beat = 0; beat < 5; ++beat) {
+        const steady_time now = leader.next_deadline().value_or(steady_time());
+        leader.tick(now, sent);
+        const auto out = std::exchange(sent, {});
+        for (const auto& e : out.events)
+            if (e.event.what == kind::snapshot_wanted)
+                REQUIRE(leader.send_snapshot({}, now, sent).has_value());
+        replication::leader_follower::output responses;
+        for (const auto& m : out.messages) {
+            const bool is_state = m.message.kind == replication::shipping_kind::state;
+            if (m.to != "c" || (is_state && ++states == 1)) continue;
+            REQUIRE(follower.receive("a", m.message, now, responses).has_value());
+        }
+        follower.install_snapshot(responses, [](auto state) { return state.empty(); });
+        for (const auto& m : responses.messages)
+            REQUIRE(leader.receive("c", m.message, now, sent).has_value());
+    }
+    CHECK(follower.status().snapshots_installed == 1);
+    CHECK_FALSE(leader.status().followers[1].needs_state);
+}
+
 TEST_CASE("a leader that cannot read its own snapshot sends no state") {
     auto c = three_with({"x"}, {.kept_bytes = 0});
     c.save_snapshot("a");
