@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #include "kv/engines/raft/raft_orders.hpp"
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -214,6 +215,12 @@ status_fields raft_orders::status() const {
     };
     name_list others;
     for (const auto& [name, until] : other_clusters_) others.push_back(name);
+    const auto add_bytes = [&](const std::string& field, std::uint64_t bytes) {
+        if (bytes != 0) fields.emplace_back(field, std::to_string(bytes));
+    };
+    add_bytes("snapshot_received", s.snapshot_received);
+    add_bytes("snapshot_size", s.snapshot_size);
+    for (const auto& f : s.followers) add_bytes("snapshot_sent." + f.node, f.snapshot_received);
     add("bytes_received", std::to_string(options_->bytes_received()));
     add("state", options_->rows == nullptr ? "" : "disk");
     add("lost_disks", join_names(lost_disks_));
