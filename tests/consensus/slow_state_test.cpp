@@ -126,6 +126,22 @@ TEST_CASE("a large state that its codec does not decode replaces no entries", "[
     CHECK(decodes_elsewhere == (in_background ? 1 : 0));
 }
 
+TEST_CASE("a follower that cannot load a large state gets a later one", "[concurrent]") {
+    text_cluster c({"a", "b", "c"});
+    const std::string leader = c.leader();
+    const std::string late = leader == "a" ? "b" : "a";
+    c.crash(late);
+    c.append(4, 'x');
+    c.run(seconds(1));
+    c.append(1, '?');
+    c.start(late);
+    c.run(seconds(5));
+    CHECK(c[late].status().unreadable_snapshots > 0);
+    c.append(1, 'y');
+    c.run(seconds(70));
+    CHECK((c[late].machine().text == c[leader].machine().text));
+}
+
 TEST_CASE("a node may end, or be copied, while its snapshot is verified", "[concurrent]") {
     text_cluster c({"a"});
     c.append(4, 'x');

@@ -58,6 +58,7 @@ inline constexpr metric_name raft_metrics[] = {
     {"refused_proposals", "refused_proposals_total", "Proposals refused."},
     {"too_large_snapshots", "too_large_snapshots_total", "Snapshots that were too large to send."},
     {"snapshots_installed", "snapshots_installed_total", "Snapshots installed from a leader."},
+    {"snapshot_received", "snapshot_received_bytes", "Bytes of a snapshot that is arriving."},
     {"is_hibernating", "is_hibernating", "1 while the node hibernates."},
     {"under_way", "commands_in_flight", "Commands of this node without a response."},
     {"sessions", "sessions", "Client sessions."},

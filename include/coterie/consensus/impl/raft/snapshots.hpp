@@ -246,10 +246,12 @@ auto basic_raft<C, E, M>::take_snapshot_answer(std::size_t peer, const message& 
     const bool has_sent_all = p.transfer.next() == leaving_.bytes.size();
     // A follower that cannot load a state drops it, and then asks for its first byte.
     if (p.transfer.take_response(m.offset, now, detail::transfer_limits_of(options_)) &&
-        m.offset == 0 && has_sent_all)
+        m.offset == 0 && has_sent_all) {
         fail_snapshot(peer, transfer_failure::interrupted, now, out);
-    else
+        release_state();  // It may be able to load a later one.
+    } else {
         send_parts(peer, now, out);
+    }
     return {};
 }
 
