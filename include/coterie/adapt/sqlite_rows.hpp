@@ -409,7 +409,7 @@ inline bool sqlite_rows::is_trusted() {
 // A page that nothing leads to any more is found by SQLite, and a row that has changed by its sum.
 inline auto sqlite_rows::verify_rows(const sqlite_options& options, version_check is_newer)
     -> outcome {
-    if (outcome whole = file_->verify("PRAGMA quick_check(1)"); !whole.has_value()) return whole;
+    if (outcome whole = file_->run_check("PRAGMA quick_check(1)"); !whole.has_value()) return whole;
     statement all = file_->prepare(
         "SELECT token, key, value FROM copies INDEXED BY sqlite_autoindex_copies_1 "
         "ORDER BY token, key");

@@ -18,6 +18,7 @@
 #include <coterie/core/clock.hpp>
 
 // <thread> would add 5,000 lines to each user of Raft. These C libraries have threads without a flag for the linker.
+// NOLINTNEXTLINE(misc-include-cleaner): each header of the C library has these
 #if defined(__APPLE__) || (defined(__GLIBC__) && __GLIBC__ * 1000 + __GLIBC_MINOR__ >= 2034) || \
     (defined(__linux__) && !defined(__GLIBC__))
 #define COTERIE_DETAIL_HAS_PTHREADS 1

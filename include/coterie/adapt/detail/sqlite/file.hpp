@@ -94,7 +94,7 @@ public:
         return ::sqlite3_get_autocommit(connection_.get()) == 0;
     }
     /// Runs a check such as "PRAGMA quick_check(1)". Complexity: linear in the file.
-    outcome verify(const char* pragma) const;
+    outcome run_check(const char* pragma) const;
     [[nodiscard]] page_checksums& checksums() noexcept { return connection_.checksums(); }
 
     /// Returns where the log ends. That is unknown before the first commit or checkpoint.
@@ -264,7 +264,7 @@ inline auto sqlite_file::verify_log() -> outcome {
     sqlite3_file* const main = connection_.file();
     const bool is_padded =
         (main->pMethods->xDeviceCharacteristics(main) & SQLITE_IOCAP_POWERSAFE_OVERWRITE) == 0;
-    int result = is_padded ? SQLITE_OK : log_format(page_bytes_).verify(*file);
+    int result = is_padded ? SQLITE_OK : log_format(page_bytes_).find_damage(*file);
     if (result == SQLITE_CORRUPT)
         return fail(sqlite_errc::damaged, "a commit in its write-ahead log is damaged");
     if (result == SQLITE_OK) result = file->pMethods->xSync(file, SQLITE_SYNC_FULL);
@@ -308,7 +308,7 @@ inline auto sqlite_file::verify_tables(const sqlite_schema& schema) const -> out
     return {};
 }
 
-inline auto sqlite_file::verify(const char* pragma) const -> outcome {
+inline auto sqlite_file::run_check(const char* pragma) const -> outcome {
     sqlite_statement query = prepare(pragma);
     if (!query || query.step() != SQLITE_ROW) return fail();
     if (query.text(0) != "ok") return fail(sqlite_errc::damaged, std::string(query.text(0)));

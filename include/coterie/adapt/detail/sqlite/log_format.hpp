@@ -47,7 +47,7 @@ public:
     }
 
     /// Returns SQLITE_CORRUPT if SQLite would drop a synced commit. Requires: each commit was synced.
-    [[nodiscard]] int verify(sqlite3_file& log) const;
+    [[nodiscard]] int find_damage(sqlite3_file& log) const;
 
 private:
     using header = std::array<std::byte, header_bytes>;
@@ -68,7 +68,7 @@ private:
     }
     static frame_header seal_of(const header& h) noexcept;
     static checksum add(checksum sum, std::span<const std::byte> bytes, const header& h) noexcept;
-    [[nodiscard]] int verify_frames(sqlite3_file& log, const header& h) const;
+    [[nodiscard]] int find_damaged_frame(sqlite3_file& log, const header& h) const;
 
     int frame_bytes_;
 };
@@ -97,17 +97,17 @@ inline auto log_format::add(checksum sum, std::span<const std::byte> bytes,
     return sum;
 }
 
-inline int log_format::verify(sqlite3_file& log) const {
+inline int log_format::find_damage(sqlite3_file& log) const {
     header h{};
     const int result = log.pMethods->xRead(&log, h.data(), header_bytes, 0);
     if (result != SQLITE_OK) return result == SQLITE_IOERR_SHORT_READ ? SQLITE_OK : result;
     // The header lies within one sector, so a crash does not tear it. One that was never written is zero, and matches.
     if (add({}, std::span(h).first(24), h) != checksum_at(h, 24)) return SQLITE_CORRUPT;
-    return verify_frames(log, h);
+    return find_damaged_frame(log, h);
 }
 
 // Each frame is checked against the stored checksum of the one before, so that the chain goes on behind the damage.
-inline int log_format::verify_frames(sqlite3_file& log, const header& h) const {
+inline int log_format::find_damaged_frame(sqlite3_file& log, const header& h) const {
     const frame_header seal = seal_of(h);
     std::vector<std::byte> buffer(static_cast<std::size_t>(frame_bytes_));
     const std::span<const std::byte> frame = buffer;

@@ -159,7 +159,7 @@ void state_rows::scan(std::string_view from, const Visit& visit) {
 template <class Visit>
 void state_rows::verify_and_read_all(const Visit& visit) {
     sqlite_statement all;
-    if (!error_ && is_ok(file_.verify("PRAGMA integrity_check(1)")) &&
+    if (!error_ && is_ok(file_.run_check("PRAGMA integrity_check(1)")) &&
         is_ok(file_.prepare({{&all, "SELECT key, value FROM rows NOT INDEXED"}})))
         visit_rows(all, visit);
 }
