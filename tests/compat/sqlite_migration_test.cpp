@@ -168,6 +168,7 @@ TEST_CASE("a migration without room says so, and leaves the old state") {
     const row_map expected = tables_of(old.file());
     const auto child = coterie::test::in_child([&](int /*output*/) {
         const rlimit limit{.rlim_cur = 20'000, .rlim_max = 20'000};
+        // NOLINTNEXTLINE(misc-include-cleaner): <csignal> has it
         if (std::signal(SIGXFSZ, SIG_IGN) == SIG_ERR || ::setrlimit(RLIMIT_FSIZE, &limit) != 0)
             ::_exit(2);
         const auto state = sqlite_state::open(old.path());
