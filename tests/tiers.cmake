@@ -29,6 +29,7 @@ set(slow_files
     causality/shared_clocks
     check/all_orders
     compat/.*
+    consensus/backup
     consensus/large_commands
     consensus/options
     consensus/raft_hostile
@@ -37,6 +38,7 @@ set(slow_files
     consensus/snapshot_flow
     consensus/stored_machine
     consensus/swarm
+    consensus/verify
     coordinate/.*
     coordination/holders
     coordination/mistakes

@@ -91,8 +91,11 @@ COTERIE_DETAIL_ERROR_STRUCT(::causality, clock_error)
 COTERIE_DETAIL_ERROR_ENUM(::check, recorded_errc)
 COTERIE_DETAIL_ERROR_STRUCT(::check, recorded_error)
 
+COTERIE_DETAIL_ERROR_ENUM(::consensus, backup_errc)
 COTERIE_DETAIL_ERROR_ENUM(::consensus, configuration_errc)
 COTERIE_DETAIL_ERROR_ENUM(::consensus, raft_errc)
+COTERIE_DETAIL_ERROR_ENUM(::consensus, verify_errc)
+COTERIE_DETAIL_ERROR_STRUCT(::consensus, backup_error)
 
 COTERIE_DETAIL_ERROR_ENUM(::coordination, client_errc)
 COTERIE_DETAIL_ERROR_ENUM(::coordination, server_errc)

@@ -20,6 +20,8 @@
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/detail/command_check.hpp>
+#include <coterie/consensus/detail/replica_digest.hpp>
+#include <coterie/consensus/detail/replica_task.hpp>
 #include <coterie/consensus/detail/snapshot_check.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_mistake.hpp>
@@ -39,6 +41,11 @@ namespace coterie::inline v0::consensus {
 class state_store;
 
 namespace detail {
+template <class R>
+class backup_task;
+template <class R>
+class verify_task;
+
 template <class M>
 concept applies_commands =
     replicable<typename M::command> && encodable<typename M::answer> &&
@@ -114,6 +121,8 @@ enum class replicated_event_kind : std::uint8_t {
     state_too_large,  ///< the state in memory has grown to `number` bytes, above `max_state_bytes`
     storage_failed,   ///< the store has failed, and this node has stopped; see `storage_problem()`
     storage_stalled,  ///< the store has taken no entry for ten election timeouts; a leader hands over
+    backup_ready,  ///< the backup `number` has its next part, or has failed: call `take_backup_part`
+    verified,      ///< the comparison `number` has ended: call `take_verification`
 };
 
 /// An event of a replicated state: `if (e.what == e.answered)`.
@@ -192,7 +201,7 @@ public:
     /// The result of a call that can be refused.
     template <class T>
     using result = std::expected<T, raft_errc>;
-    /// On a host, `submit` and `read` also take a callback.
+    /// On a host, `submit`, `read`, `backup` and `verify_replicas` also take a callback.
     template <class Hosted>
     using hosted_requests = replicated_requests<Hosted, Machine, event>;
 
@@ -241,6 +250,24 @@ public:
         return raft_.read_stale(max_age, now);
     }
 
+    /// Begins a backup, on any node. The event `backup_ready` with the returned number announces its first part.
+    /// Requires: consensus/backup.hpp is included. Errors: no_leader, busy, node_stopped.
+    std::expected<std::uint64_t, backup_errc> backup(steady_time now, output& out);
+    /// Returns the part that `backup_ready` has announced, once. Errors, which end the backup: no_leader, node_stopped,
+    /// too_slow, interrupted.
+    std::expected<backup_part, backup_errc> take_backup_part(std::uint64_t number);
+    /// Asks for the next part, within a minute of the last. Returns: `number`. Errors: interrupted, node_stopped; busy
+    /// if the last part was not taken.
+    std::expected<std::uint64_t, backup_errc> continue_backup(std::uint64_t number, steady_time now,
+                                                              output& out);
+
+    /// Has all members hash their state at one index, from any node. The event `verified` with the returned number follows.
+    /// Requires: consensus/verify.hpp is included. Errors: busy, node_stopped.
+    std::expected<std::uint64_t, verify_errc> verify_replicas(steady_time now, output& out);
+    /// Returns the result that `verified` has announced, once. Errors: no_leader, no_cluster_id, node_stopped,
+    /// unknown_request.
+    std::expected<verification, verify_errc> take_verification(std::uint64_t number);
+
     /// Begins to make a node a voter or a learner, or to remove it. Call it on the leader. See raft::change_members.
     result<std::uint64_t> change_member(change_kind what, std::string node, steady_time now,
                                         output& out) {
@@ -284,6 +311,11 @@ public:
 
 private:
     friend detail::disk_state;
+    friend detail::backup_task<basic_replicated>;
+    friend detail::verify_task<basic_replicated>;
+    friend detail::replica_digest<basic_replicated>;
+    // Each backup may hold a copy of a state in memory.
+    static constexpr std::size_t most_tasks = 8;
     static constexpr bool is_stored = stored_machine<Machine>;
     struct no_disk {};
     using entry = session_command<typename Machine::command>;
@@ -356,6 +388,7 @@ private:
     Machine machine_;
     session_table<answer> sessions_;
     std::conditional_t<is_stored, detail::disk_state, no_disk> disk_;
+    detail::replica_tasks<basic_replicated> tasks_;
 
     std::size_t applied_bytes_ = 0;  // since the last snapshot
     std::size_t snapshot_bytes_ = 0;

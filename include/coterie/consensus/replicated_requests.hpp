@@ -6,6 +6,7 @@
 //   hosted<replicated<counter>>& shared = *node.add("counter", replicated<counter>(identity)).value();
 //   shared.submit(1, [](std::expected<std::int64_t, raft_errc> count) { ... });
 
+#include <cstdint>
 #include <expected>
 #include <utility>
 
@@ -15,6 +16,12 @@
 #include <coterie/core/detail/request_callbacks.hpp>
 
 namespace coterie::inline v0::consensus {
+
+// consensus/backup.hpp and consensus/verify.hpp define these, and the functions that return them.
+struct backup_part;
+struct verification;
+enum class backup_errc : std::uint8_t;
+enum class verify_errc : std::uint8_t;
 
 /// The functions that `hosted<replicated<Machine>>` has beside those of every hosted protocol.
 ///
@@ -27,6 +34,10 @@ public:
     using submit_result = std::expected<typename Machine::answer, raft_errc>;
     /// This node's copy of the state, or why it may be stale. Use the pointer within the callback.
     using read_result = std::expected<const Machine*, raft_errc>;
+    /// The next bytes of a backup, or why it has failed.
+    using backup_result = std::expected<backup_part, backup_errc>;
+    /// How the replicas compare, or why they were not compared.
+    using verify_result = std::expected<verification, verify_errc>;
 
     /// Has a command applied once, on all nodes. It waits for a leader and a majority, without a timeout.
     ///
@@ -61,10 +72,20 @@ public:
             });
     }
 
+    /// Begins a backup, and gets its first part. Requires: consensus/backup.hpp is included. Errors: see
+    /// basic_replicated::backup.
+    void backup(callback<void(backup_result)> done);
+    /// Gets the next part of a backup. Errors: see basic_replicated::continue_backup.
+    void continue_backup(std::uint64_t number, callback<void(backup_result)> done);
+    /// Compares the states of all members at one index. Requires: consensus/verify.hpp is included. Errors: see
+    /// basic_replicated::verify_replicas.
+    void verify_replicas(callback<void(verify_result)> done);
+
 protected:
     bool take_response(const Event& e) {
         const bool is_read = e.what == Event::readable || e.what == Event::read_failed;
-        return (is_read || e.what == Event::answered || e.what == Event::lost) &&
+        const bool is_task = e.what == Event::backup_ready || e.what == Event::verified;
+        return (is_read || is_task || e.what == Event::answered || e.what == Event::lost) &&
                this->complete({e.number, is_read}, e);
     }
 

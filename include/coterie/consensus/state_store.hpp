@@ -16,13 +16,15 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/consensus/detail/row_digest.hpp>
 #include <coterie/core/callback.hpp>
 
 namespace coterie::inline v0::consensus {
 
 namespace detail {
 class disk_state;
-}
+class restorer;
+}  // namespace detail
 
 /// A write of one row. Without a value it deletes the row.
 struct row_change {
@@ -61,11 +63,13 @@ public:
     /// Sets the value of a key. Requires: it is called by the machine's `apply` or `import_state`.
     void put(std::string_view key, std::string_view value) {
         if (is_recording_) changes_.push_back({std::string(key), std::string(value)});
+        digest_.before_write(*this, key, value);
         write(key, value);
     }
     /// Deletes a key, if it exists. Requires: as `put`.
     void erase(std::string_view key) {
         if (is_recording_) changes_.push_back({std::string(key), std::nullopt});
+        digest_.before_write(*this, key, std::nullopt);
         write(key, std::nullopt);
     }
     /// Reads the row of a key into the cache, in the background. With `bytes`, it reads about so many of the rows from
@@ -89,6 +93,7 @@ protected:
 
 private:
     friend detail::disk_state;
+    friend detail::restorer;
 
     // What a storage engine does. None of these may wait for a sync.
 
@@ -118,6 +123,7 @@ private:
 
     mutable std::string failure_;
     std::vector<row_change> changes_;  // For the followers that are getting the rows.
+    detail::row_digest digest_;
     std::uint64_t prefetches_ = 0;
     bool is_recording_ = false;
 };

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include <coterie/consensus/detail/command_bytes.hpp>
+#include <coterie/consensus/detail/replica_digest.hpp>
 #include <coterie/consensus/detail/row_stream.hpp>
 #include <coterie/consensus/detail/transfer_window.hpp>
 #include <coterie/consensus/peer_progress.hpp>
@@ -61,7 +62,24 @@ public:
     [[nodiscard]] steady_time next_deadline() const noexcept { return wake_at_; }
     [[nodiscard]] bool is_stalled() const noexcept { return is_stalled_; }
 
+    // For the tasks of detail/replica_task.hpp.
+    template <class R>
+    [[nodiscard]] static std::uint64_t last_prefetch(R& r) {
+        return store_of(r).prefetches_;
+    }
+    [[nodiscard]] bool has_prefetched(std::uint64_t prefetch) const noexcept {
+        return prefetched_ >= prefetch;
+    }
+    /// Begins to hash the state as it is now.
+    template <class R>
+    static digest_form begin_digest(R& r);
+    /// Hashes about so many bytes, if they are in the cache. Returns: the digest, at the end.
+    template <class R>
+    std::optional<std::uint64_t> continue_digest(R& r, std::size_t bytes);
+
 private:
+    friend restorer;
+
     // The state in Raft's snapshot. No session table begins so, and the second byte is a version.
     static constexpr std::array marker{std::byte{1}, std::byte{1}};
     static constexpr std::uint8_t header_version = 1;
@@ -99,6 +117,7 @@ private:
     }
     template <class R>
     static void reload(R& r) {
+        store_of(r).digest_ = {};
         if constexpr (requires { r.machine_.reload(); })
             call_machine(r, "reload", [&]() -> decltype(auto) { return r.machine_.reload(); });
     }
@@ -143,6 +162,7 @@ private:
     std::uint64_t cached_until_ = 0;   // The rows of the entries up to this one were prefetched.
     std::uint64_t caching_until_ = 0;  // Those up to this one are, with the prefetch `caching_by_`.
     std::uint64_t caching_by_ = 0;
+    std::uint64_t digest_prefetch_ = 0;  // The next step of a digest waits for it.
     std::size_t uncommitted_bytes_ = 0;
     std::size_t header_bytes_ = 0;
     bool is_dirty_ = false;
@@ -390,9 +410,12 @@ void disk_state::apply(R& r, steady_time now, typename R::output& out) {
     auto take = [&](std::uint64_t index, const auto& e) { r.take(index, e, out); };
     state_store& store = store_of(r);
     store.is_recording_ = !outgoing_.empty();
+    for (const auto* task : r.tasks_.all) store.is_recording_ |= task->wants_changes;
     raft.apply_before(end, now, out, take);
     store.is_recording_ = false;
     for (outgoing& o : outgoing_) o.rows.add_changes(store.changes_);
+    for (auto* task : r.tasks_.all)
+        if (task->wants_changes) task->take_changes(store.changes_);
     store.changes_.clear();
     uncommitted_bytes_ += r.applied_bytes_ - before;
     is_dirty_ = true;
@@ -431,6 +454,31 @@ void disk_state::watch_for_stall(R& r, bool has_moved, steady_time now, typename
         if (successor == nullptr || p.match > successor->match) successor = &p;
     }
     if (successor != nullptr) (void)raft.transfer_to(successor->name, now, out);
+}
+
+template <class R>
+digest_form disk_state::begin_digest(R& r) {
+    if constexpr (requires { r.machine_.begin_state_digest(); }) {
+        r.machine_.begin_state_digest();
+        return digest_form::custom;
+    } else {
+        store_of(r).digest_.begin();
+        return digest_form::rows;
+    }
+}
+
+template <class R>
+std::optional<std::uint64_t> disk_state::continue_digest(R& r, [[maybe_unused]] std::size_t bytes) {
+    if (!has_prefetched(digest_prefetch_)) return std::nullopt;
+    state_store& store = store_of(r);
+    std::optional<std::uint64_t> digest;
+    if constexpr (requires { r.machine_.begin_state_digest(); })
+        digest = r.machine_.continue_state_digest();
+    else
+        digest = store.digest_.scan(store, bytes);
+    digest_prefetch_ = store.prefetches_;
+    // A scan that has failed ends early. The next `settle` stops the node.
+    return store.failure().empty() ? digest : std::nullopt;
 }
 
 // The results in this output may come from rows that could not be read.

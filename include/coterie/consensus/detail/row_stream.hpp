@@ -61,6 +61,11 @@ public:
         end_rows();
         return has_more;
     }
+    /// Adds a piece of a state that has no rows, as the value of the empty key.
+    void add_piece(std::span<const std::byte> piece) {
+        add_row({}, std::string_view(reinterpret_cast<const char*>(piece.data()), piece.size()));
+        end_rows();
+    }
     void finish(std::span<const std::byte> header) {
         add_frame(frame_kind::end, header);
         is_finished_ = true;

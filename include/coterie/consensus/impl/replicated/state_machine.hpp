@@ -15,6 +15,7 @@
 
 #include <coterie/consensus/basic_replicated.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
+#include <coterie/consensus/detail/replica_digest.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft.hpp>  // IWYU pragma: keep
 #include <coterie/consensus/raft_event.hpp>
@@ -31,12 +32,13 @@ template <replicable_machine S, class M>
 void basic_replicated<S, M>::settle(steady_time now, output& out) {
     if (stopped_by_) return;
     const std::uint64_t applied = raft_.applied();
-    if constexpr (is_stored) {
+    if constexpr (is_stored)
         if (is_on_disk()) disk_.settle(*this, now, out);
-        if (stopped_by_) return;
-    }
     if constexpr (encodable<S>)
         if (!is_on_disk()) settle_in_memory(now, out);
+    // The tasks also report that the node has just stopped.
+    if (!tasks_.all.empty()) tasks_.settle(*this, now, out);
+    if (stopped_by_) return;
     if (options_.tells_applied && raft_.applied() != applied)
         out.events.push_back({event(event::applied, raft_.applied())});
     if (raft_.leader() != leader_ || raft_.term() != term_) {
@@ -82,6 +84,8 @@ template <replicable_machine S, class M>
 void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& out) {
     applied_bytes_ += detail::command_bytes(e);
     if (e.client != 0) return take_command(e, out);
+    if (detail::check_word::is_in(e))
+        return detail::replica_digest<basic_replicated>::take_entry(*this, index, e.sequence);
     // An entry of ec43dc4 names no limit. A snapshot then keeps its result, whatever the options are at the next start.
     const bool is_time = e.sequence % 2 == 0;
     const std::uint64_t limit = is_time ? e.sequence / 2 : e.acknowledged;

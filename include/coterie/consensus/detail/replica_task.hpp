@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Work that `replicated` does beside its commands, in short steps: a backup, a comparison of replicas, or the digest of its
+// state. The kinds of task are defined in headers of their own, so that a program compiles only those that it uses.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/clock.hpp>
+
+namespace coterie::inline v0::consensus {
+
+struct row_change;
+
+namespace detail {
+
+/// `R` is the `basic_replicated` that owns it.
+template <class R>
+class replica_task {
+public:
+    /// A task ends if the application has not called for it for so long.
+    static constexpr std::chrono::seconds idle_limit{60};
+    /// One step reads so many bytes of rows, and the next one follows after `step_interval`.
+    static constexpr std::size_t step_bytes = std::size_t{64} << 10;
+    static constexpr std::chrono::milliseconds step_interval{1};
+
+    replica_task() = default;
+    replica_task(const replica_task&) = delete;
+    replica_task& operator=(const replica_task&) = delete;
+    virtual ~replica_task() = default;
+
+    /// Follows each call of the node. Returns: false if the task has ended.
+    virtual bool settle(R& r, steady_time now, typename R::output& out) = 0;
+    /// Takes an entry of a comparison: see detail/replica_digest.hpp.
+    virtual void take(std::uint64_t /*index*/, std::uint64_t /*word*/) {}
+    /// Takes the writes of the entries that were just applied, if `wants_changes`.
+    virtual void take_changes(const std::vector<row_change>& /*changes*/) {}
+
+    std::uint64_t number = 0;  // of the application's request; 0: there is none
+    steady_time wake_at = steady_time::max();
+    bool wants_changes = false;
+    bool is_state_replaced = false;  // A state from the leader has taken the place of this node's.
+};
+
+/// The tasks of a node. A copy of a node has none.
+template <class R>
+struct replica_tasks {
+    replica_tasks() = default;
+    replica_tasks(const replica_tasks& /*other*/) noexcept {}
+    replica_tasks(replica_tasks&& other) noexcept : all(std::exchange(other.all, {})) {}
+    replica_tasks& operator=(replica_tasks other) noexcept {
+        all.swap(other.all);
+        return *this;
+    }
+    ~replica_tasks() {
+        for (const replica_task<R>* task : all) delete task;
+    }
+
+    [[gnu::noinline]] void settle(R& r, steady_time now, typename R::output& out) {
+        std::erase_if(all, [&](replica_task<R>* task) {
+            if (task->settle(r, now, out)) return false;
+            delete task;
+            return true;
+        });
+    }
+    [[nodiscard]] replica_task<R>* find(std::uint64_t number) const noexcept {
+        for (replica_task<R>* task : all)
+            if (task->number == number) return task;
+        return nullptr;
+    }
+
+    std::vector<replica_task<R>*> all;  // It owns them. <memory> would slow down the compilation.
+};
+
+}  // namespace detail
+
+}  // namespace coterie::inline v0::consensus
