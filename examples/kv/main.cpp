@@ -29,6 +29,9 @@ int run(int argc, char** argv) {
     kv::tool chosen;
     kv::add_status(app, chosen);
     kv::add_members(app, chosen);
+    kv::add_backup(app, chosen);
+    kv::add_restore(app, chosen);
+    kv::add_verify(app, chosen);
     kv::add_repair(app, chosen);
     kv::add_load(app, chosen);
     app.footer(three_nodes);  // after the commands, which would have it too

@@ -28,6 +28,7 @@
 #include "kv/engines/engine.hpp"
 #include "kv/engines/name_list.hpp"
 #include "kv/engines/operation.hpp"
+#include "kv/engines/raft/backup_orders.hpp"
 #include "kv/engines/raft/raft_log.hpp"
 
 namespace kv {
@@ -56,7 +57,11 @@ public:
     coordinated_engine(coterie::host& node, std::unique_ptr<engine> commands,
                        coterie::coordination::replicated_server store,
                        std::unique_ptr<store_server> front)
-        : node_(&node), store_(store), commands_(std::move(commands)), front_(std::move(front)) {
+        : node_(&node),
+          store_(store),
+          backups_(*store.keys),
+          commands_(std::move(commands)),
+          front_(std::move(front)) {
         follow();
     }
     ~coordinated_engine() override { *life_ = nullptr; }
@@ -69,6 +74,8 @@ public:
 
     /// Members and leader are what an order says once the store has followed, or does not in time.
     void administer(const words& command, reply_handler done) override {
+        if (is_backup_order(command, "COORDINATION"))
+            return backups_.administer(command, std::move(done));
         follow_now();  // A store that was never founded cannot take a member.
         const bool forces = command.size() > 1 && is_word(command[1], "FORCE");
         commands_->administer(
@@ -213,6 +220,7 @@ private:
 
     coterie::host* node_;
     coterie::coordination::replicated_server store_;
+    backup_orders<replicated_keys> backups_;
     std::unique_ptr<engine> commands_;
     std::unique_ptr<store_server> front_;  // null: it serves nobody
     bool is_closed_ = false;

@@ -17,6 +17,7 @@
 #include "kv/engines/engine.hpp"
 #include "kv/engines/operation.hpp"
 #include "kv/engines/raft/key_table.hpp"
+#include "kv/engines/raft/keys_digest.hpp"
 #include "kv/engines/raft/scan_order.hpp"
 
 namespace kv {
@@ -51,6 +52,17 @@ std::string row_name(char kind, std::uint64_t number, std::string_view text = {}
 }
 std::uint64_t number_of_row(std::string_view name) { return number_at(name.substr(1), 0); }
 
+// One step of a digest reads so many bytes. Each row and each set counts for some more, since finding it takes time too.
+constexpr std::size_t digest_step_bytes = std::size_t{64} << 10;
+constexpr std::size_t digest_row_bytes = 32;
+constexpr std::size_t digest_set_bytes = 512;
+
+/// From now on the members of a set are scanned whatever becomes of its key.
+void open_set(digest_scan& scan, std::uint64_t set, std::uint64_t salt) {
+    if (set != 0 && set <= scan.last_set)
+        scan.open_sets.emplace(set, digest_scan::open_set{salt, row_name(member_row, set)});
+}
+
 }  // namespace
 
 // --- rows ---
@@ -71,6 +83,7 @@ void disk_table::reload() {
     size_ = number_at(totals, 2);
     last_set_ = number_at(totals, 3);
     first_deadline_ = 0;
+    scan_.reset();
 }
 
 disk_table::record disk_table::parse(std::string_view row) {
@@ -107,6 +120,7 @@ void disk_table::replace(std::string_view key, const std::optional<record>& befo
     }
     if (old.set != 0 && old.set != next.set) rows_->put(row_name(garbage_row, old.set), {});
     const std::string name = row_name(key_row, scan_position(key), key);
+    correct_for_key(name, before, after);
     if (after.has_value()) {
         std::string row = bytes_of_number(deadline(next)) + bytes_of_number(next.set);
         rows_->put(name, next.set != 0 ? row += bytes_of_number(next.value.members)
@@ -197,6 +211,7 @@ std::size_t disk_table::change_set(const std::string& key, std::span<const std::
     for (const std::string& member : members) {
         const std::string name = row_name(member_row, after.set, member);
         if (rows_->get(name).has_value() == inserts) continue;
+        correct_for_member(name, key, inserts);
         if (inserts)
             rows_->put(name, {});
         else
@@ -250,11 +265,116 @@ void disk_table::delete_members(std::size_t most) {
     };
     for (const std::string& set : first_rows(std::string(1, garbage_row), most)) {
         const auto members = first_rows(row_name(member_row, number_of_row(set)), most);
-        for (const std::string& name : members) rows_->erase(name);
+        for (const std::string& name : members) {
+            correct_for_member(name, std::nullopt, false);
+            rows_->erase(name);
+        }
         if (members.size() == most) return;
         rows_->erase(set);
         most -= members.size();
     }
+}
+
+// --- the digest ---
+
+void disk_table::begin_digest() {
+    scan_ = digest_scan{.time = time_,
+                        .last_set = last_set_,
+                        .sum = digest_of_time(time_),
+                        .next_key_row = std::string(1, key_row),
+                        .open_sets = {}};
+}
+
+// Open sets go first, so that few of them are in memory.
+std::optional<std::uint64_t> disk_table::continue_digest() {
+    if (!scan_.has_value()) return std::nullopt;
+    digest_scan& scan = *scan_;
+    std::size_t bytes = 0;
+    if (scan.open_sets.empty())
+        digest_keys(scan, bytes);
+    else
+        digest_members(scan, bytes);
+    std::size_t sets = 0;
+    for (const auto& [number, set] : scan.open_sets) {
+        rows_->prefetch(set.next_row, sets == 0 ? digest_step_bytes : digest_set_bytes);
+        if (++sets == digest_step_bytes / digest_set_bytes) break;
+    }
+    if (sets > 0) return std::nullopt;
+    if (scan.next_key_row.has_value()) {
+        rows_->prefetch(*scan.next_key_row, digest_step_bytes);
+        return std::nullopt;
+    }
+    const std::uint64_t digest = scan.sum;
+    scan_.reset();
+    return digest;
+}
+
+void disk_table::digest_keys(digest_scan& scan, std::size_t& bytes) const {
+    const std::optional<std::string> from = std::exchange(scan.next_key_row, std::nullopt);
+    if (!from.has_value()) return;
+    rows_->scan(*from, [&](std::string_view name, std::string_view row) {
+        if (name.front() != key_row) return false;
+        if (bytes >= digest_step_bytes) {
+            scan.next_key_row = name;
+            return false;
+        }
+        bytes += digest_row_bytes + name.size() + row.size();
+        const record r = parse(row);
+        if (!scan.counts(r.value)) return true;
+        const std::uint64_t salt = salt_of_key(name.substr(row_prefix));
+        scan.sum += digest_of_value(salt, r.value);
+        open_set(scan, r.set, salt);
+        return true;
+    });
+}
+
+void disk_table::digest_members(digest_scan& scan, std::size_t& bytes) const {
+    while (!scan.open_sets.empty() && bytes < digest_step_bytes) {
+        const auto first = scan.open_sets.begin();
+        const std::string prefix = row_name(member_row, first->first);
+        digest_scan::open_set& set = first->second;
+        const std::string from = std::exchange(set.next_row, {});
+        rows_->scan(from, [&](std::string_view name, std::string_view /*row*/) {
+            if (!name.starts_with(prefix)) return false;
+            if (bytes >= digest_step_bytes) {
+                set.next_row = name;
+                return false;
+            }
+            bytes += digest_row_bytes + name.size();
+            scan.sum += digest_of_member(set.salt, name.substr(row_prefix));
+            return true;
+        });
+        if (set.next_row.empty()) scan.open_sets.erase(first);
+        bytes += digest_set_bytes;
+    }
+}
+
+void disk_table::correct_for_key(std::string_view name, const std::optional<record>& before,
+                                 const std::optional<record>& after) {
+    if (!scan_.has_value() || !scan_->is_ahead(name)) return;
+    const std::uint64_t salt = salt_of_key(name.substr(row_prefix));
+    const bool will_count = after.has_value() && scan_->counts(after->value);
+    if (will_count) scan_->sum -= digest_of_value(salt, after->value);
+    if (!before.has_value() || !scan_->counts(before->value)) return;
+    scan_->sum += digest_of_value(salt, before->value);
+    // The scan would no longer find this set by its key.
+    if (!will_count || after->set != before->set) open_set(*scan_, before->set, salt);
+}
+
+// A set that has lost its key is open, or does not count.
+void disk_table::correct_for_member(std::string_view name, std::optional<std::string_view> key,
+                                    bool inserts) {
+    if (!scan_.has_value() || number_of_row(name) > scan_->last_set) return;
+    std::optional<std::uint64_t> salt;
+    if (const auto open = scan_->open_sets.find(number_of_row(name));
+        open != scan_->open_sets.end()) {
+        if (name >= open->second.next_row) salt = open->second.salt;
+    } else if (key.has_value() && scan_->is_ahead(row_name(key_row, scan_position(*key), *key))) {
+        salt = salt_of_key(*key);
+    }
+    if (!salt.has_value()) return;
+    const std::uint64_t digest = digest_of_member(*salt, name.substr(row_prefix));
+    scan_->sum += inserts ? 0 - digest : digest;
 }
 
 }  // namespace kv

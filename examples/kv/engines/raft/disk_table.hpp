@@ -21,6 +21,7 @@
 #include "kv/engines/engine.hpp"
 #include "kv/engines/operation.hpp"
 #include "kv/engines/raft/key_table.hpp"
+#include "kv/engines/raft/keys_digest.hpp"
 
 namespace kv {
 
@@ -36,6 +37,10 @@ public:
     void prefetch(const operation& o) const;
     /// Returns whether the rows are of a later format. Then the table must not be used.
     [[nodiscard]] bool is_newer() const;
+    /// Begins a scan for the digest of the keys as they are now. Commands may go on between its steps.
+    void begin_digest();
+    /// Does one short step of the scan. Returns: the digest, at the end.
+    [[nodiscard]] std::optional<std::uint64_t> continue_digest();
 
     [[nodiscard]] std::int64_t time() const override { return time_; }
     /// Keys that have expired count until their rows are deleted.
@@ -73,6 +78,12 @@ private:
                  const std::optional<record>& after);
     void delete_expired(std::size_t most);
     void delete_members(std::size_t most);
+    void correct_for_key(std::string_view name, const std::optional<record>& before,
+                         const std::optional<record>& after);
+    void correct_for_member(std::string_view name, std::optional<std::string_view> key,
+                            bool inserts);
+    void digest_keys(digest_scan& scan, std::size_t& bytes) const;
+    void digest_members(digest_scan& scan, std::size_t& bytes) const;
 
     std::shared_ptr<coterie::consensus::state_store> rows_;
     mutable std::string row_;  // The last record refers to it.
@@ -81,6 +92,7 @@ private:
     std::uint64_t last_set_ = 0;
     std::int64_t first_deadline_ = 0;  // No key has an earlier one.
     std::size_t writes_ = 0;           // in this batch
+    std::optional<digest_scan> scan_;
 };
 
 }  // namespace kv

@@ -11,7 +11,7 @@ namespace kv {
 enum class founding_state : std::uint8_t {
     settled,    ///< the first voters and the log say who the members are
     undecided,  ///< the only first voter has an empty disk, and listens for a cluster first
-    joins,      ///< a cluster has reached this node, so it founds none
+    joins,      ///< a cluster has reached this node, or it was restored, so it founds none
     mistaken,   ///< this node has founded a second cluster, and serves nothing
     alone,      ///< as settled, but this node has founded the cluster alone and is its only member
 };

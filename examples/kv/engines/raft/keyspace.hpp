@@ -64,6 +64,7 @@ public:
     using command = command_batch;
     using answer = std::vector<std::string>;  ///< a reply to each operation
     using in_memory = keyspace;  ///< A state on disk imports the snapshots of one in memory.
+    static constexpr std::string_view backup_label = "kv keys";
 
     /// Keeps the keys in memory.
     keyspace() = default;
@@ -106,6 +107,14 @@ public:
     void import_state(const keyspace& old) {
         reload();
         old.memory_.copy_to(table());
+    }
+    /// Equal keys have one digest, in memory and on disk: see keys_digest.hpp.
+    [[nodiscard]] std::uint64_t state_digest() const { return memory_.digest(); }
+    void begin_state_digest() {
+        if (disk_.has_value()) disk_->begin_digest();
+    }
+    [[nodiscard]] std::optional<std::uint64_t> continue_state_digest() {
+        return disk_.has_value() ? disk_->continue_digest() : std::nullopt;
     }
 
 private:

@@ -17,6 +17,7 @@
 
 #include "kv/engines/engine.hpp"
 #include "kv/engines/raft/key_table.hpp"
+#include "kv/engines/raft/keys_digest.hpp"
 
 namespace kv {
 
@@ -115,6 +116,20 @@ void memory_table::copy_to(key_table& other) const {
         }
     }
     other.end_batch();
+}
+
+std::uint64_t memory_table::digest() const {
+    std::uint64_t sum = digest_of_time(time_);
+    for (const auto& [key, e] : entries_) {
+        const std::uint64_t salt = salt_of_key(key);
+        if (const set* const members = std::get_if<set>(&e.value)) {
+            sum += digest_of_value(salt, {e.deadline, members->size(), {}});
+            for (const std::string& member : *members) sum += digest_of_member(salt, member);
+        } else {
+            sum += digest_of_value(salt, {e.deadline, 0, std::get<std::string>(e.value)});
+        }
+    }
+    return sum;
 }
 
 memory_table::entries::iterator memory_table::find_or_add(const std::string& key) {

@@ -54,6 +54,8 @@ public:
 
     /// Writes its time and all keys to an empty table.
     void copy_to(key_table& other) const;
+    /// See keys_digest.hpp.
+    [[nodiscard]] std::uint64_t digest() const;
 
 private:
     friend struct coterie::codec<memory_table>;

@@ -16,6 +16,7 @@
 #include "kv/engines/engine.hpp"
 #include "kv/engines/name_list.hpp"
 #include "kv/engines/operation.hpp"
+#include "kv/engines/raft/backup_orders.hpp"
 #include "kv/engines/raft/engine_raft.hpp"
 #include "kv/engines/raft/founding_guard.hpp"
 #include "kv/engines/raft/founding_state.hpp"
@@ -36,12 +37,16 @@ void raft_orders::administer(const words& command, reply_handler done) {
     if (founding_->state() == founding_state::mistaken)
         return answer("ERR " + describe_mistake(node_->name()));
     if (command.size() >= 2 && is_word(command[1], "FORCE")) return answer(force(command));
+    if (is_backup_order(command, "KEYS")) return backups_.administer(command, std::move(done));
+    if ((command.size() == 2 || command.size() == 3) && is_word(command[1], "VERIFY"))
+        return done(command.size() == 2 ? comparisons_.begin() : comparisons_.result(command[2]));
     const bool adds = command.size() == 3 && is_word(command[1], "ADD");
     const bool removes = command.size() == 3 && is_word(command[1], "REMOVE");
     const bool transfers = command.size() == 3 && is_word(command[1], "TRANSFER");
     if (!adds && !removes && !transfers)
         return answer(
-            "ERR expected KV STATUS, NODES, ADD node, REMOVE node, TRANSFER node, or FORCE");
+            "ERR expected KV STATUS, NODES, ADD node, REMOVE node, TRANSFER node, FORCE, BACKUP or "
+            "VERIFY");
     const std::string& node = command[2];
     // A name that nobody has would count as a voter that never answers.
     if (adds && log().leader() == node_->name() && !reachable_.contains(node))

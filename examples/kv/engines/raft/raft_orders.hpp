@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// What operators ask of the engine raft: KV ADD, REMOVE, TRANSFER, FORCE and STATUS.
+// What operators ask of the engine raft: KV ADD, REMOVE, TRANSFER, FORCE, BACKUP, VERIFY and STATUS.
 
 #include <cstdint>
 #include <map>
@@ -16,8 +16,10 @@
 
 #include "kv/engines/engine.hpp"
 #include "kv/engines/operation.hpp"
+#include "kv/engines/raft/backup_orders.hpp"
 #include "kv/engines/raft/engine_raft.hpp"
 #include "kv/engines/raft/founding_guard.hpp"
+#include "kv/engines/raft/verify_orders.hpp"
 
 namespace kv {
 
@@ -26,7 +28,12 @@ class raft_orders {
 public:
     raft_orders(coterie::host& node, coterie::hosted<shared_keys>& keys,
                 const founding_guard& founding, const raft_engine_options& options)
-        : node_(&node), keys_(&keys), founding_(&founding), options_(&options) {}
+        : node_(&node),
+          keys_(&keys),
+          founding_(&founding),
+          options_(&options),
+          backups_(keys),
+          comparisons_(keys) {}
 
     /// As of `engine`.
     void administer(const words& command, reply_handler done);
@@ -56,6 +63,8 @@ private:
     coterie::hosted<shared_keys>* keys_;
     const founding_guard* founding_;
     const raft_engine_options* options_;
+    backup_orders<shared_keys> backups_;
+    verify_orders comparisons_;
     std::vector<order> orders_;
     std::set<std::string> reachable_;
     std::set<std::string> lost_disks_;
