@@ -28,6 +28,7 @@
 #include <coterie/core/sleeper.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/sim/disk.hpp>
+#include <coterie/sim/host.hpp>
 #include <coterie/trace/node_id.hpp>
 
 #include "consensus/ledger_under_load.hpp"
@@ -385,7 +386,7 @@ TEST_CASE("a backup fails in a minority, and when the store fails") {
 }
 
 TEST_CASE("a backup file replaces an older one only when it is whole") {
-    sim::disk files(rng(test::seed()));
+    sim::disk files{rng(test::seed())};
     const backup_bytes old(100, std::byte{1});
     const backup_bytes next(100, std::byte{2});
     const auto save = [&](const backup_bytes& bytes) {
@@ -409,4 +410,32 @@ TEST_CASE("a backup file replaces an older one only when it is whole") {
     consensus::backup_source source = consensus::read_backup_file(files, "backups/monday");
     CHECK(std::ranges::equal(source().value(), next));
     CHECK(source().value().empty());
+}
+
+TEST_CASE("without callbacks, an event announces each part of a backup") {
+    backed_up_cluster c(test::seed(), test::all_in_memory);
+    c.write(c.first, 20, c.keys, 30'000);
+    auto& hosted =
+        *c.world.program<sim::host>(c.first)->find<backed_up_cluster::in_memory>("ledger");
+    const auto number =
+        hosted.call([](auto& state, steady_time now, auto& out) { return state.backup(now, out); });
+    const auto take = [&](auto& state, steady_time, auto&) {
+        return state.take_backup_part(number.value());
+    };
+    const auto go_on = [&](auto& state, steady_time now, auto& out) {
+        return state.continue_backup(number.value(), now, out);
+    };
+    CHECK(hosted.call(take).error() == backup_errc::busy);
+    backup_bytes bytes;
+    for (int parts = 1;; ++parts) {
+        c.world.run_for(seconds(1));
+        REQUIRE(c.events[consensus::replicated_event_kind::backup_ready] == parts);
+        CHECK(hosted.call(go_on).error() == backup_errc::busy);
+        const consensus::backup_part part = hosted.call(take).value();
+        bytes.insert(bytes.end(), part.bytes.begin(), part.bytes.end());
+        if (part.is_last) break;
+        REQUIRE(hosted.call(go_on) == number);
+    }
+    CHECK(hosted.call(go_on).error() == backup_errc::interrupted);
+    CHECK(consensus::check_backup<test::memory_ledger>(source_of(bytes)).value().bytes > 600'000);
 }

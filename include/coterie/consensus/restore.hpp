@@ -106,7 +106,7 @@ public:
         std::vector<std::byte> state = encode(session_table<typename Machine::answer>());
         const std::size_t state_at = state.size();
         const result<backup_end> end =
-            in.read_rows([&](std::vector<row_change> rows) -> result<void> {
+            in.read_rows([&](std::vector<row_change>&& rows) -> result<void> {
                 if (head->has_rows) return take_rows(std::move(rows));
                 for (const row_change& piece : rows)
                     if (piece.value.has_value())

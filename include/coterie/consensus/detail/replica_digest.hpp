@@ -6,14 +6,11 @@
 // The request and the responses are entries of the log. So all nodes hash the state at one index, and no new message is needed.
 // A node of b52dca7c takes each such entry for the time 0 with a session timeout above 146 years, which changes nothing.
 
-#include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include <coterie/consensus/detail/replica_task.hpp>
 #include <coterie/consensus/detail/state_hash.hpp>
