@@ -75,6 +75,11 @@ public:
     /// Appends bytes. Errors: storage.
     std::expected<void, backup_error> write(std::span<const std::byte> bytes) {
         if (state_.has_value()) note(files_->append(temporary_, bytes));
+        unsynced_ += bytes.size();
+        if (state_.has_value() && unsynced_ >= sync_bytes) {
+            note(files_->sync(temporary_));
+            unsynced_ = 0;
+        }
         return state_;
     }
     /// Makes the bytes durable, and gives them the path. Call it once, after the last part. Errors: storage.
@@ -89,6 +94,9 @@ public:
     }
 
 private:
+    // One sync of a huge file would hold up the log of a node on the same disk.
+    static constexpr std::size_t sync_bytes = std::size_t{16} << 20;
+
     void note(const std::expected<void, file_errc>& done) {
         if (!done.has_value()) state_ = detail::backup_file_error(path_, done.error());
     }
@@ -96,6 +104,7 @@ private:
     Files* files_;
     std::string path_;
     std::string temporary_;
+    std::size_t unsynced_ = 0;
     std::expected<void, backup_error> state_;
 };
 
