@@ -32808,7 +32808,792 @@ template <class Input, class Id>
 
 #endif
 
+#if defined(COTERIE_WITH_CONSENSUS)
+
+// <coterie/consensus/backup_error.hpp>
+namespace coterie::inline v0::consensus {
+
+enum class backup_errc : std::uint8_t {
+
+    no_leader,
+
+    busy,
+
+    node_stopped,
+
+    too_slow,
+
+    interrupted,
+
+    not_a_backup,
+
+    unsupported_version,
+
+    damaged,
+
+    truncated,
+
+    other_machine,
+
+    needs_store,
+
+    not_empty,
+
+    bad_identity,
+
+    storage,
+
+    cancelled,
+};
+
+[[nodiscard]] constexpr const char* describe(backup_errc code) noexcept {
+    switch (code) {
+        case backup_errc::no_leader: return "no leader has confirmed the backup";
+        case backup_errc::busy: return "too many backups and comparisons in flight";
+        case backup_errc::node_stopped: return "this node has stopped";
+        case backup_errc::too_slow: return "the writes outpace the backup";
+        case backup_errc::interrupted: return "the backup was interrupted";
+        case backup_errc::not_a_backup: return "not a backup";
+        case backup_errc::unsupported_version: return "the backup is of a later release";
+        case backup_errc::damaged: return "the backup is damaged";
+        case backup_errc::truncated: return "the backup is truncated or damaged";
+        case backup_errc::other_machine: return "the backup is of another state machine";
+        case backup_errc::needs_store: return "the backup needs a state on disk";
+        case backup_errc::not_empty: return "the node has data already";
+        case backup_errc::bad_identity: return "invalid first voters";
+        case backup_errc::storage: return "storage error";
+        case backup_errc::cancelled: return "cancelled";
+    }
+    return "unknown backup error";
+}
+
+struct backup_error {
+    backup_errc code;
+
+    std::string detail{};
+
+    void append_to(std::string& out) const {
+        out += describe(code);
+        if (!detail.empty()) out += ": " + detail;
+    }
+};
+
+}
+
+#endif
+
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
+
+// <coterie/consensus/detail/state_hash.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+[[nodiscard]] inline std::uint64_t state_hash(std::span<const std::byte> bytes,
+                                              std::uint64_t seed = 0) noexcept {
+
+    const auto add = [&seed](std::uint64_t word) {
+        seed = coterie::detail::mix64((seed ^ word) + 0x9E37'79B9'7F4A'7C15);
+    };
+    add(bytes.size());
+    for (; bytes.size() >= 8; bytes = bytes.subspan(8))
+        add(coterie::detail::load<std::uint64_t, std::endian::little>(bytes.data()));
+    std::uint64_t rest = 0;
+    for (const std::byte b : bytes) rest = rest << 8 | std::to_integer<std::uint64_t>(b);
+    add(rest);
+    return seed;
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS)
+
+// <coterie/consensus/detail/row_digest.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+class row_digest {
+public:
+    void begin() {
+        cursor_.emplace();
+        sum_ = 0;
+    }
+
+    template <class Store>
+    void before_write(const Store& store, std::string_view key,
+                      std::optional<std::string_view> value) {
+        if (!cursor_.has_value() || key < *cursor_) return;
+        if (const auto old = store.get(key)) sum_ += hash_of(key, *old);
+        if (value.has_value()) sum_ -= hash_of(key, *value);
+    }
+
+    template <class Store>
+    std::optional<std::uint64_t> scan(Store& store, std::size_t bytes) {
+
+        constexpr std::size_t row_overhead = 32;
+        if (!cursor_.has_value()) return std::nullopt;
+        const std::string from = *std::exchange(cursor_, std::nullopt);
+        std::size_t hashed = 0;
+        store.scan(from, [&](std::string_view key, std::string_view value) {
+            if (hashed >= bytes) {
+                cursor_ = key;
+                return false;
+            }
+            sum_ += hash_of(key, value);
+            hashed += row_overhead + key.size() + value.size();
+            return true;
+        });
+        if (!cursor_.has_value()) return sum_;
+        store.prefetch(*cursor_, bytes);
+        return std::nullopt;
+    }
+
+private:
+    [[nodiscard]] static std::uint64_t hash_of(std::string_view key,
+                                               std::string_view value) noexcept {
+        return state_hash(std::as_bytes(std::span(value)),
+                          state_hash(std::as_bytes(std::span(key))));
+    }
+
+    std::optional<std::string> cursor_;
+    std::uint64_t sum_ = 0;
+};
+
+}
+
+// <coterie/consensus/state_store.hpp>
+namespace coterie::inline v0::consensus {
+
+namespace detail {
+class disk_state;
+class restorer;
+}
+
+struct row_change {
+    std::string key;
+    std::optional<std::string> value;
+};
+
+struct store_progress {
+    std::uint64_t durable = 0;
+    bool is_busy = false;
+    bool is_writable = true;
+    bool copy_has_room = true;
+    bool is_replaced = false;
+
+    std::uint64_t prefetched = ~std::uint64_t{0};
+};
+
+class state_store {
+public:
+
+    using visitor = callback<bool(std::string_view key, std::string_view value)>;
+
+    state_store(const state_store&) = delete;
+    state_store& operator=(const state_store&) = delete;
+    virtual ~state_store() = default;
+
+    [[nodiscard]] virtual std::optional<std::string> get(std::string_view key) const = 0;
+
+    virtual void scan(std::string_view from, visitor visit) const = 0;
+
+    void put(std::string_view key, std::string_view value) {
+        if (is_recording_) changes_.push_back({std::string(key), std::string(value)});
+        digest_.before_write(*this, key, value);
+        write(key, value);
+    }
+
+    void erase(std::string_view key) {
+        if (is_recording_) changes_.push_back({std::string(key), std::nullopt});
+        digest_.before_write(*this, key, std::nullopt);
+        write(key, std::nullopt);
+    }
+
+    void prefetch(std::string_view key, std::size_t bytes = 0) {
+        ++prefetches_;
+        read_ahead(key, bytes);
+    }
+
+    [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
+
+protected:
+    state_store() = default;
+    state_store(state_store&&) noexcept = default;
+    state_store& operator=(state_store&&) noexcept = default;
+
+    void fail(std::string why) const {
+        if (failure_.empty()) failure_ = std::move(why);
+    }
+
+private:
+    friend detail::disk_state;
+    friend detail::restorer;
+
+    virtual void write(std::string_view key, std::optional<std::string_view> value) = 0;
+
+    virtual void read_ahead(std::string_view  , std::size_t  ) {}
+
+    virtual void erase_all() = 0;
+
+    virtual void commit(std::uint64_t index, std::span<const std::byte> header) = 0;
+
+    [[nodiscard]] virtual std::vector<std::byte> header() const = 0;
+
+    virtual void begin_checkpoint() = 0;
+
+    virtual void add_to_copy(std::vector<row_change> changes) = 0;
+
+    virtual void finish_copy(std::uint64_t index, std::vector<std::byte> header) = 0;
+
+    virtual void drop_copy() = 0;
+
+    virtual store_progress poll() = 0;
+
+    mutable std::string failure_;
+    std::vector<row_change> changes_;
+    detail::row_digest digest_;
+    std::uint64_t prefetches_ = 0;
+    bool is_recording_ = false;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION)
+
+// <coterie/core/detail/snapshot_transfer.hpp>
+namespace coterie::inline v0::detail {
+
+struct transfer_limits {
+    std::size_t part_bytes = 0;
+    std::size_t max_in_flight_bytes = 0;
+    std::size_t max_in_flight_parts = 0;
+    std::chrono::nanoseconds heartbeat_interval{};
+    std::chrono::nanoseconds timeout{};
+};
+
+enum class transfer_failure : std::uint8_t {
+    absent,
+    interrupted,
+    outrun,
+    stuck,
+    too_large,
+};
+
+class transfer_window {
+public:
+
+    [[nodiscard]] std::uint64_t acknowledged() const noexcept { return acknowledged_; }
+
+    [[nodiscard]] std::uint64_t next() const noexcept { return next_; }
+
+    [[nodiscard]] bool has_room(const transfer_limits& limits) const noexcept {
+        const std::uint64_t in_flight = next_ - acknowledged_;
+        return in_flight == 0 || (in_flight < std::max(last_period_, this_period_) &&
+                                  in_flight < limits.max_in_flight_bytes &&
+                                  in_flight / limits.part_bytes < limits.max_in_flight_parts);
+    }
+
+    template <class Send>
+    void fill(std::uint64_t end, steady_time now, const transfer_limits& limits, Send send) {
+        while (next_ < end && has_room(limits)) {
+            const auto size =
+                static_cast<std::size_t>(std::min<std::uint64_t>(end - next_, limits.part_bytes));
+            send(next_, size);
+            next_ += size;
+            active_at_ = now;
+            if (moved_at_ == never) moved_at_ = now;
+        }
+    }
+
+    template <class Send>
+    void probe(steady_time heard_at, steady_time now, const transfer_limits& limits, Send send) {
+
+        if (heard_at > saturating_add(std::exchange(heard_at_, heard_at), 2 * limits.timeout))
+            active_at_ = heard_at;
+
+        const auto wait =
+            std::max(2 * limits.heartbeat_interval, 2 * std::min(pace_, 2 * limits.timeout));
+        if (next_ == 0 || heard_at < active_at_ || now < saturating_add(active_at_, wait)) return;
+        active_at_ = now;
+        is_probing_ = true;
+        send(next_, std::size_t{0});
+    }
+
+    bool take_response(std::uint64_t offset, steady_time now,
+                       const transfer_limits& limits) noexcept {
+        const bool goes_back = offset <= acknowledged_;
+        active_at_ = now;
+        if (goes_back && !is_probing_) return false;
+        if (now >= period_ends_at_) {
+            last_period_ = std::exchange(this_period_, 0);
+            period_ends_at_ = saturating_add(now, limits.timeout / 2);
+        }
+        if (goes_back) {
+
+            last_period_ = this_period_ = 0;
+            went_back_at_ = now;
+        } else {
+            this_period_ += std::min(offset, next_) - acknowledged_;
+            pace_ = now - std::min(now, std::max(moved_at_, went_back_at_));
+            moved_at_ = now;
+        }
+        next_ = goes_back ? offset : std::max(next_, offset);
+        acknowledged_ = offset;
+        is_probing_ = false;
+        return goes_back;
+    }
+
+    [[nodiscard]] bool is_stuck(bool has_sent_all, steady_time heard_at, steady_time now,
+                                const transfer_limits& limits) const noexcept {
+        if (moved_at_ == never) return false;
+        const bool may_install = has_sent_all && acknowledged_ > 0;
+        const steady_time since = may_install ? std::max(moved_at_, heard_at) : moved_at_;
+        return now >= saturating_add(since, std::max(64 * limits.timeout, least_patience));
+    }
+
+    [[nodiscard]] transfer_failure explain(transfer_failure why,
+                                           steady_time heard_at) const noexcept {
+        const bool is_absent = moved_at_ != never && acknowledged_ == 0 && heard_at <= moved_at_;
+        return is_absent ? transfer_failure::absent : why;
+    }
+
+private:
+    static constexpr steady_time never = steady_time::max();
+
+    static constexpr std::chrono::nanoseconds least_patience = std::chrono::minutes(1);
+
+    std::uint64_t acknowledged_ = 0;
+    std::uint64_t next_ = 0;
+    std::uint64_t this_period_ = 0;
+    std::uint64_t last_period_ = 0;
+    steady_time period_ends_at_ = steady_time::min();
+    steady_time active_at_;
+    steady_time heard_at_ = never;
+    steady_time moved_at_ = never;
+    steady_time went_back_at_ = steady_time::min();
+    std::chrono::nanoseconds
+        pace_{};
+    bool is_probing_ = false;
+};
+
+class transfer_backoff {
+public:
+    [[nodiscard]] bool is_over(steady_time now) const noexcept { return now >= until_; }
+
+    bool fail(transfer_failure why, steady_time now, const transfer_limits& limits) noexcept {
+        if (why == transfer_failure::absent) return false;
+        std::chrono::nanoseconds least = limits.heartbeat_interval;
+        if (why == transfer_failure::stuck) least = limits.timeout;
+        if (why == transfer_failure::too_large) least = 4 * limits.timeout;
+        wait_ = std::min(std::max(2 * wait_, least), 64 * limits.timeout);
+        until_ = saturating_add(now, wait_);
+        if (why == transfer_failure::interrupted && wait_ < limits.timeout) return false;
+        return !std::exchange(is_reported_, true);
+    }
+
+private:
+    std::chrono::nanoseconds wait_{};
+    steady_time until_ = steady_time::min();
+    bool is_reported_ = false;
+};
+
+[[nodiscard]] constexpr std::uint64_t first_needed(std::uint64_t catch_up_from,
+                                                   std::uint64_t matched) noexcept {
+    return std::max(catch_up_from, matched + 1);
+}
+
+template <class BytesFrom>
+[[nodiscard]] std::uint64_t retain(std::uint64_t needed, std::uint64_t oldest, std::uint64_t first,
+                                   std::size_t budget, BytesFrom bytes_from) {
+    return oldest <= needed && needed < first && bytes_from(needed) <= budget ? needed : first;
+}
+
+[[nodiscard]] inline std::span<const std::byte> new_bytes_of(std::span<const std::byte> part,
+                                                             std::uint64_t offset,
+                                                             std::uint64_t end) noexcept {
+    if (offset > end || end - offset >= part.size()) return {};
+    return part.subspan(static_cast<std::size_t>(end - offset));
+}
+
+inline void add_part(std::vector<std::byte>& state, std::span<const std::byte> part,
+                     std::uint64_t offset) {
+    const std::span<const std::byte> fresh = new_bytes_of(part, offset, state.size());
+    state.insert(state.end(), fresh.begin(), fresh.end());
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS)
+
+// <coterie/consensus/detail/row_stream.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+enum class frame_kind : std::uint8_t {
+    rows = 1,
+    end = 2
+};
+inline constexpr std::size_t frame_head_bytes = 13;
+
+class row_sender {
+public:
+
+    [[nodiscard]] std::uint64_t end() const noexcept { return begin_ + bytes_.size(); }
+    [[nodiscard]] bool is_finished() const noexcept { return is_finished_; }
+
+    [[nodiscard]] const std::string& cursor() const noexcept { return cursor_; }
+
+    void add_changes(std::span<const row_change> changes) {
+        if (is_finished_) return;
+        for (const row_change& c : changes)
+            if (c.key < cursor_) add_row(c.key, c.value);
+        end_rows();
+    }
+
+    bool scan(const state_store& store, std::size_t bytes) {
+        bool has_more = false;
+        store.scan(std::string(cursor_), [&](std::string_view key, std::string_view value) {
+            has_more = body_.size() >= bytes;
+            if (has_more)
+                cursor_ = key;
+            else
+                add_row(key, value);
+            return !has_more;
+        });
+        end_rows();
+        return has_more;
+    }
+
+    void add_piece(std::span<const std::byte> piece) {
+        add_row({}, std::string_view(reinterpret_cast<const char*>(piece.data()), piece.size()));
+        end_rows();
+    }
+    void finish(std::span<const std::byte> header) {
+        add_frame(frame_kind::end, header);
+        is_finished_ = true;
+    }
+
+    [[nodiscard]] std::span<const std::byte> part(std::uint64_t offset, std::size_t most) const {
+        const auto rest = std::span(bytes_).subspan(static_cast<std::size_t>(offset - begin_));
+        return rest.first(std::min(rest.size(), most));
+    }
+
+    void release(std::uint64_t offset) {
+        if (2 * (offset - begin_) < bytes_.size()) return;
+        bytes_.erase(bytes_.begin(), bytes_.begin() + static_cast<std::ptrdiff_t>(offset - begin_));
+        begin_ = offset;
+    }
+
+private:
+    void add_row(std::string_view key, std::optional<std::string_view> value) {
+        writer w(body_);
+        w.string(key);
+        w.boolean(value.has_value());
+        if (value.has_value()) w.string(*value);
+    }
+    void end_rows() {
+        if (!body_.empty()) add_frame(frame_kind::rows, body_);
+        body_.clear();
+    }
+    void add_frame(frame_kind kind, std::span<const std::byte> body) {
+        writer w(bytes_);
+        w.fixed(static_cast<std::uint8_t>(kind));
+        w.fixed(std::uint64_t{body.size()});
+        w.fixed(crc32c(body));
+        w.raw(body);
+    }
+
+    std::vector<std::byte> bytes_;
+    std::vector<std::byte> body_;
+    std::uint64_t begin_ = 0;
+    std::string cursor_;
+    bool is_finished_ = false;
+};
+
+class row_receiver {
+public:
+    struct frame {
+        enum class kind : std::uint8_t {
+            incomplete,
+            rows,
+            end,
+            invalid
+        };
+        kind what = kind::incomplete;
+
+        std::vector<row_change> rows{};
+        std::vector<std::byte> header{};
+
+    };
+
+    [[nodiscard]] std::uint64_t end() const noexcept { return end_; }
+
+    [[nodiscard]] std::size_t waiting() const noexcept { return bytes_.size() - consumed_; }
+
+    void add(std::uint64_t offset, std::span<const std::byte> part) {
+        part = coterie::detail::new_bytes_of(part, offset, end_);
+        if (part.empty()) return;
+        bytes_.erase(bytes_.begin(),
+                     bytes_.begin() + static_cast<std::ptrdiff_t>(std::exchange(consumed_, 0)));
+        bytes_.insert(bytes_.end(), part.begin(), part.end());
+        end_ += part.size();
+    }
+
+    frame next(std::size_t most) {
+        constexpr auto invalid = frame::kind::invalid;
+        if (waiting() < frame_head_bytes) return {};
+        const auto rest = std::span<const std::byte>(bytes_).subspan(consumed_);
+        reader head(rest.first(frame_head_bytes));
+        const auto kind = static_cast<frame_kind>(head.fixed<std::uint8_t>());
+        const auto size = head.fixed<std::uint64_t>();
+        if (size > most || (kind != frame_kind::rows && kind != frame_kind::end)) return {invalid};
+        if (size > rest.size() - frame_head_bytes) return {};
+        const auto body = rest.subspan(frame_head_bytes, static_cast<std::size_t>(size));
+        if (crc32c(body) != head.fixed<std::uint32_t>()) return {invalid};
+        consumed_ += frame_head_bytes + body.size();
+        if (kind == frame_kind::end)
+            return {.what = frame::kind::end, .header = {body.begin(), body.end()}};
+        frame found{frame::kind::rows};
+        reader r(body, {.max_bytes = most, .max_elements = most});
+        while (r.ok() && r.offset() < body.size()) {
+            row_change& c = found.rows.emplace_back();
+            c.key = r.string();
+            if (r.boolean()) c.value = r.string();
+        }
+        if (!r.ok()) return {invalid};
+        return found;
+    }
+
+private:
+    std::vector<std::byte> bytes_;
+    std::size_t consumed_ = 0;
+    std::uint64_t end_ = 0;
+};
+
+}
+
+// <coterie/consensus/detail/backup_format.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+inline constexpr std::array backup_magic{std::byte{0x89}, std::byte{'C'},  std::byte{'B'},
+                                         std::byte{'K'},  std::byte{'\r'}, std::byte{'\n'},
+                                         std::byte{0x1A}, std::byte{'\n'}};
+inline constexpr std::uint8_t backup_version = 1;
+
+inline constexpr std::size_t backup_head_bytes = 18;
+inline constexpr std::size_t largest_backup_frame = std::size_t{1} << 30;
+
+inline constexpr std::uint32_t crc32c_residue = 0x4867'4BC7;
+
+struct backup_head {
+    bool has_rows = false;
+    std::uint32_t label = 0;
+};
+struct backup_end {
+    std::uint64_t index = 0;
+    std::uint64_t cluster_id = 0;
+};
+
+template <class Machine>
+[[nodiscard]] std::uint32_t backup_label_of() {
+    std::string_view label;
+    if constexpr (requires { Machine::backup_label; }) label = Machine::backup_label;
+    return crc32c(std::as_bytes(std::span(label)));
+}
+
+[[nodiscard]] inline std::vector<std::byte> encode_backup_head(const backup_head& head) {
+    std::vector<std::byte> bytes(backup_magic.begin(), backup_magic.end());
+    writer w(bytes);
+    w.version(backup_version);
+    w.boolean(head.has_rows);
+    w.fixed(head.label);
+    w.fixed(crc32c(bytes));
+    return bytes;
+}
+
+[[nodiscard]] inline std::vector<std::byte> encode_backup_end(const backup_end& end) {
+    std::vector<std::byte> bytes;
+    writer w(bytes);
+    w.varint(end.index);
+    w.varint(end.cluster_id);
+    return bytes;
+}
+
+template <class Source>
+class backup_reader {
+public:
+    template <class T>
+    using result = std::expected<T, backup_error>;
+
+    explicit backup_reader(Source& source) noexcept : source_(&source) {}
+
+    result<backup_head> read_head() {
+        std::vector<std::byte> bytes;
+        while (bytes.size() < backup_head_bytes) {
+            const auto more = read();
+            if (!more.has_value()) return std::unexpected(more.error());
+            if (more->empty()) break;
+            bytes.insert(bytes.end(), more->begin(), more->end());
+        }
+        const auto magic = std::span(bytes).first(std::min(bytes.size(), backup_magic.size()));
+        if (magic.empty() || !std::equal(magic.begin(), magic.end(), backup_magic.begin()))
+            return std::unexpected(backup_error{backup_errc::not_a_backup});
+        if (bytes.size() < backup_head_bytes) return truncated();
+        const auto all = std::span<const std::byte>(bytes);
+        if (crc32c(all.first(backup_head_bytes)) != crc32c_residue)
+            return damaged("wrong checksum in the head", 0);
+        reader r(all.subspan(backup_magic.size()));
+        if (const auto version = r.fixed<std::uint8_t>(); version != backup_version)
+            return std::unexpected(backup_error{backup_errc::unsupported_version,
+                                                "version " + std::to_string(version)});
+        const backup_head head{.has_rows = r.boolean(), .label = r.fixed<std::uint32_t>()};
+        if (!r.ok()) return damaged("invalid head", 0);
+        frames_.add(0, all.subspan(backup_head_bytes));
+        return head;
+    }
+
+    template <class Take>
+    result<backup_end> read_rows(Take take) {
+        using kind = row_receiver::frame::kind;
+        for (;;) {
+            const std::uint64_t offset = consumed();
+            row_receiver::frame next = frames_.next(largest_backup_frame);
+            if (next.what == kind::invalid) return damaged("invalid frame", offset);
+            if (next.what == kind::end) return read_end(next.header, offset);
+            const result<void> done =
+                next.what == kind::rows ? take(std::move(next.rows)) : read_more();
+            if (!done.has_value()) return std::unexpected(done.error());
+        }
+    }
+
+    [[nodiscard]] std::uint64_t size() const noexcept { return size_; }
+
+    [[nodiscard]] std::uint32_t fingerprint() const noexcept { return last_bytes_; }
+
+private:
+    [[nodiscard]] std::uint64_t consumed() const noexcept { return size_ - frames_.waiting(); }
+    [[nodiscard]] static std::unexpected<backup_error> damaged(const char* what,
+                                                               std::uint64_t offset) {
+        return std::unexpected(
+            backup_error{backup_errc::damaged, what + (" at byte " + std::to_string(offset))});
+    }
+    [[nodiscard]] std::unexpected<backup_error> truncated() const {
+        return std::unexpected(backup_error{
+            backup_errc::truncated, "expected more after " + std::to_string(size_) + " bytes"});
+    }
+
+    result<std::span<const std::byte>> read() {
+        auto more = (*source_)();
+        if (!more.has_value()) return more;
+        size_ += more->size();
+        sum_ = crc32c(*more, sum_);
+        for (const std::byte b : more->last(std::min(more->size(), sizeof last_bytes_)))
+            last_bytes_ = last_bytes_ << 8 | std::to_integer<std::uint32_t>(b);
+        return more;
+    }
+    result<void> read_more() {
+        const auto more = read();
+        if (!more.has_value()) return std::unexpected(more.error());
+        if (more->empty()) return truncated();
+        frames_.add(frames_.end(), *more);
+        return {};
+    }
+    result<backup_end> read_end(std::span<const std::byte> body, std::uint64_t offset) {
+        reader r(body);
+        const backup_end end{.index = r.varint(), .cluster_id = r.varint()};
+        if (!r.finish()) return damaged("invalid frame", offset);
+        const std::uint64_t size = consumed() + sizeof sum_;
+        while (size_ <= size) {
+            const auto more = read();
+            if (!more.has_value()) return std::unexpected(more.error());
+            if (more->empty()) break;
+        }
+        if (size_ < size) return truncated();
+        if (size_ > size) return damaged("bytes after the end", size);
+        if (sum_ != crc32c_residue) return damaged("wrong checksum of all", size - sizeof sum_);
+        return end;
+    }
+
+    Source* source_;
+    row_receiver frames_;
+    std::uint64_t size_ = 0;
+    std::uint32_t sum_ = 0;
+    std::uint32_t last_bytes_ = 0;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
+
+// <coterie/consensus/detail/replica_task.hpp>
+namespace coterie::inline v0::consensus {
+
+struct row_change;
+
+namespace detail {
+
+template <class R>
+class replica_task {
+public:
+
+    static constexpr std::chrono::seconds idle_limit{60};
+
+    static constexpr std::size_t step_bytes = std::size_t{64} << 10;
+    static constexpr std::chrono::milliseconds step_interval{1};
+
+    replica_task() = default;
+    replica_task(const replica_task&) = delete;
+    replica_task& operator=(const replica_task&) = delete;
+    virtual ~replica_task() = default;
+
+    virtual bool settle(R& r, steady_time now, typename R::output& out) = 0;
+
+    virtual void take(std::uint64_t  , std::uint64_t  ) {}
+
+    virtual void take_changes(const std::vector<row_change>&  ) {}
+
+    std::uint64_t number = 0;
+    steady_time wake_at = steady_time::max();
+    bool wants_changes = false;
+    bool is_state_replaced = false;
+};
+
+template <class R>
+struct replica_tasks {
+    replica_tasks() = default;
+    replica_tasks(const replica_tasks&  ) noexcept {}
+    replica_tasks(replica_tasks&& other) noexcept : all(std::exchange(other.all, {})) {}
+    replica_tasks& operator=(replica_tasks other) noexcept {
+        all.swap(other.all);
+        return *this;
+    }
+    ~replica_tasks() {
+        for (const replica_task<R>* task : all) delete task;
+    }
+
+    [[gnu::noinline]] void settle(R& r, steady_time now, typename R::output& out) {
+        std::erase_if(all, [&](replica_task<R>* task) {
+            if (task->settle(r, now, out)) return false;
+            delete task;
+            return true;
+        });
+    }
+    [[nodiscard]] replica_task<R>* find(std::uint64_t number) const noexcept {
+        for (replica_task<R>* task : all)
+            if (task->number == number) return task;
+        return nullptr;
+    }
+
+    std::vector<replica_task<R>*> all;
+};
+
+}
+
+}
 
 // <coterie/consensus/configuration.hpp>
 namespace coterie::inline v0::consensus {
@@ -33303,6 +34088,433 @@ private:
     }
 };
 
+// <coterie/consensus/raft_options.hpp>
+namespace coterie::inline v0::consensus {
+
+struct raft_identity {
+    std::string name;
+
+    std::uint64_t cluster = 0;
+
+    std::uint64_t boot = 0;
+
+    std::vector<std::string> first_voters{};
+
+    std::string election_rule{};
+
+    std::string commit_rule{};
+
+};
+
+enum class lost_disk : std::uint8_t {
+    refused,
+    relearns,
+};
+
+struct raft_options {
+
+    std::chrono::nanoseconds election_timeout = std::chrono::seconds(1);
+
+    std::chrono::nanoseconds heartbeat_interval = std::chrono::milliseconds(100);
+
+    std::uint32_t max_drift_ppm = 10'000;
+
+    std::chrono::nanoseconds hibernate_after = std::chrono::nanoseconds(0);
+
+    bool pre_vote = true;
+    bool check_quorum = true;
+
+    bool leases = true;
+    bool steps_down_when_removed = true;
+
+    bool checks_changes = true;
+    lost_disk on_lost_disk = lost_disk::refused;
+
+    std::size_t max_command_bytes = std::size_t{8} << 20;
+
+    std::size_t max_message_bytes = std::size_t{64} << 10;
+
+    std::size_t max_in_flight = 256;
+
+    std::size_t max_in_flight_bytes = std::size_t{4} << 20;
+
+    std::size_t max_uncommitted_bytes = std::size_t{32} << 20;
+    std::size_t max_reads = 65'536;
+
+    std::size_t max_snapshot_bytes = std::size_t{1} << 30;
+
+    std::size_t snapshot_part_bytes = std::size_t{256} << 10;
+
+    std::uint64_t kept_entries = 4'096;
+
+    std::size_t max_catch_up_bytes = std::size_t{64} << 20;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (heartbeat_interval.count() <= 0) return "heartbeat_interval: expected more than 0";
+        if (election_timeout / 2 < heartbeat_interval || election_timeout > std::chrono::hours(24))
+            return "election_timeout: expected twice heartbeat_interval to a day";
+        if (max_drift_ppm >= 500'000) return "max_drift_ppm: expected less than 500000";
+        if (max_command_bytes == 0) return "max_command_bytes: expected more than 0";
+        if (max_message_bytes == 0) return "max_message_bytes: expected more than 0";
+        if (max_in_flight == 0) return "max_in_flight: expected more than 0";
+        if (max_in_flight_bytes == 0) return "max_in_flight_bytes: expected more than 0";
+        if (max_uncommitted_bytes == 0) return "max_uncommitted_bytes: expected more than 0";
+        if (max_snapshot_bytes == 0) return "max_snapshot_bytes: expected more than 0";
+        if (snapshot_part_bytes == 0) return "snapshot_part_bytes: expected more than 0";
+        return nullptr;
+    }
+};
+
+}
+
+// <coterie/consensus/detail/transfer_window.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+using coterie::detail::transfer_backoff;
+using coterie::detail::transfer_failure;
+using coterie::detail::transfer_window;
+
+[[nodiscard]] constexpr coterie::detail::transfer_limits transfer_limits_of(
+    const raft_options& options) noexcept {
+    return {.part_bytes = options.snapshot_part_bytes,
+            .max_in_flight_bytes = options.max_in_flight_bytes,
+            .max_in_flight_parts = options.max_in_flight,
+            .heartbeat_interval = options.heartbeat_interval,
+            .timeout = options.election_timeout};
+}
+
+}
+
+// <coterie/consensus/peer_progress.hpp>
+namespace coterie::inline v0::consensus {
+
+enum class progress_state : std::uint8_t {
+    probe,
+    replicate,
+    snapshot,
+};
+
+[[nodiscard]] constexpr const char* describe(progress_state state) noexcept {
+    switch (state) {
+        case progress_state::probe: return "probe";
+        case progress_state::replicate: return "replicate";
+        case progress_state::snapshot: return "snapshot";
+    }
+    return "unknown progress";
+}
+
+class append_window {
+public:
+
+    [[nodiscard]] std::size_t size() const noexcept { return sent_.size() - begin_; }
+
+    [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
+
+    void clear() noexcept {
+        sent_.clear();
+        begin_ = bytes_ = 0;
+    }
+
+    [[gnu::always_inline]] void add(std::uint64_t last, std::size_t bytes) {
+        if (begin_ > 0 && sent_.size() == sent_.capacity()) {
+            sent_.erase(sent_.begin(), sent_.begin() + static_cast<std::ptrdiff_t>(begin_));
+            begin_ = 0;
+        }
+        sent_.push_back({last, bytes});
+        bytes_ += bytes;
+    }
+
+    void extend(std::uint64_t last, std::size_t bytes) noexcept {
+        sent_.back().last = last;
+        sent_.back().bytes += bytes;
+        bytes_ += bytes;
+    }
+
+    [[gnu::always_inline]] void answered(std::uint64_t last) noexcept {
+        while (begin_ < sent_.size() && sent_[begin_].last <= last) bytes_ -= sent_[begin_++].bytes;
+        if (begin_ == sent_.size()) clear();
+    }
+
+private:
+    struct append {
+        std::uint64_t last;
+        std::size_t bytes;
+    };
+    std::vector<append> sent_;
+    std::size_t begin_ = 0;
+    std::size_t bytes_ = 0;
+};
+
+struct peer_progress {
+
+    std::string name{};
+    std::uint64_t disk = 0;
+    bool is_learner = false;
+    progress_state state = progress_state::probe;
+    bool is_paused = false;
+    std::uint64_t match = 0;
+    std::uint64_t next = 1;
+    std::uint64_t told = 0;
+    std::uint64_t part_at = 0;
+    std::uint64_t part_round = 0;
+    std::size_t message_at = 0;
+    bool was_heard = false;
+    std::uint64_t new_disk = 0;
+    append_window window{};
+    steady_time heard_at{};
+    std::uint64_t clock = 0;
+    std::uint64_t asked_clock = 0;
+    std::uint64_t proven_clock = 0;
+    std::uint64_t proven_commit = 0;
+    std::uint64_t match_round = 0;
+    std::uint64_t arrived = 0;
+    steady_time moved_at = heard_at;
+    steady_time retry_at = heard_at;
+    steady_time report_at = steady_time::min();
+    bool reads_version_2 = false;
+    steady_time stored_at = heard_at;
+
+    std::uint64_t catch_up_from = 0;
+    detail::transfer_window transfer{};
+    detail::transfer_backoff backoff{};
+    std::uint64_t rows_received = 0;
+
+    void probe() noexcept { begin(progress_state::probe); }
+
+    void replicate() noexcept { begin(progress_state::replicate); }
+
+private:
+    void begin(progress_state s) noexcept {
+        state = s;
+        next = match + 1;
+        is_paused = false;
+        window.clear();
+    }
+};
+
+inline void update_members(std::vector<peer_progress>& peers, const configuration& members,
+                           std::uint64_t next, steady_time now) {
+    std::vector<peer_progress> updated;
+    for (const std::string& name : members.members()) {
+        const auto known = std::find_if(peers.begin(), peers.end(),
+                                        [&](const peer_progress& p) { return p.name == name; });
+        if (known != peers.end()) {
+            updated.push_back(std::move(*known));
+        } else {
+            updated.push_back({.name = name, .next = next, .heard_at = now});
+        }
+        const std::uint64_t disk = detail::disk_number(members, name);
+        if (disk == 0) {
+            updated.back().new_disk = 0;
+        } else if (disk != updated.back().disk) {
+
+            if (updated.back().disk != 0)
+                updated.back() = {.name = name, .next = next, .heard_at = now};
+            updated.back().disk = disk;
+        }
+        updated.back().is_learner = !members.counts(name);
+    }
+    peers = std::move(updated);
+}
+
+}
+
+// <coterie/consensus/raft_event.hpp>
+namespace coterie::inline v0::consensus {
+
+enum class raft_role : std::uint8_t {
+    follower,
+    pre_candidate,
+    candidate,
+    leader,
+};
+
+[[nodiscard]] constexpr const char* describe(raft_role role) noexcept {
+    switch (role) {
+        case raft_role::follower: return "follower";
+        case raft_role::pre_candidate: return "pre-candidate";
+        case raft_role::candidate: return "candidate";
+        case raft_role::leader: return "leader";
+    }
+    return "unknown role";
+}
+
+enum class raft_errc : std::uint8_t {
+
+    not_leader,
+
+    busy,
+
+    handing_over,
+
+    too_large,
+
+    change_pending,
+
+    bad_change,
+
+    unknown_member,
+
+    leader_is_there,
+
+    no_lease,
+
+    too_old,
+
+    other_cluster,
+
+    lost_disk,
+
+    stranger,
+
+    outdated,
+
+    contradiction,
+
+    no_quorum,
+
+    unreadable,
+
+    lost,
+
+    no_leader,
+
+    state_too_large,
+
+    storage_failed,
+};
+
+[[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
+    switch (code) {
+        case raft_errc::not_leader: return "not the leader";
+        case raft_errc::busy: return "too many uncommitted entries or requests in flight";
+        case raft_errc::handing_over: return "leadership transfer in progress";
+        case raft_errc::too_large: return "too large";
+        case raft_errc::change_pending: return "another membership change is in progress";
+        case raft_errc::bad_change: return "this change of membership is invalid";
+        case raft_errc::unknown_member: return "no member of this name";
+        case raft_errc::leader_is_there: return "a leader is still active";
+        case raft_errc::no_lease: return "no valid leader lease";
+        case raft_errc::too_old: return "local state too stale for the read";
+        case raft_errc::other_cluster: return "message from another cluster";
+        case raft_errc::lost_disk: return "message from a member that has lost its disk";
+        case raft_errc::stranger: return "response from an unknown peer";
+        case raft_errc::outdated: return "message from an earlier term";
+        case raft_errc::contradiction: return "protocol violation";
+        case raft_errc::no_quorum: return "too few of the remaining voters respond";
+        case raft_errc::unreadable: return "the codec cannot decode the command or state";
+        case raft_errc::lost: return "the command may or may not have been applied";
+        case raft_errc::no_leader: return "no leader has confirmed the read";
+        case raft_errc::state_too_large: return "the state in memory is above max_state_bytes";
+        case raft_errc::storage_failed: return "the state store has failed";
+    }
+    return "unknown raft error";
+}
+
+struct raft_event {
+    enum class kind : std::uint8_t {
+        committed,
+        leader_changed,
+        members_changed,
+        readable,
+        read_failed,
+        snapshot_wanted,
+        snapshot_ready,
+        disk_lost,
+
+        majority_forced,
+        other_cluster,
+        log_reverted,
+        snapshot_failed,
+    };
+    using enum kind;
+
+    kind what{};
+    std::uint64_t index = 0;
+
+    std::string node{};
+
+    friend bool operator==(const raft_event&, const raft_event&) = default;
+};
+
+struct follower_status {
+    std::string node;
+    progress_state state{};
+    bool is_learner = false;
+    std::uint64_t matched = 0;
+    std::uint64_t lag = 0;
+    std::chrono::nanoseconds silent_for{};
+
+    std::uint64_t snapshot_received = 0;
+
+    std::uint64_t snapshot_size = 0;
+};
+
+struct raft_status {
+    raft_role role = raft_role::follower;
+    std::uint64_t term = 0;
+    std::string leader;
+    std::uint64_t committed = 0;
+    std::uint64_t applied = 0;
+    std::uint64_t first = 1;
+    std::uint64_t last = 0;
+    std::uint64_t durable = 0;
+    std::string members;
+    bool has_quorum = false;
+    bool has_lease = false;
+    std::size_t uncommitted_bytes = 0;
+    std::vector<follower_status> followers;
+
+    std::uint64_t elections = 0;
+    std::uint64_t refused_messages = 0;
+    std::uint64_t refused_proposals = 0;
+    std::uint64_t too_large_snapshots = 0;
+    std::uint64_t snapshots_installed = 0;
+    std::uint64_t cluster_id = 0;
+    bool is_hibernating = false;
+
+    std::uint64_t snapshot_received = 0;
+
+    std::uint64_t snapshot_size = 0;
+
+    void append_to(std::string& out) const {
+        append_field(out, "role", std::string_view(describe(role)));
+        append_field(out, "term", term);
+        append_field(out, "leader", leader);
+        append_field(out, "committed", committed);
+        append_field(out, "applied", applied);
+        append_field(out, "first", first);
+        append_field(out, "last", last);
+        append_field(out, "durable", durable);
+        append_field(out, "members", members);
+        if (role == raft_role::leader) {
+            append_field(out, "has_quorum", has_quorum);
+            append_field(out, "has_lease", has_lease);
+            append_field(out, "uncommitted_bytes", uncommitted_bytes);
+            std::string lags;
+            for (const follower_status& f : followers)
+                lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
+            append_field(out, "lag", lags);
+            std::string sent;
+            for (const follower_status& f : followers)
+                if (f.snapshot_received != 0)
+                    sent += (sent.empty() ? "" : " ") + f.node + ':' +
+                            std::to_string(f.snapshot_received);
+            if (!sent.empty()) append_field(out, "snapshot_sent", sent);
+        }
+        append_field(out, "elections", elections);
+        append_field(out, "refused_messages", refused_messages);
+        append_field(out, "refused_proposals", refused_proposals);
+        append_field(out, "too_large_snapshots", too_large_snapshots);
+        append_field(out, "snapshots_installed", snapshots_installed);
+        append_field(out, "cluster_id", cluster_id);
+        append_field(out, "is_hibernating", is_hibernating);
+        if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
+    }
+};
+
+}
+
 // <coterie/consensus/detail/number_cursor.hpp>
 namespace coterie::inline v0::consensus::detail {
 
@@ -33752,472 +34964,6 @@ private:
         }
     }
 };
-
-// <coterie/consensus/raft_options.hpp>
-namespace coterie::inline v0::consensus {
-
-struct raft_identity {
-    std::string name;
-
-    std::uint64_t cluster = 0;
-
-    std::uint64_t boot = 0;
-
-    std::vector<std::string> first_voters{};
-
-    std::string election_rule{};
-
-    std::string commit_rule{};
-
-};
-
-enum class lost_disk : std::uint8_t {
-    refused,
-    relearns,
-};
-
-struct raft_options {
-
-    std::chrono::nanoseconds election_timeout = std::chrono::seconds(1);
-
-    std::chrono::nanoseconds heartbeat_interval = std::chrono::milliseconds(100);
-
-    std::uint32_t max_drift_ppm = 10'000;
-
-    std::chrono::nanoseconds hibernate_after = std::chrono::nanoseconds(0);
-
-    bool pre_vote = true;
-    bool check_quorum = true;
-
-    bool leases = true;
-    bool steps_down_when_removed = true;
-
-    bool checks_changes = true;
-    lost_disk on_lost_disk = lost_disk::refused;
-
-    std::size_t max_command_bytes = std::size_t{8} << 20;
-
-    std::size_t max_message_bytes = std::size_t{64} << 10;
-
-    std::size_t max_in_flight = 256;
-
-    std::size_t max_in_flight_bytes = std::size_t{4} << 20;
-
-    std::size_t max_uncommitted_bytes = std::size_t{32} << 20;
-    std::size_t max_reads = 65'536;
-
-    std::size_t max_snapshot_bytes = std::size_t{1} << 30;
-
-    std::size_t snapshot_part_bytes = std::size_t{256} << 10;
-
-    std::uint64_t kept_entries = 4'096;
-
-    std::size_t max_catch_up_bytes = std::size_t{64} << 20;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (heartbeat_interval.count() <= 0) return "heartbeat_interval: expected more than 0";
-        if (election_timeout / 2 < heartbeat_interval || election_timeout > std::chrono::hours(24))
-            return "election_timeout: expected twice heartbeat_interval to a day";
-        if (max_drift_ppm >= 500'000) return "max_drift_ppm: expected less than 500000";
-        if (max_command_bytes == 0) return "max_command_bytes: expected more than 0";
-        if (max_message_bytes == 0) return "max_message_bytes: expected more than 0";
-        if (max_in_flight == 0) return "max_in_flight: expected more than 0";
-        if (max_in_flight_bytes == 0) return "max_in_flight_bytes: expected more than 0";
-        if (max_uncommitted_bytes == 0) return "max_uncommitted_bytes: expected more than 0";
-        if (max_snapshot_bytes == 0) return "max_snapshot_bytes: expected more than 0";
-        if (snapshot_part_bytes == 0) return "snapshot_part_bytes: expected more than 0";
-        return nullptr;
-    }
-};
-
-}
-
-// <coterie/consensus/detail/transfer_window.hpp>
-namespace coterie::inline v0::consensus::detail {
-
-class transfer_window {
-public:
-
-    [[nodiscard]] std::uint64_t acknowledged() const noexcept { return acknowledged_; }
-
-    [[nodiscard]] std::uint64_t next() const noexcept { return next_; }
-
-    [[nodiscard]] bool has_room(const raft_options& options) const noexcept {
-        const std::uint64_t in_flight = next_ - acknowledged_;
-        return in_flight == 0 || (in_flight < std::max(last_period_, this_period_) &&
-                                  in_flight < options.max_in_flight_bytes &&
-                                  in_flight / options.snapshot_part_bytes < options.max_in_flight);
-    }
-    void sent(std::size_t bytes, steady_time now) noexcept {
-        next_ += bytes;
-        active_at_ = now;
-    }
-
-    bool begin_probe(steady_time now, const raft_options& options) noexcept {
-        if (next_ == 0 || now < saturating_add(active_at_, 2 * options.heartbeat_interval))
-            return false;
-        active_at_ = now;
-        return is_probing_ = true;
-    }
-
-    bool take_response(std::uint64_t offset, steady_time now,
-                       const raft_options& options) noexcept {
-        const bool goes_back = offset <= acknowledged_;
-        if (goes_back && !is_probing_) return false;
-        if (now >= period_ends_at_) {
-            last_period_ = std::exchange(this_period_, 0);
-            period_ends_at_ = saturating_add(now, options.election_timeout / 2);
-        }
-        if (!goes_back) this_period_ += std::min(offset, next_) - acknowledged_;
-        next_ = goes_back ? offset : std::max(next_, offset);
-        acknowledged_ = offset;
-        active_at_ = now;
-        is_probing_ = false;
-        return goes_back;
-    }
-
-private:
-    std::uint64_t acknowledged_ = 0;
-    std::uint64_t next_ = 0;
-    std::uint64_t this_period_ = 0;
-    std::uint64_t last_period_ = 0;
-    steady_time period_ends_at_ = steady_time::min();
-    steady_time active_at_;
-    bool is_probing_ = false;
-};
-
-class transfer_backoff {
-public:
-    [[nodiscard]] bool is_over(steady_time now) const noexcept { return now >= until_; }
-
-    bool fail(steady_time now, std::chrono::nanoseconds least,
-              const raft_options& options) noexcept {
-        const bool was_reported = wait_ >= options.election_timeout;
-        wait_ = std::min(std::max(2 * wait_, least), 64 * options.election_timeout);
-        until_ = saturating_add(now, wait_);
-        return !was_reported && wait_ >= options.election_timeout;
-    }
-
-private:
-    std::chrono::nanoseconds wait_{};
-    steady_time until_ = steady_time::min();
-};
-
-}
-
-// <coterie/consensus/peer_progress.hpp>
-namespace coterie::inline v0::consensus {
-
-enum class progress_state : std::uint8_t {
-    probe,
-    replicate,
-    snapshot,
-};
-
-[[nodiscard]] constexpr const char* describe(progress_state state) noexcept {
-    switch (state) {
-        case progress_state::probe: return "probe";
-        case progress_state::replicate: return "replicate";
-        case progress_state::snapshot: return "snapshot";
-    }
-    return "unknown progress";
-}
-
-class append_window {
-public:
-
-    [[nodiscard]] std::size_t size() const noexcept { return sent_.size() - begin_; }
-
-    [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
-
-    void clear() noexcept {
-        sent_.clear();
-        begin_ = bytes_ = 0;
-    }
-
-    [[gnu::always_inline]] void add(std::uint64_t last, std::size_t bytes) {
-        if (begin_ > 0 && sent_.size() == sent_.capacity()) {
-            sent_.erase(sent_.begin(), sent_.begin() + static_cast<std::ptrdiff_t>(begin_));
-            begin_ = 0;
-        }
-        sent_.push_back({last, bytes});
-        bytes_ += bytes;
-    }
-
-    void extend(std::uint64_t last, std::size_t bytes) noexcept {
-        sent_.back().last = last;
-        sent_.back().bytes += bytes;
-        bytes_ += bytes;
-    }
-
-    [[gnu::always_inline]] void answered(std::uint64_t last) noexcept {
-        while (begin_ < sent_.size() && sent_[begin_].last <= last) bytes_ -= sent_[begin_++].bytes;
-        if (begin_ == sent_.size()) clear();
-    }
-
-private:
-    struct append {
-        std::uint64_t last;
-        std::size_t bytes;
-    };
-    std::vector<append> sent_;
-    std::size_t begin_ = 0;
-    std::size_t bytes_ = 0;
-};
-
-struct peer_progress {
-
-    std::string name{};
-    std::uint64_t disk = 0;
-    bool is_learner = false;
-    progress_state state = progress_state::probe;
-    bool is_paused = false;
-    std::uint64_t match = 0;
-    std::uint64_t next = 1;
-    std::uint64_t told = 0;
-    std::uint64_t part_at = 0;
-    std::uint64_t part_round = 0;
-    std::size_t message_at = 0;
-    bool was_heard = false;
-    std::uint64_t new_disk = 0;
-    append_window window{};
-    steady_time heard_at{};
-    std::uint64_t clock = 0;
-    std::uint64_t asked_clock = 0;
-    std::uint64_t proven_clock = 0;
-    std::uint64_t proven_commit = 0;
-    std::uint64_t match_round = 0;
-    std::uint64_t arrived = 0;
-    steady_time moved_at = heard_at;
-    steady_time retry_at = heard_at;
-    steady_time report_at = steady_time::min();
-    bool reads_version_2 = false;
-    steady_time stored_at = heard_at;
-
-    std::uint64_t catch_up_from = 0;
-    detail::transfer_window transfer{};
-    detail::transfer_backoff backoff{};
-
-    void probe() noexcept { begin(progress_state::probe); }
-
-    void replicate() noexcept { begin(progress_state::replicate); }
-
-private:
-    void begin(progress_state s) noexcept {
-        state = s;
-        next = match + 1;
-        is_paused = false;
-        window.clear();
-    }
-};
-
-inline void update_members(std::vector<peer_progress>& peers, const configuration& members,
-                           std::uint64_t next, steady_time now) {
-    std::vector<peer_progress> updated;
-    for (const std::string& name : members.members()) {
-        const auto known = std::find_if(peers.begin(), peers.end(),
-                                        [&](const peer_progress& p) { return p.name == name; });
-        if (known != peers.end()) {
-            updated.push_back(std::move(*known));
-        } else {
-            updated.push_back({.name = name, .next = next, .heard_at = now});
-        }
-        const std::uint64_t disk = detail::disk_number(members, name);
-        if (disk == 0) {
-            updated.back().new_disk = 0;
-        } else if (disk != updated.back().disk) {
-
-            if (updated.back().disk != 0)
-                updated.back() = {.name = name, .next = next, .heard_at = now};
-            updated.back().disk = disk;
-        }
-        updated.back().is_learner = !members.counts(name);
-    }
-    peers = std::move(updated);
-}
-
-}
-
-// <coterie/consensus/raft_event.hpp>
-namespace coterie::inline v0::consensus {
-
-enum class raft_role : std::uint8_t {
-    follower,
-    pre_candidate,
-    candidate,
-    leader,
-};
-
-[[nodiscard]] constexpr const char* describe(raft_role role) noexcept {
-    switch (role) {
-        case raft_role::follower: return "follower";
-        case raft_role::pre_candidate: return "pre-candidate";
-        case raft_role::candidate: return "candidate";
-        case raft_role::leader: return "leader";
-    }
-    return "unknown role";
-}
-
-enum class raft_errc : std::uint8_t {
-
-    not_leader,
-
-    busy,
-
-    handing_over,
-
-    too_large,
-
-    change_pending,
-
-    bad_change,
-
-    unknown_member,
-
-    leader_is_there,
-
-    no_lease,
-
-    too_old,
-
-    other_cluster,
-
-    lost_disk,
-
-    stranger,
-
-    outdated,
-
-    contradiction,
-
-    no_quorum,
-
-    unreadable,
-
-    lost,
-
-    no_leader,
-
-    state_too_large,
-
-    storage_failed,
-};
-
-[[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
-    switch (code) {
-        case raft_errc::not_leader: return "not the leader";
-        case raft_errc::busy: return "too many uncommitted entries or requests in flight";
-        case raft_errc::handing_over: return "leadership transfer in progress";
-        case raft_errc::too_large: return "too large";
-        case raft_errc::change_pending: return "another membership change is in progress";
-        case raft_errc::bad_change: return "this change of membership is invalid";
-        case raft_errc::unknown_member: return "no member of this name";
-        case raft_errc::leader_is_there: return "a leader is still active";
-        case raft_errc::no_lease: return "no valid leader lease";
-        case raft_errc::too_old: return "local state too stale for the read";
-        case raft_errc::other_cluster: return "message from another cluster";
-        case raft_errc::lost_disk: return "message from a member that has lost its disk";
-        case raft_errc::stranger: return "response from an unknown peer";
-        case raft_errc::outdated: return "message from an earlier term";
-        case raft_errc::contradiction: return "protocol violation";
-        case raft_errc::no_quorum: return "too few of the remaining voters respond";
-        case raft_errc::unreadable: return "the codec cannot decode the command or state";
-        case raft_errc::lost: return "the command may or may not have been applied";
-        case raft_errc::no_leader: return "no leader has confirmed the read";
-        case raft_errc::state_too_large: return "the state in memory is above max_state_bytes";
-        case raft_errc::storage_failed: return "the state store has failed";
-    }
-    return "unknown raft error";
-}
-
-struct raft_event {
-    enum class kind : std::uint8_t {
-        committed,
-        leader_changed,
-        members_changed,
-        readable,
-        read_failed,
-        snapshot_wanted,
-        snapshot_ready,
-        disk_lost,
-
-        majority_forced,
-        other_cluster,
-        log_reverted,
-        snapshot_failed,
-    };
-    using enum kind;
-
-    kind what{};
-    std::uint64_t index = 0;
-
-    std::string node{};
-
-    friend bool operator==(const raft_event&, const raft_event&) = default;
-};
-
-struct follower_status {
-    std::string node;
-    progress_state state{};
-    bool is_learner = false;
-    std::uint64_t matched = 0;
-    std::uint64_t lag = 0;
-    std::chrono::nanoseconds silent_for{};
-};
-
-struct raft_status {
-    raft_role role = raft_role::follower;
-    std::uint64_t term = 0;
-    std::string leader;
-    std::uint64_t committed = 0;
-    std::uint64_t applied = 0;
-    std::uint64_t first = 1;
-    std::uint64_t last = 0;
-    std::uint64_t durable = 0;
-    std::string members;
-    bool has_quorum = false;
-    bool has_lease = false;
-    std::size_t uncommitted_bytes = 0;
-    std::vector<follower_status> followers;
-
-    std::uint64_t elections = 0;
-    std::uint64_t refused_messages = 0;
-    std::uint64_t refused_proposals = 0;
-    std::uint64_t too_large_snapshots = 0;
-    std::uint64_t snapshots_installed = 0;
-    std::uint64_t cluster_id = 0;
-    bool is_hibernating = false;
-
-    void append_to(std::string& out) const {
-        append_field(out, "role", std::string_view(describe(role)));
-        append_field(out, "term", term);
-        append_field(out, "leader", leader);
-        append_field(out, "committed", committed);
-        append_field(out, "applied", applied);
-        append_field(out, "first", first);
-        append_field(out, "last", last);
-        append_field(out, "durable", durable);
-        append_field(out, "members", members);
-        if (role == raft_role::leader) {
-            append_field(out, "has_quorum", has_quorum);
-            append_field(out, "has_lease", has_lease);
-            append_field(out, "uncommitted_bytes", uncommitted_bytes);
-            std::string lags;
-            for (const follower_status& f : followers)
-                lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
-            append_field(out, "lag", lags);
-        }
-        append_field(out, "elections", elections);
-        append_field(out, "refused_messages", refused_messages);
-        append_field(out, "refused_proposals", refused_proposals);
-        append_field(out, "too_large_snapshots", too_large_snapshots);
-        append_field(out, "snapshots_installed", snapshots_installed);
-        append_field(out, "cluster_id", cluster_id);
-        append_field(out, "is_hibernating", is_hibernating);
-    }
-};
-
-}
 
 #endif
 
@@ -35064,6 +35810,7 @@ namespace coterie::inline v0::consensus {
 
 namespace detail {
 class disk_state;
+class snapshot_check;
 }
 
 template <class C>
@@ -35158,7 +35905,7 @@ public:
     result<void> send_snapshot(std::span<const std::byte> state, steady_time now, output& out);
 
     void decline_snapshot(steady_time now, output& out) {
-        decline_snapshot(options_.heartbeat_interval, now, out);
+        decline_snapshot(transfer_failure::interrupted, now, out);
     }
 
     [[nodiscard]] bool is_state_wanted() const noexcept { return is_state_wanted_; }
@@ -35191,7 +35938,9 @@ public:
 
 private:
     friend detail::disk_state;
+    friend detail::snapshot_check;
     using nanoseconds = std::chrono::nanoseconds;
+    using transfer_failure = detail::transfer_failure;
 
     static constexpr std::size_t nobody = ~std::size_t{0};
 
@@ -35446,18 +36195,19 @@ private:
 
     [[nodiscard]] raft_snapshot snapshot_of_applied(std::vector<std::byte> state) const;
     void compact(raft_snapshot s, bool keeps_for_all, steady_time now, output& out);
-    [[nodiscard]] std::uint64_t first_kept(const raft_snapshot& s, bool keeps_for_all,
-                                           steady_time now) const;
+    [[nodiscard]] std::uint64_t first_kept(const raft_snapshot& s, bool keeps_for_all) const;
     [[nodiscard]] bool is_responding(const peer_progress& p, steady_time now) const noexcept {
         return now < saturating_add(p.heard_at, 4 * options_.election_timeout);
     }
     [[gnu::noinline]] void begin_snapshot(std::size_t peer, steady_time now, output& out);
-    [[gnu::noinline]] void end_snapshot(std::size_t peer, steady_time now, output& out);
+    [[gnu::noinline]] void end_snapshot(std::size_t peer);
     void continue_snapshot(std::size_t peer, steady_time now, output& out);
-    void fail_snapshot(std::size_t peer, nanoseconds least_wait, steady_time now, output& out);
-    void decline_snapshot(nanoseconds least_wait, steady_time now, output& out);
+    void expire_snapshots(steady_time now, output& out);
+    void release_state() noexcept;
+    void fail_snapshot(std::size_t peer, transfer_failure why, steady_time now, output& out);
+    void decline_snapshot(transfer_failure why, steady_time now, output& out);
     void send_parts(std::size_t peer, steady_time now, output& out);
-    std::size_t send_part(peer_progress& p, std::size_t most, output& out);
+    void send_part(peer_progress& p, std::uint64_t offset, std::size_t size, output& out);
     [[nodiscard]] result<void> check_part(const message& m) const;
     result<void> take_snapshot(const std::string& from, const message& m, steady_time now,
                                output& out);
@@ -35546,6 +36296,7 @@ private:
     std::uint64_t fresh_clock_ = 0;
     std::uint64_t fresh_commit_ = 0;
     arriving_snapshot arriving_;
+    std::uint64_t rows_received_ = 0;
 
     std::uint64_t elections_ = 0;
     std::uint64_t refused_messages_ = 0;
@@ -35667,6 +36418,230 @@ template <class Command>
 
 }
 
+// <coterie/consensus/detail/replica_digest.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+enum class digest_form : std::uint8_t {
+    pending,
+    encoding,
+    rows,
+    custom
+};
+
+struct check_word {
+    enum kind : std::uint8_t {
+        request,
+        response,
+        digest,
+    };
+    [[nodiscard]] static constexpr std::uint64_t make(kind k, std::uint64_t content) noexcept {
+        return (4 | std::uint64_t{k}) << 61 | content << 4 >> 3;
+    }
+    [[nodiscard]] static constexpr bool is(kind k, std::uint64_t word) noexcept {
+        return word >> 61 == (4 | std::uint64_t{k});
+    }
+    [[nodiscard]] static std::uint64_t response_of(const std::string& node, std::uint64_t index,
+                                                   digest_form form) noexcept {
+        const std::uint64_t name = state_hash(std::as_bytes(std::span(node)), index);
+        return make(response, name << 2 | static_cast<std::uint64_t>(form));
+    }
+
+    template <class Entry>
+    [[nodiscard]] static constexpr bool is_in(const Entry& e) noexcept {
+        return e.client == 0 && e.sequence >> 63 == 1 && e.sequence % 2 == 0 && e.acknowledged == 0;
+    }
+};
+
+template <class R>
+class replica_digest final : public replica_task<R> {
+public:
+
+    [[gnu::noinline]] static void take_entry(R& r, std::uint64_t index, std::uint64_t word) {
+        for (replica_task<R>* task : r.tasks_.all) task->take(index, word);
+        if (!check_word::is(check_word::request, word)) return;
+
+        for (std::uint64_t i = index + 1; i <= r.raft_.committed(); ++i)
+            if (const auto& e = r.raft_.log().command_at(i);
+                check_word::is_in(e) && check_word::is(check_word::request, e.sequence))
+                return;
+        r.tasks_.all.push_back(new replica_digest(r, index));
+    }
+
+    static void propose(R& r, std::span<const typename R::entry> entries, steady_time now,
+                        typename R::output& out) {
+        if (r.raft_.role() == raft_role::leader)
+            (void)r.raft_.propose(entries, now, out);
+        else
+            (void)r.raft_.forward(entries, now, out);
+    }
+
+private:
+    static constexpr unsigned most_responses = 64;
+
+    replica_digest(R& r, std::uint64_t index) : name_(r.name_), index_(index) {
+        if constexpr (R::is_stored)
+            if (r.is_on_disk()) form_ = r.disk_.begin_digest(r);
+        if (form_ != digest_form::pending) return;
+        if constexpr (requires { digest_ = std::as_const(r.machine_).state_digest(); }) {
+            form_ = digest_form::custom;
+            digest_ = std::as_const(r.machine_).state_digest();
+        } else if constexpr (encodable<decltype(r.machine_)>) {
+            form_ = digest_form::encoding;
+            digest_ = state_hash(encode(r.machine_));
+        }
+    }
+
+    void take(std::uint64_t  , std::uint64_t word) override {
+        is_over_ = is_over_ || check_word::is(check_word::request, word) ||
+                   (digest_ && word == check_word::response_of(name_, index_, form_));
+    }
+
+    bool settle(R& r, steady_time now, typename R::output& out) override {
+        if (is_over_ || r.stopped_by_ || (!digest_ && this->is_state_replaced)) return false;
+        if constexpr (R::is_stored) {
+            if (!digest_ && now >= step_at_) {
+                digest_ = r.disk_.continue_digest(r, this->step_bytes);
+                step_at_ = saturating_add(now, this->step_interval);
+                if (digest_) respond_at_ = now;
+            }
+        }
+        if (now >= respond_at_) {
+
+            const typename R::entry entries[] = {
+                {.sequence = check_word::response_of(name_, index_,
+                                                     digest_ ? form_ : digest_form::pending)},
+                {.sequence = check_word::make(check_word::digest, digest_.value_or(0))}};
+            propose(r, std::span(entries, digest_ ? 2 : 1), now, out);
+            respond_at_ = saturating_add(now, r.options_.raft.election_timeout);
+            if (digest_ && ++responses_ == most_responses) return false;
+        }
+        this->wake_at = digest_ ? respond_at_ : step_at_;
+        return true;
+    }
+
+    std::string name_;
+    std::uint64_t index_;
+    digest_form form_ = digest_form::pending;
+    std::optional<std::uint64_t> digest_;
+    steady_time step_at_ = steady_time::min();
+    steady_time respond_at_ = steady_time::min();
+    unsigned responses_ = 0;
+    bool is_over_ = false;
+};
+
+}
+
+// <coterie/consensus/detail/snapshot_check.hpp>
+#if defined(__APPLE__) || (defined(__GLIBC__) && __GLIBC__ * 1000 + __GLIBC_MINOR__ >= 2034) || \
+    (defined(__linux__) && !defined(__GLIBC__))
+#define COTERIE_DETAIL_HAS_PTHREADS 1
+#include <pthread.h>
+#else
+#define COTERIE_DETAIL_HAS_PTHREADS 0
+#endif
+
+namespace coterie::inline v0::consensus::detail {
+
+class snapshot_check {
+public:
+    using decoder = bool (*)(std::span<const std::byte> state);
+
+    static constexpr std::size_t least_bytes = std::size_t{1} << 20;
+
+    snapshot_check() = default;
+    snapshot_check(const snapshot_check&  ) noexcept {}
+    snapshot_check(snapshot_check&& other) noexcept : job_(std::exchange(other.job_, {})) {}
+    snapshot_check& operator=(snapshot_check other) noexcept {
+        job_.swap(other.job_);
+        return *this;
+    }
+    ~snapshot_check() {
+        if (is_in_flight()) wait(job_.front());
+    }
+
+    [[nodiscard]] bool is_in_flight() const noexcept { return !job_.empty(); }
+
+    [[nodiscard]] steady_time due_at() const noexcept {
+        return is_in_flight() ? job_.front().due_at : steady_time::max();
+    }
+
+    template <class Raft>
+    void begin(const Raft& raft, std::vector<std::byte> state, decoder decodes, steady_time now) {
+        job& j = job_.emplace_back();
+        j.due_at = saturating_add(now, time_per_byte * static_cast<std::int64_t>(state.size()));
+        j.snapshot = raft.snapshot_of_applied(std::move(state));
+        j.decodes = decodes;
+        if (!start_thread(j)) run(&j);
+    }
+
+    template <class Raft>
+    [[nodiscard]] bool finish(Raft& raft, steady_time now, typename Raft::output& out) {
+        if (!is_in_flight()) return true;
+        std::vector<job> taken = std::exchange(job_, {});
+        job& j = taken.front();
+        wait(j);
+
+        if (j.is_decoded && j.snapshot.index >= raft.log().first())
+            raft.compact(std::move(j.snapshot), false, now, out);
+        return j.is_decoded;
+    }
+
+private:
+
+    static constexpr std::chrono::nanoseconds time_per_byte{50};
+
+    struct job {
+        raft_snapshot snapshot;
+        decoder decodes = nullptr;
+        steady_time due_at;
+        bool is_decoded = false;
+#if COTERIE_DETAIL_HAS_PTHREADS
+
+        std::optional<pthread_t> thread;
+#endif
+    };
+
+    static void* run(void* address) noexcept {
+        job& j = *static_cast<job*>(address);
+#ifdef __cpp_exceptions
+        try {
+            j.is_decoded = j.decodes(j.snapshot.state);
+        } catch (...) {
+            j.is_decoded = false;
+        }
+#else
+        j.is_decoded = j.decodes(j.snapshot.state);
+#endif
+        return nullptr;
+    }
+
+#if COTERIE_DETAIL_HAS_PTHREADS
+
+    static bool start_thread(job& j) noexcept {
+
+        constexpr std::size_t stack_bytes = std::size_t{8} << 20;
+        pthread_attr_t attributes;
+        if (::pthread_attr_init(&attributes) != 0) return false;
+        ::pthread_attr_setstacksize(&attributes, stack_bytes);
+        pthread_t thread{};
+        if (::pthread_create(&thread, &attributes, run, &j) == 0) j.thread = thread;
+        ::pthread_attr_destroy(&attributes);
+        return j.thread.has_value();
+    }
+
+    static void wait(const job& j) noexcept {
+        if (j.thread) ::pthread_join(*j.thread, nullptr);
+    }
+#else
+    static bool start_thread(job&  ) noexcept { return false; }
+    static void wait(const job&  ) noexcept {}
+#endif
+
+    std::vector<job> job_;
+};
+
+}
+
 #endif
 
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION)
@@ -35783,6 +36758,11 @@ private:
 // <coterie/consensus/replicated_requests.hpp>
 namespace coterie::inline v0::consensus {
 
+struct backup_part;
+struct verification;
+enum class backup_errc : std::uint8_t;
+enum class verify_errc : std::uint8_t;
+
 template <class Hosted, class Machine, class Event>
 class replicated_requests : public coterie::detail::request_callbacks<Hosted, Event> {
 public:
@@ -35790,6 +36770,10 @@ public:
     using submit_result = std::expected<typename Machine::answer, raft_errc>;
 
     using read_result = std::expected<const Machine*, raft_errc>;
+
+    using backup_result = std::expected<backup_part, backup_errc>;
+
+    using verify_result = std::expected<verification, verify_errc>;
 
     void submit(const typename Machine::command& command, callback<void(submit_result)> done) {
         this->request(
@@ -35818,10 +36802,17 @@ public:
             });
     }
 
+    void backup(callback<void(backup_result)> done);
+
+    void continue_backup(std::uint64_t number, callback<void(backup_result)> done);
+
+    void verify_replicas(callback<void(verify_result)> done);
+
 protected:
     bool take_response(const Event& e) {
         const bool is_read = e.what == Event::readable || e.what == Event::read_failed;
-        return (is_read || e.what == Event::answered || e.what == Event::lost) &&
+        const bool is_task = e.what == Event::backup_ready || e.what == Event::verified;
+        return (is_read || is_task || e.what == Event::answered || e.what == Event::lost) &&
                this->complete({e.number, is_read}, e);
     }
 
@@ -36045,6 +37036,11 @@ namespace coterie::inline v0::consensus {
 class state_store;
 
 namespace detail {
+template <class R>
+class backup_task;
+template <class R>
+class verify_task;
+
 template <class M>
 concept applies_commands =
     replicable<typename M::command> && encodable<typename M::answer> &&
@@ -36079,6 +37075,8 @@ struct replicated_options {
 
     std::size_t max_state_bytes = std::size_t{256} << 20;
 
+    bool verifies_in_background = true;
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (const char* const bad = raft.find_bad()) return bad;
         if (max_under_way == 0) return "max_under_way: expected more than 0";
@@ -36105,6 +37103,9 @@ enum class replicated_event_kind : std::uint8_t {
     snapshot_failed,
     state_too_large,
     storage_failed,
+    storage_stalled,
+    backup_ready,
+    verified,
 };
 
 template <class Answer>
@@ -36147,6 +37148,8 @@ struct replicated_status {
     std::size_t sessions = 0;
     std::uint64_t unreadable_snapshots = 0;
     std::size_t state_bytes = 0;
+    bool is_storage_stalled =
+        false;
 
     void append_to(std::string& out) const {
         raft.append_to(out);
@@ -36154,6 +37157,7 @@ struct replicated_status {
         append_field(out, "sessions", sessions);
         append_field(out, "unreadable_snapshots", unreadable_snapshots);
         append_field(out, "state_bytes", state_bytes);
+        append_field(out, "is_storage_stalled", is_storage_stalled);
     }
 };
 
@@ -36211,6 +37215,17 @@ public:
         return raft_.read_stale(max_age, now);
     }
 
+    std::expected<std::uint64_t, backup_errc> backup(steady_time now, output& out);
+
+    std::expected<backup_part, backup_errc> take_backup_part(std::uint64_t number);
+
+    std::expected<std::uint64_t, backup_errc> continue_backup(std::uint64_t number, steady_time now,
+                                                              output& out);
+
+    std::expected<std::uint64_t, verify_errc> verify_replicas(steady_time now, output& out);
+
+    std::expected<verification, verify_errc> take_verification(std::uint64_t number);
+
     result<std::uint64_t> change_member(change_kind what, std::string node, steady_time now,
                                         output& out) {
         return with_log(now, out, [&](raft_type& log) {
@@ -36248,6 +37263,11 @@ public:
 
 private:
     friend detail::disk_state;
+    friend detail::backup_task<basic_replicated>;
+    friend detail::verify_task<basic_replicated>;
+    friend detail::replica_digest<basic_replicated>;
+
+    static constexpr std::size_t most_tasks = 8;
     static constexpr bool is_stored = stored_machine<Machine>;
     struct no_disk {};
     using entry = session_command<typename Machine::command>;
@@ -36291,7 +37311,14 @@ private:
     [[nodiscard]] static std::expected<std::pair<session_table<answer>, State>, decode_error>
     decode_state(std::span<const std::byte> state);
     [[nodiscard]] std::expected<void, decode_error> load_state(std::span<const std::byte> state);
+    [[nodiscard]] static bool decodes(std::span<const std::byte> state) {
+        return decode_state<Machine>(state).has_value();
+    }
     bool is_readable(std::span<const std::byte> own_state);
+    [[nodiscard]] bool is_verified_in_background(std::span<const std::byte> state) const noexcept {
+        return options_.verifies_in_background &&
+               state.size() >= detail::snapshot_check::least_bytes;
+    }
     [[nodiscard]] bool is_snapshot_due() const noexcept;
     void save_state(steady_time now, output& out);
     [[gnu::noinline]] bool has_room_for(std::span<const typename Machine::command> commands,
@@ -36308,12 +37335,14 @@ private:
     Machine machine_;
     session_table<answer> sessions_;
     std::conditional_t<is_stored, detail::disk_state, no_disk> disk_;
+    detail::replica_tasks<basic_replicated> tasks_;
 
     std::size_t applied_bytes_ = 0;
     std::size_t snapshot_bytes_ = 0;
     bool has_used_options_ = false;
     std::optional<raft_errc> stopped_by_;
     std::uint64_t unreadable_snapshots_ = 0;
+    detail::snapshot_check verifying_;
     steady_time measure_at_ =
         steady_time::min();
 
@@ -36877,6 +37906,7 @@ void basic_raft<C, E, M>::tick_leader(steady_time now, output& out) {
         (void)append_own([this](entry_run<C>& log) { log.push_nothing(term_); }, now, out);
     if (now < heartbeat_at_) return;
     send_heartbeats(now, out);
+    expire_snapshots(now, out);
     change_by_itself(now, out);
 }
 
@@ -36894,24 +37924,27 @@ std::optional<steady_time> basic_raft<C, E, M>::next_deadline() const noexcept {
 
 template <replicable C, class E, class M>
 raft_status basic_raft<C, E, M>::status() const {
-    raft_status s{.role = role_,
-                  .term = term_,
-                  .leader = leader_,
-                  .committed = commit_,
-                  .applied = applied_,
-                  .first = log_.first(),
-                  .last = last_index(),
-                  .durable = durable_,
-                  .members = {},
-                  .uncommitted_bytes = waiting_bytes_,
-                  .followers = {},
-                  .elections = elections_,
-                  .refused_messages = refused_messages_,
-                  .refused_proposals = refused_proposals_,
-                  .too_large_snapshots = too_large_snapshots_,
-                  .snapshots_installed = snapshots_installed_,
-                  .cluster_id = cluster_id_,
-                  .is_hibernating = is_hibernating_};
+    raft_status s{
+        .role = role_,
+        .term = term_,
+        .leader = leader_,
+        .committed = commit_,
+        .applied = applied_,
+        .first = log_.first(),
+        .last = last_index(),
+        .durable = durable_,
+        .members = {},
+        .uncommitted_bytes = waiting_bytes_,
+        .followers = {},
+        .elections = elections_,
+        .refused_messages = refused_messages_,
+        .refused_proposals = refused_proposals_,
+        .too_large_snapshots = too_large_snapshots_,
+        .snapshots_installed = snapshots_installed_,
+        .cluster_id = cluster_id_,
+        .is_hibernating = is_hibernating_,
+        .snapshot_received = arriving_.size != 0 ? arriving_.bytes.size() : rows_received_,
+        .snapshot_size = arriving_.size};
     members_.append_to(s.members);
     if (role_ != raft_role::leader) return s;
 
@@ -36931,6 +37964,11 @@ raft_status basic_raft<C, E, M>::status() const {
                                .matched = has,
                                .lag = last_index() - has,
                                .silent_for = latest - p.heard_at});
+        if (p.state != progress_state::snapshot) continue;
+        const bool is_in_memory = p.transfer.next() != 0;
+        s.followers.back().snapshot_received =
+            is_in_memory ? p.transfer.acknowledged() : p.rows_received;
+        s.followers.back().snapshot_size = is_in_memory ? leaving_.bytes.size() : 0;
     }
     return s;
 }
@@ -37979,7 +39017,7 @@ auto basic_raft<C, E, M>::take_append_answer(std::size_t peer, const message& m,
     switch (p.state) {
         case progress_state::probe: p.replicate(); break;
         case progress_state::replicate: p.window.answered(m.index); break;
-        case progress_state::snapshot: end_snapshot(peer, now, out); break;
+        case progress_state::snapshot: end_snapshot(peer); break;
     }
 
     if (p.match > commit_ && try_commit(now, out))
@@ -38176,7 +39214,9 @@ void basic_raft<C, E, M>::set_applied(std::uint64_t index, steady_time now, outp
     const std::uint64_t before = std::exchange(applied_, index);
 
     if (before < index && index < commit_) tell_committed(commit_, out);
-    if (arriving_.is_ready && arriving_.index <= index) refuse_snapshot();
+
+    if (arriving_.index != 0 && arriving_.index <= index && !arriving_.is_installed)
+        refuse_snapshot();
     if (detail::has_marks_from(log_, before + 1)) apply_members(before, now, out);
     if (role_ == raft_role::leader) change_by_itself(now, out);
     if (!reads_.empty()) release_reads(out);
@@ -38297,14 +39337,19 @@ void basic_raft<C, E, M>::compact(raft_snapshot s, bool keeps_for_all, steady_ti
                                   output& out) {
     const persist_token covers = positions_.cover(s.index);
     if (covers == 0) return;
-    const std::uint64_t first = first_kept(s, keeps_for_all, now);
+    const std::uint64_t first = first_kept(s, keeps_for_all);
     out.snapshot = {.covers = covers, .snapshot = snapshot_of_applied(std::move(s.state))};
     out.snapshot->snapshot.index = s.index;
     out.snapshot->snapshot.log_term = s.log_term;
     out.snapshot->snapshot.members = std::move(s.members);
     base_term_ = term_of(first - 1);
     log_.drop_before(first);
-    for (peer_progress& p : peers_) {
+    for (std::size_t i = 0; i < peers_.size(); ++i) {
+        peer_progress& p = peers_[i];
+
+        if (role_ == raft_role::leader && p.state == progress_state::snapshot &&
+            p.catch_up_from != 0 && p.catch_up_from < first)
+            fail_snapshot(i, p.transfer.explain(transfer_failure::outrun, p.heard_at), now, out);
         if (p.state == progress_state::snapshot || p.match + 1 < first) continue;
 
         if (p.match >= s.index || p.match + 1 > first) {
@@ -38313,25 +39358,25 @@ void basic_raft<C, E, M>::compact(raft_snapshot s, bool keeps_for_all, steady_ti
         }
     }
 
-    if (role_ != raft_role::leader && leaving_.index + 1 < first) leaving_ = {};
+    if (leaving_.index + 1 < first) leaving_ = {};
 }
 
 template <replicable C, class E, class M>
-std::uint64_t basic_raft<C, E, M>::first_kept(const raft_snapshot& s, bool keeps_for_all,
-                                              steady_time now) const {
+std::uint64_t basic_raft<C, E, M>::first_kept(const raft_snapshot& s, bool keeps_for_all) const {
     const std::uint64_t kept = std::min(options_.kept_entries, s.index);
     std::uint64_t first = std::max(s.index - kept + 1, log_.first());
     std::size_t bytes = detail::bytes_between(log_, first, s.index + 1);
     for (; bytes > options_.max_in_flight_bytes; ++first)
         bytes -= detail::bytes_between(log_, first, first + 1);
     if (role_ != raft_role::leader) return first;
-    const std::size_t most = std::max(options_.max_catch_up_bytes, s.state.size());
+    const std::size_t budget = std::max(options_.max_catch_up_bytes, s.state.size());
+    const auto bytes_from = [&](std::uint64_t index) {
+        return detail::bytes_between(log_, index, s.index + 1);
+    };
     for (const peer_progress& p : peers_) {
-        if (!keeps_for_all && (p.catch_up_from == 0 || !is_responding(p, now))) continue;
-        const std::uint64_t needed = std::max(p.catch_up_from, p.match + 1);
-        if (log_.first() <= needed && needed < first &&
-            detail::bytes_between(log_, needed, s.index + 1) <= most)
-            first = needed;
+        if (!keeps_for_all && p.catch_up_from == 0) continue;
+        const std::uint64_t needed = coterie::detail::first_needed(p.catch_up_from, p.match);
+        first = coterie::detail::retain(needed, log_.first(), first, budget, bytes_from);
     }
     return first;
 }
@@ -38342,7 +39387,7 @@ void basic_raft<C, E, M>::begin_snapshot(std::size_t peer, steady_time now, outp
     if (!p.was_heard) return;
 
     if (p.state != progress_state::snapshot && p.catch_up_from != 0)
-        fail_snapshot(peer, options_.heartbeat_interval, now, out);
+        fail_snapshot(peer, transfer_failure::interrupted, now, out);
     p.state = progress_state::snapshot;
     p.transfer = {};
     p.window.clear();
@@ -38358,42 +39403,60 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::continue_snapshot(std::size_t peer, steady_time now, output& out) {
     peer_progress& p = peers_[peer];
     if (p.transfer.next() == 0) return begin_snapshot(peer, now, out);
-    if (p.transfer.begin_probe(now, options_)) (void)send_part(p, 0, out);
+    p.transfer.probe(
+        p.heard_at, now, detail::transfer_limits_of(options_),
+        [&](std::uint64_t offset, std::size_t size) { send_part(p, offset, size, out); });
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::end_snapshot(std::size_t peer, steady_time now, output& out) {
-    peer_progress& p = peers_[peer];
-    if (p.match + 1 < log_.first()) {
-        if (p.catch_up_from != 0 && p.match + 1 >= p.catch_up_from)
-            fail_snapshot(peer, options_.heartbeat_interval, now, out);
-        return;
+void basic_raft<C, E, M>::expire_snapshots(steady_time now, output& out) {
+    for (std::size_t i = 0; i < peers_.size(); ++i) {
+        const peer_progress& p = peers_[i];
+        const bool has_sent_all = p.transfer.next() == leaving_.bytes.size();
+        if (p.state != progress_state::snapshot ||
+            !p.transfer.is_stuck(has_sent_all, p.heard_at, now,
+                                 detail::transfer_limits_of(options_)))
+            continue;
+        fail_snapshot(i, p.transfer.explain(transfer_failure::stuck, p.heard_at), now, out);
+        release_state();
     }
-    p.replicate();
-    if (std::none_of(peers_.begin(), peers_.end(), [](const peer_progress& other) {
-            return other.state == progress_state::snapshot;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::release_state() noexcept {
+    if (std::none_of(peers_.begin(), peers_.end(), [](const peer_progress& p) {
+            return p.state == progress_state::snapshot && p.transfer.next() != 0;
         }))
         leaving_ = {};
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::fail_snapshot(std::size_t peer, nanoseconds least_wait, steady_time now,
+void basic_raft<C, E, M>::end_snapshot(std::size_t peer) {
+    peer_progress& p = peers_[peer];
+    if (p.match + 1 < log_.first()) return;
+    p.replicate();
+    release_state();
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::fail_snapshot(std::size_t peer, transfer_failure why, steady_time now,
                                         output& out) {
     peer_progress& p = peers_[peer];
     p.transfer = {};
     p.catch_up_from = 0;
-    if (p.backoff.fail(now, least_wait, options_))
+    p.rows_received = 0;
+    if (p.backoff.fail(why, now, detail::transfer_limits_of(options_)))
         tell({.what = raft_event::kind::snapshot_failed, .node = p.name}, out);
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::decline_snapshot(nanoseconds least_wait, steady_time now, output& out) {
+void basic_raft<C, E, M>::decline_snapshot(transfer_failure why, steady_time now, output& out) {
     is_state_wanted_ = false;
     if (role_ != raft_role::leader) return;
     for (std::size_t i = 0; i < peers_.size(); ++i) {
         const peer_progress& p = peers_[i];
         if (p.state == progress_state::snapshot && p.transfer.next() == 0 && p.backoff.is_over(now))
-            fail_snapshot(i, least_wait, now, out);
+            fail_snapshot(i, why, now, out);
     }
 }
 
@@ -38404,7 +39467,7 @@ auto basic_raft<C, E, M>::send_snapshot(std::span<const std::byte> state, steady
     if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
     if (state.size() > options_.max_snapshot_bytes) {
         ++too_large_snapshots_;
-        decline_snapshot(4 * options_.election_timeout, now, out);
+        decline_snapshot(transfer_failure::too_large, now, out);
         return std::unexpected(raft_errc::too_large);
     }
     leaving_ = {.index = applied_, .log_term = term_of(applied_), .bytes = {}};
@@ -38424,13 +39487,15 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::send_parts(std::size_t peer, steady_time now, output& out) {
     peer_progress& p = peers_[peer];
     p.catch_up_from = leaving_.index + 1;
-    while (p.transfer.next() < leaving_.bytes.size() && p.transfer.has_room(options_))
-        p.transfer.sent(send_part(p, options_.snapshot_part_bytes, out), now);
+    p.transfer.fill(
+        leaving_.bytes.size(), now, detail::transfer_limits_of(options_),
+        [&](std::uint64_t offset, std::size_t size) { send_part(p, offset, size, out); });
 }
 
 template <replicable C, class E, class M>
-std::size_t basic_raft<C, E, M>::send_part(peer_progress& p, std::size_t most, output& out) {
-    p.part_at = p.transfer.next();
+void basic_raft<C, E, M>::send_part(peer_progress& p, std::uint64_t offset, std::size_t size,
+                                    output& out) {
+    p.part_at = offset;
     p.part_round = round_;
     message& m = send(p.name, raft_kind::snapshot, out);
     m.index = leaving_.index;
@@ -38438,10 +39503,8 @@ std::size_t basic_raft<C, E, M>::send_part(peer_progress& p, std::size_t most, o
     m.offset = p.part_at;
     m.size = leaving_.bytes.size();
     m.sum = leaving_.sum;
-    const auto rest = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(m.offset));
-    const auto part = rest.first(std::min(rest.size(), most));
+    const auto part = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(offset), size);
     m.part.assign(part.begin(), part.end());
-    return part.size();
 }
 
 template <replicable C, class E, class M>
@@ -38454,10 +39517,13 @@ auto basic_raft<C, E, M>::take_snapshot_answer(std::size_t peer, const message& 
     if (m.offset > p.transfer.acknowledged()) p.moved_at = now;
     const bool has_sent_all = p.transfer.next() == leaving_.bytes.size();
 
-    if (p.transfer.take_response(m.offset, now, options_) && m.offset == 0 && has_sent_all)
-        fail_snapshot(peer, options_.heartbeat_interval, now, out);
-    else
+    if (p.transfer.take_response(m.offset, now, detail::transfer_limits_of(options_)) &&
+        m.offset == 0 && has_sent_all) {
+        fail_snapshot(peer, transfer_failure::interrupted, now, out);
+        release_state();
+    } else {
         send_parts(peer, now, out);
+    }
     return {};
 }
 
@@ -38495,7 +39561,7 @@ auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& 
              .sum = m.sum,
              .bytes = {},
              .members = {}};
-    if (m.offset == a.bytes.size()) a.bytes.insert(a.bytes.end(), m.part.begin(), m.part.end());
+    coterie::detail::add_part(a.bytes, m.part, m.offset);
     if (a.bytes.size() < m.size) {
         message& answer = send(from, raft_kind::snapshot_answer, out);
         answer.index = m.index;
@@ -38523,6 +39589,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
     arriving_snapshot a = std::exchange(arriving_, {});
     if (!a.is_ready) return;
+    rows_received_ = 0;
 
     const bool is_known =
         a.index <= commit_ || (a.index <= last_index() && term_of(a.index) == a.log_term);
@@ -38696,6 +39763,7 @@ void basic_replicated<S, M>::finish(std::uint64_t number, const answer* a, outpu
 
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::finish_known(output& out) {
+    for (auto* task : tasks_.all) task->is_state_replaced = true;
     if (session_ == 0) return;
     const bool is_open = sessions_.contains(session_);
     const std::uint64_t end = first_ + (requests_.size() - begin_);
@@ -38728,11 +39796,14 @@ template <replicable_machine S, class M>
 replicated_status basic_replicated<S, M>::status() const {
     const auto open = std::count_if(requests_.begin() + static_cast<std::ptrdiff_t>(begin_),
                                     requests_.end(), [](const request& r) { return !r.is_done; });
+    bool is_stalled = false;
+    if constexpr (is_stored) is_stalled = disk_.is_stalled();
     return {.raft = raft_.status(),
             .under_way = static_cast<std::size_t>(open),
             .sessions = sessions_.size(),
             .unreadable_snapshots = unreadable_snapshots_,
-            .state_bytes = snapshot_bytes_};
+            .state_bytes = snapshot_bytes_,
+            .is_storage_stalled = is_stalled};
 }
 
 template <replicable_machine S, class M>
@@ -38781,9 +39852,10 @@ void basic_replicated<S, M>::tick(steady_time now, output& out) {
 template <replicable_machine S, class M>
 std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcept {
     if (stopped_by_) return std::nullopt;
-    steady_time next =
-        std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_, time_at_});
+    steady_time next = std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_,
+                                 time_at_, verifying_.due_at()});
     if constexpr (is_stored) next = std::min(next, disk_.next_deadline());
+    for (const auto* task : tasks_.all) next = std::min(next, task->wake_at);
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
@@ -38839,12 +39911,13 @@ template <replicable_machine S, class M>
 void basic_replicated<S, M>::settle(steady_time now, output& out) {
     if (stopped_by_) return;
     const std::uint64_t applied = raft_.applied();
-    if constexpr (is_stored) {
+    if constexpr (is_stored)
         if (is_on_disk()) disk_.settle(*this, now, out);
-        if (stopped_by_) return;
-    }
     if constexpr (encodable<S>)
         if (!is_on_disk()) settle_in_memory(now, out);
+
+    if (!tasks_.all.empty()) tasks_.settle(*this, now, out);
+    if (stopped_by_) return;
     if (options_.tells_applied && raft_.applied() != applied)
         out.events.push_back({event(event::applied, raft_.applied())});
     if (raft_.leader() != leader_ || raft_.term() != term_) {
@@ -38870,13 +39943,17 @@ void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
             raft_.refuse_snapshot();
         }
     }
+
+    if (now >= verifying_.due_at() && !out.snapshot && !verifying_.finish(raft_, now, out))
+        ++unreadable_snapshots_;
     if (raft_.applied() < raft_.committed()) {
         raft_.apply(now, out, [&](std::uint64_t index, const entry& e) { take(index, e, out); });
-        if (is_snapshot_due()) save_state(now, out);
+        if (is_snapshot_due() && !verifying_.is_in_flight()) save_state(now, out);
     }
     if (!raft_.is_state_wanted()) return;
     const std::vector<std::byte> state = encode_state();
-    if (is_readable(state))
+
+    if (is_verified_in_background(state) || is_readable(state))
         (void)raft_.send_snapshot(state, now, out);
     else
         raft_.decline_snapshot(now, out);
@@ -38886,6 +39963,8 @@ template <replicable_machine S, class M>
 void basic_replicated<S, M>::take(std::uint64_t index, const entry& e, output& out) {
     applied_bytes_ += detail::command_bytes(e);
     if (e.client != 0) return take_command(e, out);
+    if (detail::check_word::is_in(e))
+        return detail::replica_digest<basic_replicated>::take_entry(*this, index, e.sequence);
 
     const bool is_time = e.sequence % 2 == 0;
     const std::uint64_t limit = is_time ? e.sequence / 2 : e.acknowledged;
@@ -38963,7 +40042,7 @@ auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
 
 template <replicable_machine S, class M>
 bool basic_replicated<S, M>::is_readable(std::span<const std::byte> own_state) {
-    if (decode_state<S>(own_state).has_value()) return true;
+    if (decodes(own_state)) return true;
     ++unreadable_snapshots_;
     return false;
 }
@@ -38986,7 +40065,10 @@ void basic_replicated<S, M>::save_state(steady_time now, output& out) {
     has_used_options_ = false;
     measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
 
-    if (is_readable(state)) raft_.save_snapshot(std::move(state), now, out);
+    if (is_verified_in_background(state))
+        verifying_.begin(raft_, std::move(state), decodes, now);
+    else if (is_readable(state))
+        raft_.save_snapshot(std::move(state), now, out);
 }
 
 template <replicable_machine S, class M>
@@ -38999,7 +40081,8 @@ bool basic_replicated<S, M>::has_room_for(std::span<const typename S::command> c
     }
 
     if constexpr (encodable<S>)
-        if (applied_bytes_ > 0 && now >= measure_at_ && !out.snapshot) save_state(now, out);
+        if (applied_bytes_ > 0 && now >= measure_at_ && !out.snapshot && !verifying_.is_in_flight())
+            save_state(now, out);
     return snapshot_bytes_ <= options_.max_state_bytes;
 }
 
@@ -39030,235 +40113,320 @@ using replicated = basic_replicated<Machine>;
 
 #if defined(COTERIE_WITH_CONSENSUS)
 
-// <coterie/consensus/state_store.hpp>
+// <coterie/consensus/backup.hpp>
 namespace coterie::inline v0::consensus {
 
+struct backup_part {
+    std::uint64_t number = 0;
+    std::vector<std::byte> bytes;
+    std::uint64_t offset = 0;
+    bool is_last = false;
+    std::uint64_t index = 0;
+};
+
 namespace detail {
-class disk_state;
-}
 
-struct row_change {
-    std::string key;
-    std::optional<std::string> value;
-};
-
-struct store_progress {
-    std::uint64_t durable = 0;
-    bool is_busy = false;
-    bool is_writable = true;
-    bool copy_has_room = true;
-    bool is_replaced = false;
-
-    std::uint64_t prefetched = ~std::uint64_t{0};
-};
-
-class state_store {
+template <class R>
+class backup_task final : public replica_task<R> {
 public:
 
-    using visitor = callback<bool(std::string_view key, std::string_view value)>;
+    static constexpr std::uint64_t number_bits = std::uint64_t{7} << 61;
 
-    state_store(const state_store&) = delete;
-    state_store& operator=(const state_store&) = delete;
-    virtual ~state_store() = default;
-
-    [[nodiscard]] virtual std::optional<std::string> get(std::string_view key) const = 0;
-
-    virtual void scan(std::string_view from, visitor visit) const = 0;
-
-    void put(std::string_view key, std::string_view value) {
-        if (is_recording_) changes_.push_back({std::string(key), std::string(value)});
-        write(key, value);
+    backup_task(R& r, std::uint64_t read) : read_(read) {
+        this->number = number_bits | r.random_();
     }
 
-    void erase(std::string_view key) {
-        if (is_recording_) changes_.push_back({std::string(key), std::nullopt});
-        write(key, std::nullopt);
+    [[nodiscard]] static backup_task* find(R& r, std::uint64_t number) noexcept {
+        return static_cast<backup_task*>(number >= number_bits ? r.tasks_.find(number) : nullptr);
     }
 
-    void prefetch(std::string_view key, std::size_t bytes = 0) {
-        ++prefetches_;
-        read_ahead(key, bytes);
-    }
+    bool is_asked = true;
 
-    [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
-
-protected:
-    state_store() = default;
-    state_store(state_store&&) noexcept = default;
-    state_store& operator=(state_store&&) noexcept = default;
-
-    void fail(std::string why) const {
-        if (failure_.empty()) failure_ = std::move(why);
-    }
+    std::optional<std::expected<backup_part, backup_errc>> result;
 
 private:
-    friend detail::disk_state;
+    using event = typename R::event;
+    using kind = replicated_event_kind;
+    static constexpr std::size_t part_bytes = std::size_t{256} << 10;
+    static constexpr std::size_t most_part_bytes = std::size_t{4} << 20;
 
-    virtual void write(std::string_view key, std::optional<std::string_view> value) = 0;
+    [[nodiscard]] std::uint64_t waiting() const noexcept { return rows_.end() - taken_; }
 
-    virtual void read_ahead(std::string_view  , std::size_t  ) {}
-
-    virtual void erase_all() = 0;
-
-    virtual void commit(std::uint64_t index, std::span<const std::byte> header) = 0;
-
-    [[nodiscard]] virtual std::vector<std::byte> header() const = 0;
-
-    virtual void begin_checkpoint() = 0;
-
-    virtual void add_to_copy(std::vector<row_change> changes) = 0;
-
-    virtual void finish_copy(std::uint64_t index, std::vector<std::byte> header) = 0;
-
-    virtual void drop_copy() = 0;
-
-    virtual store_progress poll() = 0;
-
-    mutable std::string failure_;
-    std::vector<row_change> changes_;
-    std::uint64_t prefetches_ = 0;
-    bool is_recording_ = false;
-};
-
-}
-
-// <coterie/consensus/detail/row_stream.hpp>
-namespace coterie::inline v0::consensus::detail {
-
-enum class frame_kind : std::uint8_t {
-    rows = 1,
-    end = 2
-};
-inline constexpr std::size_t frame_head_bytes = 13;
-
-class row_sender {
-public:
-
-    [[nodiscard]] std::uint64_t end() const noexcept { return begin_ + bytes_.size(); }
-    [[nodiscard]] bool is_finished() const noexcept { return is_finished_; }
-
-    [[nodiscard]] const std::string& cursor() const noexcept { return cursor_; }
-
-    void add_changes(std::span<const row_change> changes) {
-        if (is_finished_) return;
-        for (const row_change& c : changes)
-            if (c.key < cursor_) add_row(c.key, c.value);
-        end_rows();
-    }
-
-    bool scan(const state_store& store, std::size_t bytes) {
-        bool has_more = false;
-        store.scan(std::string(cursor_), [&](std::string_view key, std::string_view value) {
-            has_more = body_.size() >= bytes;
-            if (has_more)
-                cursor_ = key;
-            else
-                add_row(key, value);
-            return !has_more;
-        });
-        end_rows();
-        return has_more;
-    }
-    void finish(std::span<const std::byte> header) {
-        add_frame(frame_kind::end, header);
-        is_finished_ = true;
-    }
-
-    [[nodiscard]] std::span<const std::byte> part(std::uint64_t offset, std::size_t most) const {
-        const auto rest = std::span(bytes_).subspan(static_cast<std::size_t>(offset - begin_));
-        return rest.first(std::min(rest.size(), most));
-    }
-
-    void release(std::uint64_t offset) {
-        if (2 * (offset - begin_) < bytes_.size()) return;
-        bytes_.erase(bytes_.begin(), bytes_.begin() + static_cast<std::ptrdiff_t>(offset - begin_));
-        begin_ = offset;
-    }
-
-private:
-    void add_row(std::string_view key, std::optional<std::string_view> value) {
-        writer w(body_);
-        w.string(key);
-        w.boolean(value.has_value());
-        if (value.has_value()) w.string(*value);
-    }
-    void end_rows() {
-        if (!body_.empty()) add_frame(frame_kind::rows, body_);
-        body_.clear();
-    }
-    void add_frame(frame_kind kind, std::span<const std::byte> body) {
-        writer w(bytes_);
-        w.fixed(static_cast<std::uint8_t>(kind));
-        w.fixed(std::uint64_t{body.size()});
-        w.fixed(crc32c(body));
-        w.raw(body);
-    }
-
-    std::vector<std::byte> bytes_;
-    std::vector<std::byte> body_;
-    std::uint64_t begin_ = 0;
-    std::string cursor_;
-    bool is_finished_ = false;
-};
-
-class row_receiver {
-public:
-    struct frame {
-        enum class kind : std::uint8_t {
-            incomplete,
-            rows,
-            end,
-            invalid
-        };
-        kind what = kind::incomplete;
-
-        std::vector<row_change> rows{};
-        std::vector<std::byte> header{};
-
-    };
-
-    [[nodiscard]] std::uint64_t end() const noexcept { return end_; }
-
-    [[nodiscard]] std::size_t waiting() const noexcept { return bytes_.size() - consumed_; }
-
-    void add(std::uint64_t offset, std::span<const std::byte> part) {
-        if (offset > end_ || end_ - offset >= part.size()) return;
-        part = part.subspan(static_cast<std::size_t>(end_ - offset));
-        bytes_.erase(bytes_.begin(),
-                     bytes_.begin() + static_cast<std::ptrdiff_t>(std::exchange(consumed_, 0)));
-        bytes_.insert(bytes_.end(), part.begin(), part.end());
-        end_ += part.size();
-    }
-
-    frame next(std::size_t most) {
-        constexpr auto invalid = frame::kind::invalid;
-        if (waiting() < frame_head_bytes) return {};
-        const auto rest = std::span<const std::byte>(bytes_).subspan(consumed_);
-        reader head(rest.first(frame_head_bytes));
-        const auto kind = static_cast<frame_kind>(head.fixed<std::uint8_t>());
-        const auto size = head.fixed<std::uint64_t>();
-        if (size > most || (kind != frame_kind::rows && kind != frame_kind::end)) return {invalid};
-        if (size > rest.size() - frame_head_bytes) return {};
-        const auto body = rest.subspan(frame_head_bytes, static_cast<std::size_t>(size));
-        if (crc32c(body) != head.fixed<std::uint32_t>()) return {invalid};
-        consumed_ += frame_head_bytes + body.size();
-        if (kind == frame_kind::end)
-            return {.what = frame::kind::end, .header = {body.begin(), body.end()}};
-        frame found{frame::kind::rows};
-        reader r(body, {.max_bytes = most, .max_elements = most});
-        while (r.ok() && r.offset() < body.size()) {
-            row_change& c = found.rows.emplace_back();
-            c.key = r.string();
-            if (r.boolean()) c.value = r.string();
+    bool settle(R& r, steady_time now, typename R::output& out) override {
+        if (read_.has_value()) await_read(r, out);
+        if (r.stopped_by_) fail(backup_errc::node_stopped);
+        this->wake_at = steady_time::max();
+        if (!read_.has_value() && !error_.has_value() && !rows_.is_finished()) produce(r, now);
+        const bool is_ready = error_.has_value() || rows_.is_finished() || waiting() >= part_bytes;
+        if (is_asked && is_ready) {
+            is_asked = false;
+            result = next_part();
+            idle_at_ = saturating_add(now, this->idle_limit);
+            out.events.push_back({event(kind::backup_ready, this->number)});
         }
-        if (!r.ok()) return {invalid};
-        return found;
+        if (is_asked) return true;
+        this->wake_at = std::min(this->wake_at, idle_at_);
+        return now < idle_at_ && (result.has_value() || !has_ended_);
+    }
+
+    void await_read(R& r, typename R::output& out) {
+        const auto told = std::find_if(out.events.begin(), out.events.end(), [&](const auto& e) {
+            return e.event.number == read_ &&
+                   (e.event.what == kind::readable || e.event.what == kind::read_failed);
+        });
+        if (told == out.events.end()) return;
+        const bool is_readable = told->event.what == kind::readable;
+        out.events.erase(told);
+        read_.reset();
+        if (!is_readable)
+            return fail(r.stopped_by_ ? backup_errc::node_stopped : backup_errc::no_leader);
+        using machine = decltype(r.machine_);
+        this->wants_changes = r.is_on_disk();
+        this->is_state_replaced = false;
+        head_ = encode_backup_head({r.is_on_disk(), backup_label_of<machine>()});
+        end_ = {r.raft_.applied(), r.raft_.cluster_id()};
+        most_waiting_ =
+            std::max(r.options_.raft.max_catch_up_bytes, r.options_.raft.max_uncommitted_bytes);
+        if constexpr (encodable<machine>)
+            if (!r.is_on_disk()) encoding_ = encode(r.machine_);
+    }
+
+    void produce(R& r, steady_time now) {
+        if constexpr (R::is_stored)
+            if (r.is_on_disk()) return scan(r, now);
+        if (waiting() > 0) return;
+        const auto rest = std::span(encoding_).subspan(encoded_);
+        rows_.add_piece(rest.first(std::min(rest.size(), part_bytes)));
+        encoded_ += part_bytes;
+        if (rest.size() <= part_bytes) rows_.finish(encode_backup_end(end_));
+    }
+
+    void scan(R& r, steady_time now) {
+        if (this->is_state_replaced) return fail(backup_errc::interrupted);
+        if (waiting() >= most_part_bytes) return;
+        if (now >= step_at_) {
+            step_at_ = saturating_add(now, this->step_interval);
+            if (r.disk_.has_prefetched(prefetch_)) scan_step(r);
+        }
+        this->wake_at = step_at_;
+    }
+
+    void scan_step(R& r) {
+        state_store& store = *r.machine_.store();
+        const bool has_more = rows_.scan(store, this->step_bytes);
+        scanned_until_ = rows_.end();
+
+        if (!store.failure().empty()) return fail(backup_errc::node_stopped);
+        if (has_more) {
+            store.prefetch(rows_.cursor(), this->step_bytes);
+            prefetch_ = r.disk_.last_prefetch(r);
+            return;
+        }
+        end_.index = r.raft_.applied();
+        rows_.finish(encode_backup_end(end_));
+        this->wants_changes = false;
+    }
+
+    void take_changes(const std::vector<row_change>& changes) override {
+        if (rows_.end() - std::max(taken_, scanned_until_) > most_waiting_)
+            return fail(backup_errc::too_slow);
+        rows_.add_changes(changes);
+    }
+
+    void fail(backup_errc why) {
+        if (error_.has_value() || has_ended_) return;
+        error_ = why;
+        this->wants_changes = false;
+        rows_ = {};
+        encoding_ = std::vector<std::byte>();
+    }
+
+    std::expected<backup_part, backup_errc> next_part() {
+        has_ended_ = error_.has_value();
+        if (error_.has_value()) return std::unexpected(*error_);
+        backup_part part{
+            .number = this->number, .bytes = std::exchange(head_, {}), .offset = sent_};
+        const auto frames = rows_.part(taken_, most_part_bytes);
+        writer w(part.bytes);
+        w.raw(frames);
+        taken_ += frames.size();
+        rows_.release(taken_);
+        sum_ = crc32c(part.bytes, sum_);
+        sent_ += part.bytes.size();
+        has_ended_ = rows_.is_finished() && waiting() == 0;
+        if (!has_ended_) return part;
+        w.fixed(sum_);
+        part.is_last = true;
+        part.index = end_.index;
+        encoding_ = std::vector<std::byte>();
+        return part;
+    }
+
+    std::optional<std::uint64_t> read_;
+    std::optional<backup_errc> error_;
+    std::vector<std::byte> head_;
+    backup_end end_;
+    row_sender rows_;
+    std::uint64_t taken_ = 0;
+    std::uint64_t scanned_until_ = 0;
+    std::size_t most_waiting_ = 0;
+    std::uint64_t prefetch_ = 0;
+    std::vector<std::byte> encoding_;
+    std::size_t encoded_ = 0;
+    std::uint64_t sent_ = 0;
+    std::uint32_t sum_ = 0;
+    steady_time step_at_ = steady_time::min();
+    steady_time idle_at_ = steady_time::max();
+    bool has_ended_ = false;
+};
+
+template <class Hosted>
+auto backup_part_taker(Hosted& hosted) {
+    return [&hosted](const auto& e) {
+        return hosted.call(
+            [&](auto& state, steady_time, auto&) { return state.take_backup_part(e.number); });
+    };
+}
+
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::backup(steady_time now, output& out)
+    -> std::expected<std::uint64_t, backup_errc> {
+    if (stopped_by_) return std::unexpected(backup_errc::node_stopped);
+    if (tasks_.all.size() >= most_tasks) return std::unexpected(backup_errc::busy);
+    const result<std::uint64_t> confirmation = raft_.read(now, out);
+    if (!confirmation.has_value())
+        return std::unexpected(confirmation.error() == raft_errc::busy ? backup_errc::busy
+                                                                       : backup_errc::no_leader);
+    tasks_.all.push_back(new detail::backup_task<basic_replicated>(*this, *confirmation));
+    const std::uint64_t number = tasks_.all.back()->number;
+    settle(now, out);
+    return number;
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::continue_backup(std::uint64_t number, steady_time now, output& out)
+    -> std::expected<std::uint64_t, backup_errc> {
+    if (stopped_by_) return std::unexpected(backup_errc::node_stopped);
+    settle(now, out);
+    auto* const task = detail::backup_task<basic_replicated>::find(*this, number);
+    if (task == nullptr || stopped_by_) return std::unexpected(backup_errc::interrupted);
+    if (task->is_asked || task->result.has_value()) return std::unexpected(backup_errc::busy);
+    task->is_asked = true;
+    settle(now, out);
+    return number;
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::take_backup_part(std::uint64_t number)
+    -> std::expected<backup_part, backup_errc> {
+    auto* const task = detail::backup_task<basic_replicated>::find(*this, number);
+    if (task == nullptr) return std::unexpected(backup_errc::interrupted);
+    if (!task->result.has_value()) return std::unexpected(backup_errc::busy);
+    return *std::exchange(task->result, std::nullopt);
+}
+
+template <class Hosted, class Machine, class Event>
+void replicated_requests<Hosted, Machine, Event>::backup(callback<void(backup_result)> done) {
+    this->request(
+        false, std::move(done),
+        [](auto& state, steady_time now, auto& out) { return state.backup(now, out); },
+        detail::backup_part_taker(static_cast<Hosted&>(*this)));
+}
+
+template <class Hosted, class Machine, class Event>
+void replicated_requests<Hosted, Machine, Event>::continue_backup(
+    std::uint64_t number, callback<void(backup_result)> done) {
+    this->request(
+        false, std::move(done),
+        [number](auto& state, steady_time now, auto& out) {
+            return state.continue_backup(number, now, out);
+        },
+        detail::backup_part_taker(static_cast<Hosted&>(*this)));
+}
+
+}
+
+// <coterie/consensus/backup_file.hpp>
+namespace coterie::inline v0::consensus {
+
+using backup_source = callback<std::expected<std::span<const std::byte>, backup_error>()>;
+
+namespace detail {
+[[nodiscard]] inline std::unexpected<backup_error> backup_file_error(const std::string& path,
+                                                                     file_errc why) {
+    return std::unexpected(backup_error{backup_errc::storage, path + ": " + describe(why)});
+}
+}
+
+template <file_system Files>
+[[nodiscard]] backup_source read_backup_file(Files& files, std::string path,
+                                             std::uint64_t offset = 0,
+                                             std::uint64_t size = ~std::uint64_t{0}) {
+    constexpr std::size_t buffer_bytes = std::size_t{256} << 10;
+    return
+        [&files, path = std::move(path), offset, size,
+         buffer = std::vector<std::byte>(
+             buffer_bytes)]() mutable -> std::expected<std::span<const std::byte>, backup_error> {
+            if (size < buffer.size()) buffer.resize(static_cast<std::size_t>(size));
+            const auto count = files.read(path, offset, buffer);
+            if (!count.has_value()) return detail::backup_file_error(path, count.error());
+            offset += *count;
+            size -= *count;
+            return std::span<const std::byte>(buffer).first(*count);
+        };
+}
+
+template <file_system Files>
+class backup_file {
+public:
+
+    backup_file(Files& files, std::string path, std::uint64_t unique)
+        : files_(&files),
+          path_(std::move(path)),
+          temporary_(path_ + '.' + std::to_string(unique) + ".part") {
+        (void)files_->remove(temporary_);
+    }
+    backup_file(const backup_file&) = delete;
+    backup_file& operator=(const backup_file&) = delete;
+    ~backup_file() { (void)files_->remove(temporary_); }
+
+    [[nodiscard]] const std::string& temporary_path() const noexcept { return temporary_; }
+
+    std::expected<void, backup_error> write(std::span<const std::byte> bytes) {
+        if (state_.has_value()) note(files_->append(temporary_, bytes));
+        unsynced_ += bytes.size();
+        if (state_.has_value() && unsynced_ >= sync_bytes) {
+            note(files_->sync(temporary_));
+            unsynced_ = 0;
+        }
+        return state_;
+    }
+
+    std::expected<void, backup_error> commit() {
+        const std::size_t slash = path_.rfind('/');
+        const std::string directory =
+            slash == std::string::npos ? "." : path_.substr(0, slash == 0 ? 1 : slash);
+        if (state_.has_value()) note(files_->sync(temporary_));
+        if (state_.has_value()) note(files_->rename(temporary_, path_));
+        if (state_.has_value()) note(files_->sync_directory(directory));
+        return state_;
     }
 
 private:
-    std::vector<std::byte> bytes_;
-    std::size_t consumed_ = 0;
-    std::uint64_t end_ = 0;
+
+    static constexpr std::size_t sync_bytes = std::size_t{16} << 20;
+
+    void note(const std::expected<void, file_errc>& done) {
+        if (!done.has_value()) state_ = detail::backup_file_error(path_, done.error());
+    }
+
+    Files* files_;
+    std::string path_;
+    std::string temporary_;
+    std::size_t unsynced_ = 0;
+    std::expected<void, backup_error> state_;
 };
 
 }
@@ -39332,8 +40500,24 @@ public:
         return is_overloaded_ && !m.entries.empty();
     }
     [[nodiscard]] steady_time next_deadline() const noexcept { return wake_at_; }
+    [[nodiscard]] bool is_stalled() const noexcept { return is_stalled_; }
+
+    template <class R>
+    [[nodiscard]] static std::uint64_t last_prefetch(R& r) {
+        return store_of(r).prefetches_;
+    }
+    [[nodiscard]] bool has_prefetched(std::uint64_t prefetch) const noexcept {
+        return prefetched_ >= prefetch;
+    }
+
+    template <class R>
+    static digest_form begin_digest(R& r);
+
+    template <class R>
+    std::optional<std::uint64_t> continue_digest(R& r, std::size_t bytes);
 
 private:
+    friend restorer;
 
     static constexpr std::array marker{std::byte{1}, std::byte{1}};
     static constexpr std::uint8_t header_version = 1;
@@ -39370,6 +40554,7 @@ private:
     }
     template <class R>
     static void reload(R& r) {
+        store_of(r).digest_ = {};
         if constexpr (requires { r.machine_.reload(); })
             call_machine(r, "reload", [&]() -> decltype(auto) { return r.machine_.reload(); });
     }
@@ -39393,6 +40578,8 @@ private:
     template <class R>
     void commit(R& r);
     template <class R>
+    void watch_for_stall(R& r, bool has_moved, steady_time now, typename R::output& out);
+    template <class R>
     void stop(R& r, typename R::output& out);
 
     template <class R>
@@ -39411,6 +40598,7 @@ private:
     std::uint64_t cached_until_ = 0;
     std::uint64_t caching_until_ = 0;
     std::uint64_t caching_by_ = 0;
+    std::uint64_t digest_prefetch_ = 0;
     std::size_t uncommitted_bytes_ = 0;
     std::size_t header_bytes_ = 0;
     bool is_dirty_ = false;
@@ -39421,6 +40609,8 @@ private:
     bool is_overloaded_ = false;
     steady_time check_load_at_ = steady_time::min();
     steady_time wake_at_ = steady_time::max();
+    steady_time stalls_at_ = steady_time::max();
+    bool is_stalled_ = false;
 
     std::vector<outgoing> outgoing_;
     std::uint64_t last_stream_ = 0;
@@ -39566,6 +40756,7 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
     prefetched_ = progress.prefetched;
     prefetch(r);
     const bool may_write = progress.is_writable && !installing_;
+    const std::uint64_t applied_before = raft.applied();
     if (may_write) apply(r, now, out);
 
     if (!store.failure().empty()) return stop(r, out);
@@ -39590,6 +40781,7 @@ void disk_state::settle(R& r, steady_time now, typename R::output& out) {
     if (!store.failure().empty()) return stop(r, out);
 
     const bool is_behind = raft.applied() < raft.committed();
+    watch_for_stall(r, !is_behind || raft.applied() > applied_before, now, out);
     if (!is_behind || now >= check_load_at_) {
         is_overloaded_ =
             is_behind && end_within(raft.log(), raft.applied() + 1,
@@ -39645,9 +40837,12 @@ void disk_state::apply(R& r, steady_time now, typename R::output& out) {
     auto take = [&](std::uint64_t index, const auto& e) { r.take(index, e, out); };
     state_store& store = store_of(r);
     store.is_recording_ = !outgoing_.empty();
+    for (const auto* task : r.tasks_.all) store.is_recording_ |= task->wants_changes;
     raft.apply_before(end, now, out, take);
     store.is_recording_ = false;
     for (outgoing& o : outgoing_) o.rows.add_changes(store.changes_);
+    for (auto* task : r.tasks_.all)
+        if (task->wants_changes) task->take_changes(store.changes_);
     store.changes_.clear();
     uncommitted_bytes_ += r.applied_bytes_ - before;
     is_dirty_ = true;
@@ -39663,6 +40858,30 @@ void disk_state::commit(R& r) {
 }
 
 template <class R>
+void disk_state::watch_for_stall(R& r, bool has_moved, steady_time now, typename R::output& out) {
+    using event = typename R::event;
+    auto& raft = r.raft_;
+    if (has_moved) {
+        stalls_at_ = steady_time::max();
+        is_stalled_ = false;
+        return;
+    }
+    const bool is_due = now >= stalls_at_;
+    if (is_due || stalls_at_ == steady_time::max())
+        stalls_at_ = saturating_add(now, 10 * raft.options_.election_timeout);
+    if (!is_due) return;
+    if (!std::exchange(is_stalled_, true))
+        out.events.push_back({event(event::storage_stalled, raft.applied())});
+    if (raft.role() != raft_role::leader) return;
+    const peer_progress* successor = nullptr;
+    for (const peer_progress& p : raft.peers_) {
+        if (p.name == r.name_ || p.is_learner || !raft.is_responding(p, now)) continue;
+        if (successor == nullptr || p.match > successor->match) successor = &p;
+    }
+    if (successor != nullptr) (void)raft.transfer_to(successor->name, now, out);
+}
+
+template <class R>
 void disk_state::stop(R& r, typename R::output& out) {
     using event = typename R::event;
     r.stopped_by_ = raft_errc::storage_failed;
@@ -39674,6 +40893,1172 @@ void disk_state::stop(R& r, typename R::output& out) {
     }
     while (r.begin_ < r.requests_.size()) r.finish(r.first_, nullptr, out);
     out.events.push_back({event(event::storage_failed, r.raft_.applied())});
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
+
+// <coterie/core/detail/record_frame.hpp>
+namespace coterie::inline v0::detail {
+
+struct log_file_header {
+    static constexpr std::size_t size = 24;
+    static constexpr std::byte version{1};
+    using bytes = std::array<std::byte, size>;
+
+    char kind;
+    std::uint64_t number;
+    std::uint32_t salt;
+
+    [[nodiscard]] constexpr bytes encode() const noexcept {
+        bytes out{std::byte{'c'},
+                  std::byte{'l'},
+                  std::byte{'o'},
+                  std::byte{'g'},
+                  static_cast<std::byte>(kind),
+                  std::byte{0},
+                  std::byte{0},
+                  version};
+        store<std::endian::little>(number, out.data() + 8);
+        store<std::endian::little>(salt, out.data() + 16);
+        store<std::endian::little>(crc32c(std::span(out).first(20)), out.data() + 20);
+        return out;
+    }
+
+    [[nodiscard]] static constexpr bool is_whole(std::span<const std::byte, size> in) noexcept {
+        return crc32c(in.first(20)) == load<std::uint32_t, std::endian::little>(in.data() + 20);
+    }
+};
+
+struct record_frame {
+    static constexpr std::size_t header_size = 24;
+    static constexpr std::uint32_t max_size = 1024 * 1024 * 1024;
+
+    std::uint64_t number;
+    std::uint32_t size;
+    std::uint32_t unsynced;
+    std::uint32_t sum;
+
+    [[nodiscard]] constexpr bool is_mark() const noexcept { return unsynced == 0; }
+
+    [[nodiscard]] constexpr std::uint64_t synced() const noexcept { return number - unsynced; }
+
+    constexpr void encode(std::uint32_t salt,
+                          std::span<std::byte, header_size> out) const noexcept {
+        store<std::endian::little>(size, out.data() + 4);
+        store<std::endian::little>(number, out.data() + 8);
+        store<std::endian::little>(unsynced, out.data() + 16);
+        store<std::endian::little>(sum, out.data() + 20);
+        store<std::endian::little>(crc32c(out.subspan(4), salt), out.data());
+    }
+
+    [[nodiscard]] static constexpr std::optional<record_frame> decode(
+        std::uint32_t salt, std::span<const std::byte, header_size> in) noexcept {
+        if (crc32c(in.subspan(4), salt) != load<std::uint32_t, std::endian::little>(in.data()))
+            return {};
+        const record_frame f{.number = load<std::uint64_t, std::endian::little>(in.data() + 8),
+                             .size = load<std::uint32_t, std::endian::little>(in.data() + 4),
+                             .unsynced = load<std::uint32_t, std::endian::little>(in.data() + 16),
+                             .sum = load<std::uint32_t, std::endian::little>(in.data() + 20)};
+        if (f.size > max_size || f.unsynced > f.number || (f.is_mark() && f.size != 0)) return {};
+        return f;
+    }
+};
+
+}
+
+// <coterie/core/detail/log_files.hpp>
+namespace coterie::inline v0::detail {
+
+template <class T>
+using log_result = std::expected<T, record_log_error>;
+
+inline std::unexpected<record_log_error> log_error(record_log_errc code, std::string file = {},
+                                                   std::uint64_t offset = 0) {
+    return std::unexpected(
+        record_log_error{.code = code, .file = std::move(file), .offset = offset});
+}
+
+inline std::unexpected<record_log_error> missing_records(std::string file,
+                                                         std::uint64_t offset = 0) {
+    auto error = log_error(record_log_errc::missing, std::move(file), offset);
+    error.error().option =
+        "restore the newest content of this file, or treat the whole directory as a lost disk";
+    return error;
+}
+
+inline constexpr std::size_t log_name_digits = 20;
+
+inline std::optional<std::uint64_t> number_in(std::string_view name, std::string_view kind) {
+    if (name.size() != log_name_digits + kind.size() || !name.ends_with(kind)) return {};
+
+    constexpr std::uint64_t most = ~std::uint64_t{0} / 2;
+    std::uint64_t number = 0;
+    for (const char c : name.substr(0, log_name_digits)) {
+        if (c < '0' || c > '9' || number > most / 10) return {};
+        number = number * 10 + static_cast<std::uint64_t>(c - '0');
+    }
+    if (number == 0) return {};
+    return number;
+}
+
+template <file_system Files>
+class log_files {
+public:
+    log_files(Files& files, std::string directory)
+        : files_(&files), directory_(std::move(directory)) {}
+
+    [[nodiscard]] Files& files() const noexcept { return *files_; }
+    [[nodiscard]] const std::string& directory() const noexcept { return directory_; }
+
+    [[nodiscard]] std::string path(std::string_view name) const {
+        return std::string(directory_).append(1, '/').append(name);
+    }
+    [[nodiscard]] std::string path(std::uint64_t number, std::string_view kind) const {
+        std::string digits(log_name_digits, '0');
+        for (auto digit = digits.rbegin(); number != 0; number /= 10)
+            *digit++ = static_cast<char>('0' + number % 10);
+        return path(digits.append(kind));
+    }
+
+    [[nodiscard]] log_result<void> usable() const {
+        if (unusable_) return log_error(record_log_errc::unusable, directory_);
+        return {};
+    }
+
+    log_result<std::vector<file_entry>> take() {
+        auto done = files_->take_directory(directory_);
+
+        if (done.has_value()) done = files_->sync_directory(directory_);
+        if (!done.has_value()) return failed(directory_, done.error());
+        auto found = files_->list(directory_);
+        if (!found.has_value()) return failed(directory_, found.error());
+        return *std::move(found);
+    }
+
+    log_result<std::uint64_t> make(const std::string& path, const log_file_header& header) {
+        const auto gone = files_->remove(path);
+        if (!gone.has_value() && gone.error() != file_errc::not_found)
+            return failed(path, gone.error());
+        std::uint64_t size = 0;
+        const auto done = put(path, size, header.encode());
+        if (!done.has_value()) return std::unexpected(done.error());
+        return size;
+    }
+
+    log_result<void> put(const std::string& path, std::uint64_t& size,
+                         std::span<const std::byte> data) {
+        const auto done = files_->append(path, data);
+        if (done.has_value()) {
+            size += data.size();
+            return {};
+        }
+        const bool is_full = done.error() == file_errc::no_space;
+        if (is_full && (size == 0 || files_->truncate(path, size).has_value()))
+            return log_error(record_log_errc::no_space, path);
+        return failed(path, done.error());
+    }
+
+    log_result<void> sync(const std::string& path) {
+        const auto done = files_->sync(path);
+        if (!done.has_value()) return failed(path, done.error());
+        return {};
+    }
+
+    log_result<void> publish(const std::string& fresh, const std::string& path) {
+        auto done = files_->sync(fresh);
+        if (done.has_value()) done = files_->rename(fresh, path);
+        if (done.has_value()) done = files_->sync_directory(directory_);
+        if (done.has_value()) return {};
+        if (done.error() == file_errc::no_space) return log_error(record_log_errc::no_space, path);
+        return failed(path, done.error());
+    }
+
+    void remove(const std::string& path) { (void)files_->remove(path); }
+
+private:
+    std::unexpected<record_log_error> failed(const std::string& path, file_errc cause) {
+        if (cause == file_errc::too_many_open)
+            return log_error(record_log_errc::too_many_open, path);
+        unusable_ = true;
+        return std::unexpected(
+            record_log_error{.code = record_log_errc::files_failed, .file = path, .cause = cause});
+    }
+
+    Files* files_;
+    std::string directory_;
+    bool unusable_ = false;
+};
+
+}
+
+// <coterie/core/detail/segment_reader.hpp>
+namespace coterie::inline v0::detail {
+
+template <file_system Files>
+class file_window {
+public:
+    file_window(Files& files, std::string path, std::uint64_t size)
+        : files_(&files), path_(std::move(path)), size_(size) {}
+
+    [[nodiscard]] const std::string& path() const noexcept { return path_; }
+    [[nodiscard]] std::uint64_t size() const noexcept { return size_; }
+
+    log_result<std::span<const std::byte>> view(std::uint64_t offset, std::size_t size) {
+        if (offset < begin_ || offset + size > begin_ + held_.size()) {
+            constexpr std::size_t ahead = 256 * 1024;
+            const std::uint64_t most = std::max(size, ahead);
+            held_.resize(static_cast<std::size_t>(std::min(most, size_ - offset)));
+            begin_ = offset;
+            if (const auto done = read(offset, held_); !done.has_value()) {
+                held_.clear();
+                return std::unexpected(done.error());
+            }
+        }
+        return std::span<const std::byte>(held_).subspan(static_cast<std::size_t>(offset - begin_),
+                                                         size);
+    }
+
+    log_result<void> read(std::uint64_t offset, std::span<std::byte> into) const {
+        const auto got = files_->read(path_, offset, into);
+        if (got.has_value() && *got == into.size()) return {};
+        return std::unexpected(
+            record_log_error{.code = record_log_errc::files_failed,
+                             .file = path_,
+                             .cause = got.has_value() ? file_errc::io_error : got.error()});
+    }
+
+private:
+    Files* files_;
+    std::string path_;
+    std::uint64_t size_;
+    std::uint64_t begin_ = 0;
+    std::vector<std::byte> held_;
+};
+
+template <file_system Files>
+log_result<std::uint32_t> read_header(file_window<Files>& file, char kind, std::uint64_t number) {
+    constexpr std::size_t size = log_file_header::size;
+    if (file.size() < size) return log_error(record_log_errc::damaged, file.path());
+    const auto bytes = file.view(0, size);
+    if (!bytes.has_value()) return std::unexpected(bytes.error());
+    const auto found = bytes->template first<size>();
+    if (!log_file_header::is_whole(found)) return log_error(record_log_errc::damaged, file.path());
+    if (found[7] > log_file_header::version)
+        return log_error(record_log_errc::unsupported_version, file.path());
+    const auto salt = load<std::uint32_t, std::endian::little>(found.data() + 16);
+    const auto expected = log_file_header{.kind = kind, .number = number, .salt = salt}.encode();
+    if (!std::ranges::equal(found, expected))
+        return log_error(record_log_errc::damaged, file.path());
+    return salt;
+}
+
+template <file_system Files>
+class segment_reader {
+public:
+
+    static log_result<segment_reader> open(Files& files, std::string path, std::uint64_t size,
+                                           std::uint64_t first) {
+        file_window<Files> file(files, std::move(path), size);
+        const auto salt = read_header(file, 'r', first);
+        if (!salt.has_value()) return std::unexpected(salt.error());
+        return segment_reader(std::move(file), *salt, first);
+    }
+
+    log_result<std::optional<std::span<const std::byte>>> next() {
+        constexpr std::size_t header_size = record_frame::header_size;
+        const std::optional<std::span<const std::byte>> none;
+        while (file_.size() - offset_ >= header_size) {
+            const auto header = file_.view(offset_, header_size);
+            if (!header.has_value()) return std::unexpected(header.error());
+            const auto frame = record_frame::decode(salt_, header->template first<header_size>());
+            if (!frame.has_value()) return none;
+            if (frame->is_mark()) {
+                if (frame->number + 1 != number_) return none;
+                synced_ = frame->number;
+                offset_ += header_size;
+                continue;
+            }
+            if (frame->number != number_ || frame->size > file_.size() - offset_ - header_size)
+                return none;
+            const auto whole = file_.view(offset_, header_size + frame->size);
+            if (!whole.has_value()) return std::unexpected(whole.error());
+            const auto record = whole->subspan(header_size);
+            if (crc32c(record, salt_) != frame->sum) return none;
+            synced_ = std::max(synced_, frame->synced());
+            offset_ += whole->size();
+            ++number_;
+            return record;
+        }
+        return none;
+    }
+
+    log_result<std::span<const std::byte>> next_whole() {
+        const auto found = next();
+        if (!found.has_value()) return std::unexpected(found.error());
+        const std::optional<std::span<const std::byte>>& record = *found;
+        if (!record.has_value()) return log_error(record_log_errc::damaged, path(), offset_);
+        return *record;
+    }
+
+    log_result<std::uint64_t> find_synced() {
+        constexpr std::size_t header_size = record_frame::header_size;
+
+        const std::uint64_t last = number_ + (file_.size() - offset_) / header_size;
+        std::uint64_t synced = synced_;
+        for (std::uint64_t at = offset_; file_.size() - at >= header_size; ++at) {
+            const auto header = file_.view(at, header_size);
+            if (!header.has_value()) return std::unexpected(header.error());
+            const auto number = load<std::uint64_t, std::endian::little>(header->data() + 8);
+            if (number < number_ || number > last) continue;
+            const auto frame = record_frame::decode(salt_, header->template first<header_size>());
+            if (frame.has_value()) synced = std::max(synced, frame->synced());
+        }
+        return synced;
+    }
+
+    [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
+    [[nodiscard]] std::uint64_t offset() const noexcept { return offset_; }
+    [[nodiscard]] const std::string& path() const noexcept { return file_.path(); }
+
+private:
+    segment_reader(file_window<Files> file, std::uint32_t salt, std::uint64_t first)
+        : file_(std::move(file)), salt_(salt), number_(first), synced_(first - 1) {}
+
+    file_window<Files> file_;
+    std::uint32_t salt_;
+    std::uint64_t number_;
+    std::uint64_t offset_ = log_file_header::size;
+
+    std::uint64_t synced_;
+};
+
+}
+
+// <coterie/core/detail/log_progress.hpp>
+namespace coterie::inline v0::detail {
+
+struct log_progress {
+    std::uint64_t synced = 0;
+    std::uint64_t covered = 0;
+    std::uint64_t segment = 0;
+
+    friend bool operator==(const log_progress&, const log_progress&) = default;
+};
+
+template <file_system Files>
+class progress_file {
+public:
+    static constexpr std::string_view name = "durable";
+    static constexpr std::string_view new_name = "durable.new";
+
+    [[nodiscard]] const log_progress& last() const noexcept { return last_; }
+
+    log_result<void> read(const log_files<Files>& files, std::uint64_t size) {
+        file_window<Files> file(files.files(), files.path(name), size);
+        const auto salt = read_header(file, kind, 0);
+        if (!salt.has_value() && salt.error().code == record_log_errc::damaged) return {};
+        if (!salt.has_value()) return std::unexpected(salt.error());
+        for (std::uint64_t at = log_file_header::size; size - at >= entry_size; at += entry_size) {
+            const auto entry = file.view(at, entry_size);
+            if (!entry.has_value()) return std::unexpected(entry.error());
+            const auto number = [&entry](std::size_t offset) {
+                return load<std::uint64_t, std::endian::little>(entry->data() + offset);
+            };
+            const auto sum = load<std::uint32_t, std::endian::little>(entry->data() + sum_offset);
+
+            if (crc32c(entry->first(sum_offset), *salt) == sum && number(0) >= last_.synced)
+                last_ = {.synced = number(0), .covered = number(8), .segment = number(16)};
+        }
+        return {};
+    }
+
+    void append(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
+        if (size_ == 0 || size_ >= max_size) {
+            [[maybe_unused]] const auto replaced = replace(files, now, salt);
+        } else if (files.put(files.path(name), size_, encode(now, salt)).has_value()) {
+            last_ = now;
+        }
+    }
+
+    log_result<void> replace(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
+        size_ = 0;
+        const std::string fresh = files.path(new_name);
+        auto size = files.make(fresh, {.kind = kind, .number = 0, .salt = salt});
+        auto done = size.has_value() ? files.put(fresh, *size, encode(now, salt))
+                                     : std::unexpected(size.error());
+        if (done.has_value()) done = files.publish(fresh, files.path(name));
+        if (!done.has_value()) return can_repeat(done.error().code) ? log_result<void>() : done;
+        size_ = *size;
+        last_ = now;
+        return {};
+    }
+
+private:
+    static constexpr char kind = 'd';
+    static constexpr std::size_t sum_offset = 24;
+    static constexpr std::size_t entry_size = sum_offset + 4;
+
+    static constexpr std::uint64_t max_size = 64 * 1024;
+
+    static std::array<std::byte, entry_size> encode(const log_progress& p, std::uint32_t salt) {
+        std::array<std::byte, entry_size> out{};
+        store<std::endian::little>(p.synced, out.data());
+        store<std::endian::little>(p.covered, out.data() + 8);
+        store<std::endian::little>(p.segment, out.data() + 16);
+        store<std::endian::little>(crc32c(std::span(out).first(sum_offset), salt),
+                                   out.data() + sum_offset);
+        return out;
+    }
+
+    log_progress last_;
+
+    std::uint64_t size_ = 0;
+};
+
+}
+
+// <coterie/core/record_log.hpp>
+namespace coterie::inline v0 {
+
+struct record_log_options {
+
+    std::uint64_t segment_bytes = 64 * 1024 * 1024;
+
+    std::uint64_t max_record_bytes = 64 * 1024 * 1024;
+
+    std::uint64_t max_collected_bytes = 256 * 1024 * 1024;
+
+    bool create = true;
+
+    hash_key key = default_hash_key();
+
+    bool defer_repair = false;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+
+        constexpr std::uint64_t most = detail::record_frame::max_size;
+        if (segment_bytes > 4 * most) return "segment_bytes: expected at most 4 GiB";
+        if (max_record_bytes > most) return "max_record_bytes: expected at most 1 GiB";
+        if (max_collected_bytes > 4 * most) return "max_collected_bytes: expected at most 4 GiB";
+        return nullptr;
+    }
+};
+
+template <file_system Files>
+class record_log {
+public:
+
+    template <class T>
+    using result = std::expected<T, record_log_error>;
+
+    static result<record_log> open(Files& files, std::string directory,
+                                   const record_log_options& options = {}) {
+        if (const char* const bad = options.find_bad())
+            return std::unexpected(
+                record_log_error{.code = record_log_errc::bad_option, .file = {}, .option = bad});
+        record_log log(files, std::move(directory), options);
+        if (const auto done = log.recover(); !done.has_value())
+            return std::unexpected(done.error());
+        return log;
+    }
+    record_log(record_log&&) noexcept = default;
+    record_log& operator=(record_log&&) noexcept = default;
+    ~record_log() = default;
+
+    [[nodiscard]] std::uint64_t next() const noexcept { return next_; }
+
+    [[nodiscard]] std::uint64_t synced() const noexcept { return std::max(synced_, covered_); }
+
+    [[nodiscard]] std::uint64_t covered() const noexcept { return covered_; }
+
+    [[nodiscard]] std::size_t max_record_bytes() const noexcept {
+
+        return static_cast<std::size_t>(
+            std::min(options_.max_record_bytes, options_.max_collected_bytes));
+    }
+
+    [[nodiscard]] result<std::vector<std::byte>> read_snapshot() const;
+
+    template <class Visit>
+    result<void> replay(Visit&& visit);
+
+    result<void> repair();
+
+    result<std::uint64_t> append(std::span<const std::byte> record);
+
+    result<void> write();
+
+    result<void> sync();
+
+    result<void> begin_snapshot(std::uint64_t covers);
+
+    result<void> add_to_snapshot(std::span<const std::byte> part);
+
+    result<void> finish_snapshot();
+
+private:
+    struct segment {
+        std::uint64_t first;
+        std::uint64_t size;
+    };
+    struct snapshot {
+        std::uint64_t covers;
+        std::uint64_t size;
+        std::uint64_t unsynced;
+        std::uint32_t sum;
+    };
+    using reader = detail::segment_reader<Files>;
+
+    record_log(Files& files, std::string directory, const record_log_options& options)
+        : files_(files, std::move(directory)), options_(options) {}
+
+    [[nodiscard]] std::string path(const segment& s) const { return files_.path(s.first, ".log"); }
+    [[nodiscard]] std::string snapshot_path() const { return files_.path(covered_, ".snapshot"); }
+    [[nodiscard]] std::string new_segment() const { return files_.path("segment.new"); }
+    [[nodiscard]] std::string new_snapshot() const { return files_.path("snapshot.new"); }
+    result<reader> open(const segment& s) const {
+        return reader::open(files_.files(), path(s), s.size, s.first);
+    }
+
+    [[nodiscard]] detail::log_progress progress() const noexcept {
+        return {.synced = synced(), .covered = covered_, .segment = segments_.back().first};
+    }
+
+    void collect(std::span<const std::byte> record);
+    result<void> begin_segment();
+    result<void> add_segment(segment fresh);
+    void mark_synced();
+    [[nodiscard]] std::size_t covered_segments() const noexcept;
+    void remove_covered();
+    void skip_to_covered() noexcept;
+    result<void> put_in_snapshot(snapshot& begun, std::span<const std::byte> data);
+
+    result<void> recover();
+    result<void> check_snapshots(const std::vector<file_entry>& found);
+    result<void> check_progress(const std::vector<file_entry>& found);
+    result<void> check_segments();
+    result<void> end_after_crash(reader& last);
+    result<void> copy_records(segment from, std::uint64_t end);
+
+    detail::log_files<Files> files_;
+    detail::progress_file<Files> progress_;
+    record_log_options options_;
+    std::uint32_t salt_ = 0;
+
+    std::vector<segment> segments_;
+
+    bool appending_ = false;
+
+    std::optional<std::vector<std::string>> leftovers_;
+
+    std::vector<std::byte> collected_;
+    std::uint64_t next_ = 1;
+    std::uint64_t written_ = 0;
+    std::uint64_t synced_ = 0;
+
+    std::uint64_t covered_ = 0;
+    std::uint64_t snapshot_size_ = 0;
+    std::optional<snapshot> begun_;
+};
+
+template <file_system Files>
+void record_log<Files>::collect(std::span<const std::byte> record) {
+    constexpr std::size_t header_size = detail::record_frame::header_size;
+    const std::size_t begin = collected_.size();
+    collected_.resize(begin + header_size);
+    collected_.insert(collected_.end(), record.begin(), record.end());
+    detail::record_frame{.number = next_,
+                         .size = static_cast<std::uint32_t>(record.size()),
+                         .unsynced = static_cast<std::uint32_t>(next_ - synced_),
+                         .sum = crc32c(record, salt_)}
+        .encode(salt_, std::span(collected_).subspan(begin).template first<header_size>());
+    ++next_;
+}
+
+template <file_system Files>
+auto record_log<Files>::append(std::span<const std::byte> record) -> result<std::uint64_t> {
+    if (const auto usable = files_.usable(); !usable.has_value())
+        return std::unexpected(usable.error());
+    if (leftovers_.has_value())
+        if (const auto done = repair(); !done.has_value()) return std::unexpected(done.error());
+    if (record.size() > max_record_bytes())
+        return detail::log_error(record_log_errc::record_too_large, files_.directory());
+    if (collected_.size() + record.size() > options_.max_collected_bytes)
+        return detail::log_error(record_log_errc::too_much_collected);
+    collect(record);
+    return next_ - 1;
+}
+
+template <file_system Files>
+auto record_log<Files>::write() -> result<void> {
+    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
+    if (collected_.empty()) return {};
+    if (!appending_ || segments_.back().size >= options_.segment_bytes)
+        if (const auto begun = begin_segment(); !begun.has_value()) return begun;
+    segment& last = segments_.back();
+    if (const auto done = files_.put(path(last), last.size, collected_); !done.has_value())
+        return done;
+    collected_.clear();
+    written_ = next_ - 1;
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::sync() -> result<void> {
+    if (const auto done = repair(); !done.has_value()) return done;
+    if (const auto done = write(); !done.has_value()) return done;
+    if (synced_ == written_) return {};
+    if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
+    mark_synced();
+    return {};
+}
+
+template <file_system Files>
+void record_log<Files>::mark_synced() {
+    synced_ = written_;
+    std::array<std::byte, detail::record_frame::header_size> mark{};
+    const detail::record_frame all{.number = synced_, .size = 0, .unsynced = 0, .sum = salt_};
+    all.encode(salt_, mark);
+    segment& last = segments_.back();
+    (void)files_.put(path(last), last.size, mark);
+    progress_.append(files_, progress(), salt_);
+}
+
+template <file_system Files>
+auto record_log<Files>::begin_segment() -> result<void> {
+    if (appending_) {
+        if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
+        synced_ = written_;
+    }
+    const std::uint64_t first = written_ + 1;
+    const auto size = files_.make(new_segment(), {.kind = 'r', .number = first, .salt = salt_});
+    if (!size.has_value()) return std::unexpected(size.error());
+    return add_segment({.first = first, .size = *size});
+}
+
+template <file_system Files>
+auto record_log<Files>::add_segment(segment fresh) -> result<void> {
+    if (const auto done = files_.publish(new_segment(), path(fresh)); !done.has_value())
+        return done;
+
+    if (!segments_.empty() && segments_.back().first == fresh.first) segments_.pop_back();
+    segments_.push_back(fresh);
+    appending_ = true;
+    remove_covered();
+    return progress_.replace(files_, progress(), salt_);
+}
+
+template <file_system Files>
+std::size_t record_log<Files>::covered_segments() const noexcept {
+    std::size_t count = 0;
+    while (count + 1 < segments_.size() && segments_[count + 1].first <= covered_ + 1) ++count;
+    return count;
+}
+
+template <file_system Files>
+void record_log<Files>::remove_covered() {
+    const std::size_t count = covered_segments();
+    for (std::size_t i = 0; i < count; ++i) files_.remove(path(segments_[i]));
+    segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
+template <file_system Files>
+template <class Visit>
+auto record_log<Files>::replay(Visit&& visit) -> result<void> {
+    if (const auto done = write(); !done.has_value()) return done;
+    for (std::size_t i = 0; i < segments_.size(); ++i) {
+        const std::uint64_t end = i + 1 < segments_.size() ? segments_[i + 1].first : next_;
+        if (end <= covered_ + 1) continue;
+        auto records = open(segments_[i]);
+        if (!records.has_value()) return std::unexpected(records.error());
+        while (records->number() < end) {
+            const std::uint64_t number = records->number();
+            const auto record = records->next_whole();
+            if (!record.has_value()) return std::unexpected(record.error());
+            if (number <= covered_) continue;
+            if constexpr (std::is_void_v<decltype(visit(number, *record))>) {
+                visit(number, *record);
+            } else {
+                auto&& visited = visit(number, *record);
+                if (!detail::is_success(visited))
+                    return detail::log_error(record_log_errc::visit_failed, path(segments_[i]));
+
+                if constexpr (!detail::status_like<std::remove_cvref_t<decltype(visited)>>) {
+                    if (!visited) return {};
+                }
+            }
+        }
+    }
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::begin_snapshot(std::uint64_t covers) -> result<void> {
+    COTERIE_ASSERT(covers > 0 && covers >= covered_);
+    if (const auto done = repair(); !done.has_value()) return done;
+    begun_.reset();
+    const auto size = files_.make(new_snapshot(), {.kind = 's', .number = covers, .salt = salt_});
+    if (!size.has_value()) return std::unexpected(size.error());
+    begun_ = snapshot{.covers = covers, .size = *size, .unsynced = 0, .sum = salt_};
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::put_in_snapshot(snapshot& begun, std::span<const std::byte> data)
+    -> result<void> {
+    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
+    const auto done = files_.put(new_snapshot(), begun.size, data);
+    if (done.has_value()) return done;
+    begun_.reset();
+    files_.remove(new_snapshot());
+    return done;
+}
+
+template <file_system Files>
+auto record_log<Files>::add_to_snapshot(std::span<const std::byte> part) -> result<void> {
+    COTERIE_ASSERT(begun_.has_value());
+    snapshot& begun = *begun_;
+    if (const auto done = put_in_snapshot(begun, part); !done.has_value()) return done;
+    begun.sum = crc32c(part, begun.sum);
+    begun.unsynced += part.size();
+
+    constexpr std::uint64_t most_unsynced = 8 * 1024 * 1024;
+    if (begun.unsynced < most_unsynced) return {};
+    begun.unsynced = 0;
+    return files_.sync(new_snapshot());
+}
+
+template <file_system Files>
+auto record_log<Files>::finish_snapshot() -> result<void> {
+    COTERIE_ASSERT(begun_.has_value());
+    snapshot finished = *begun_;
+    std::array<std::byte, 4> sum{};
+    detail::store<std::endian::little>(finished.sum, sum.data());
+    if (const auto done = put_in_snapshot(finished, sum); !done.has_value()) return done;
+    begun_.reset();
+    const auto done = files_.publish(new_snapshot(), files_.path(finished.covers, ".snapshot"));
+    if (!done.has_value()) return done;
+    if (covered_ != 0 && covered_ != finished.covers) files_.remove(snapshot_path());
+    covered_ = finished.covers;
+    snapshot_size_ = finished.size;
+    if (covered_ >= next_) skip_to_covered();
+    remove_covered();
+    return progress_.replace(files_, progress(), salt_);
+}
+
+template <file_system Files>
+void record_log<Files>::skip_to_covered() noexcept {
+    collected_.clear();
+    written_ = synced_ = covered_;
+    next_ = covered_ + 1;
+    appending_ = false;
+}
+
+template <file_system Files>
+auto record_log<Files>::read_snapshot() const -> result<std::vector<std::byte>> {
+    std::vector<std::byte> data;
+    if (covered_ == 0) return data;
+    detail::file_window<Files> file(files_.files(), snapshot_path(), snapshot_size_);
+    const auto salt = detail::read_header(file, 's', covered_);
+    if (!salt.has_value()) return std::unexpected(salt.error());
+    constexpr std::uint64_t begin = detail::log_file_header::size;
+    data.resize(static_cast<std::size_t>(snapshot_size_ - begin));
+    if (const auto done = file.read(begin, data); !done.has_value())
+        return std::unexpected(done.error());
+    const auto damaged = detail::log_error(record_log_errc::damaged, file.path(), begin);
+    if (data.size() < 4) return damaged;
+    const auto sum = detail::load<std::uint32_t, std::endian::little>(&data[data.size() - 4]);
+    data.resize(data.size() - 4);
+    if (crc32c(data, *salt) != sum) return damaged;
+    return data;
+}
+
+template <file_system Files>
+auto record_log<Files>::recover() -> result<void> {
+    const auto no_log = detail::log_error(record_log_errc::no_log, files_.directory());
+    if (!options_.create && !files_.files().list(files_.directory()).has_value()) return no_log;
+    const auto found = files_.take();
+    if (!found.has_value()) return std::unexpected(found.error());
+    for (const file_entry& f : *found)
+        if (const auto first = detail::number_in(f.name, ".log"))
+            segments_.push_back({.first = *first, .size = f.size});
+    std::sort(segments_.begin(), segments_.end(),
+              [](const segment& a, const segment& b) { return a.first < b.first; });
+    salt_ = static_cast<std::uint32_t>(
+        hash_of(options_.key, files_.directory(), segments_.empty() ? 0 : segments_.back().first));
+    if (const auto done = check_snapshots(*found); !done.has_value()) return done;
+    if (const auto done = check_progress(*found); !done.has_value()) return done;
+    if (!segments_.empty()) {
+        if (const auto done = check_segments(); !done.has_value()) return done;
+        return options_.defer_repair ? result<void>() : repair();
+    }
+    if (covered_ != 0) return detail::log_error(record_log_errc::missing, files_.directory());
+    if (!options_.create) return no_log;
+    if (const auto done = repair(); !done.has_value()) return done;
+    return begin_segment();
+}
+
+template <file_system Files>
+auto record_log<Files>::repair() -> result<void> {
+    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
+    if (!leftovers_.has_value()) return {};
+    for (const std::string& name : *leftovers_) files_.remove(files_.path(name));
+    remove_covered();
+    if (const std::uint64_t end = next_; synced_ + 1 < end) {
+        next_ = synced_ + 1;
+        const auto copied = copy_records(segments_.back(), end);
+        next_ = end;
+        collected_.clear();
+        if (!copied.has_value()) return copied;
+    }
+    leftovers_.reset();
+
+    if (segments_.empty() || progress_.last() == progress()) return {};
+    return progress_.replace(files_, progress(), salt_);
+}
+
+template <file_system Files>
+auto record_log<Files>::check_snapshots(const std::vector<file_entry>& found) -> result<void> {
+    for (const file_entry& f : found) {
+        const auto covers = detail::number_in(f.name, ".snapshot");
+        if (!covers.has_value() || *covers < covered_) continue;
+        covered_ = *covers;
+        snapshot_size_ = f.size;
+    }
+    if (covered_ != 0) {
+        detail::file_window<Files> file(files_.files(), snapshot_path(), snapshot_size_);
+        const auto salt = detail::read_header(file, 's', covered_);
+        if (!salt.has_value()) return std::unexpected(salt.error());
+    }
+    std::vector<std::string>& leftovers = leftovers_.emplace();
+    for (const file_entry& f : found)
+        if (detail::number_in(f.name, ".snapshot").value_or(covered_) != covered_ ||
+            f.name == "segment.new" || f.name == "snapshot.new" || f.name == progress_.new_name)
+            leftovers.push_back(f.name);
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::check_progress(const std::vector<file_entry>& found) -> result<void> {
+    for (const file_entry& f : found)
+        if (f.name == progress_.name)
+            if (const auto done = progress_.read(files_, f.size); !done.has_value()) return done;
+    const detail::log_progress& was = progress_.last();
+    if (covered_ < was.covered)
+        return detail::missing_records(files_.path(was.covered, ".snapshot"));
+    if ((segments_.empty() ? 0 : segments_.back().first) < was.segment)
+        return detail::missing_records(files_.path(was.segment, ".log"));
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::check_segments() -> result<void> {
+    const std::size_t first = covered_segments();
+    if (segments_[first].first > covered_ + 1)
+        return detail::log_error(record_log_errc::missing, path(segments_[first]));
+    for (std::size_t i = first;; ++i) {
+        const bool is_last = i + 1 == segments_.size();
+        const std::uint64_t end = is_last ? ~std::uint64_t{0} : segments_[i + 1].first;
+        auto records = open(segments_[i]);
+        if (!records.has_value()) return std::unexpected(records.error());
+        while (records->number() < end) {
+            const auto record = records->next();
+            if (!record.has_value()) return std::unexpected(record.error());
+            if (!record->has_value()) break;
+        }
+        if (is_last) return end_after_crash(*records);
+        if (records->number() == end) continue;
+        if (records->offset() == segments_[i].size)
+            return detail::missing_records(records->path(), records->offset());
+        return detail::log_error(record_log_errc::damaged, records->path(), records->offset());
+    }
+}
+
+template <file_system Files>
+auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
+    const auto synced = last.find_synced();
+    if (!synced.has_value()) return std::unexpected(synced.error());
+    if (*synced >= last.number() && *synced > covered_)
+        return detail::log_error(record_log_errc::damaged, last.path(), last.offset());
+    synced_ = written_ = std::max(*synced, covered_);
+    next_ = std::max(written_ + 1, last.number());
+    if (next_ <= progress_.last().synced)
+        return detail::missing_records(last.path(), last.offset());
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::copy_records(segment from, std::uint64_t end) -> result<void> {
+    auto records = open(from);
+    if (!records.has_value()) return std::unexpected(records.error());
+    const auto size = files_.make(new_segment(), {.kind = 'r', .number = next_, .salt = salt_});
+    if (!size.has_value()) return std::unexpected(size.error());
+    segment fresh{.first = next_, .size = *size};
+    while (records->number() < end) {
+        const std::uint64_t number = records->number();
+        const auto record = records->next_whole();
+        if (!record.has_value()) return std::unexpected(record.error());
+        if (number < fresh.first) continue;
+        collect(*record);
+        constexpr std::size_t enough = 1024 * 1024;
+        if (collected_.size() < enough && records->number() < end) continue;
+        const auto done = files_.put(new_segment(), fresh.size, collected_);
+        if (!done.has_value()) return done;
+        collected_.clear();
+    }
+    written_ = next_ - 1;
+    if (const auto done = add_segment(fresh); !done.has_value()) return done;
+    mark_synced();
+    return files_.usable();
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS)
+
+// <coterie/consensus/restore.hpp>
+namespace coterie::inline v0::consensus {
+
+struct backup_summary {
+    std::uint64_t index = 0;
+    std::uint64_t cluster_id = 0;
+    std::uint64_t bytes = 0;
+    bool has_rows = false;
+};
+
+template <replicable_machine Machine>
+[[nodiscard]] std::expected<backup_summary, backup_error> check_backup(backup_source source);
+
+template <replicable_machine Machine, file_system Files, sleeper Sleeper = blocking_sleeper>
+[[nodiscard]] std::expected<backup_summary, backup_error> restore_backup(
+    backup_source source, const raft_identity& identity, Machine& machine, Files& files,
+    const std::string& directory, Sleeper&& wait = {});
+
+namespace detail {
+
+class restorer {
+public:
+    template <class T>
+    using result = std::expected<T, backup_error>;
+
+    struct content {
+        backup_summary summary;
+        std::uint32_t fingerprint = 0;
+        std::vector<std::byte> state;
+    };
+
+    [[nodiscard]] static std::unexpected<backup_error> refusal(backup_errc code,
+                                                               std::string detail = {}) {
+        return std::unexpected(backup_error{code, std::move(detail)});
+    }
+
+    template <class Machine, class Loaded, class TakeRows>
+    static result<content> read(backup_source& source, bool has_store, TakeRows take_rows) {
+        backup_reader in(source);
+        const result<backup_head> head = in.read_head();
+        if (!head.has_value()) return std::unexpected(head.error());
+        if (head->label !=
+            (head->has_rows ? backup_label_of<Machine>() : backup_label_of<Loaded>()))
+            return refusal(backup_errc::other_machine);
+        if (head->has_rows && !has_store) return refusal(backup_errc::needs_store);
+        std::vector<std::byte> state = encode(session_table<typename Machine::answer>());
+        const std::size_t state_at = state.size();
+        const result<backup_end> end =
+            in.read_rows([&](std::vector<row_change>&& rows) -> result<void> {
+                if (head->has_rows) return take_rows(std::move(rows));
+                for (const row_change& piece : rows)
+                    if (piece.value.has_value())
+                        writer(state).raw(std::as_bytes(std::span(*piece.value)));
+                return {};
+            });
+        if (!end.has_value()) return std::unexpected(end.error());
+        if (end->index == 0 || end->index > max_index / 2)
+            return refusal(backup_errc::damaged, "invalid index");
+        if (!head->has_rows && !is_encoding_of<Loaded>(std::span(state).subspan(state_at)))
+            return refusal(backup_errc::other_machine, "the codec does not decode the state");
+        return content{{end->index, end->cluster_id, in.size(), head->has_rows},
+                       in.fingerprint(),
+                       std::move(state)};
+    }
+
+    template <class Machine, class TakeRows>
+    static result<content> read(backup_source& source, bool has_store, TakeRows take_rows) {
+        if constexpr (requires { typename Machine::in_memory; })
+            if (has_store)
+                return read<Machine, typename Machine::in_memory>(source, has_store, take_rows);
+        return read<Machine, Machine>(source, has_store, take_rows);
+    }
+
+    static result<configuration> members_of(const raft_identity& identity) {
+        configuration members{.voters = identity.first_voters,
+                              .election_rule = identity.election_rule,
+                              .commit_rule = identity.commit_rule};
+        std::sort(members.voters.begin(), members.voters.end());
+        if (const auto valid = members.validate(); !valid.has_value())
+            return refusal(backup_errc::bad_identity, to_string(valid.error()));
+        if (!members.is_voter(identity.name))
+            return refusal(backup_errc::bad_identity, "expected " + identity.name + " among them");
+        return members;
+    }
+
+    static raft_snapshot snapshot_of(content& from, configuration members,
+                                     const raft_identity& identity) {
+        const std::uint64_t term = 1 + (from.fingerprint >> 8);
+        const std::uint64_t start =
+            coterie::detail::start_number(identity.name, identity.boot, steady_time());
+        return {.disk = rng(start, "restore", term)() | 1,
+                .term = term,
+                .vote = {},
+                .index = from.summary.index,
+                .log_term = term,
+                .members = std::move(members),
+                .state = std::move(from.state)};
+    }
+
+    template <class Files>
+    static result<void> check_empty(const state_store* store, Files& files,
+                                    const std::string& directory) {
+        if (store != nullptr) {
+            bool has_data = !store->header().empty();
+            store->scan({}, [&](std::string_view, std::string_view) {
+                has_data = true;
+                return false;
+            });
+            if (!store->failure().empty()) return refusal(backup_errc::storage, store->failure());
+            if (has_data) return refusal(backup_errc::not_empty, "the state store");
+        }
+        const auto listed = files.list(directory);
+        if (!listed.has_value() && listed.error() != file_errc::not_found)
+            return backup_file_error(directory, listed.error());
+        if (listed.has_value() && !listed->empty())
+            return refusal(backup_errc::not_empty, directory);
+        return {};
+    }
+
+    template <class Sleeper>
+    static result<void> add_rows(state_store& store, std::vector<row_change> rows, Sleeper& wait) {
+        store.add_to_copy(std::move(rows));
+        return await(store, &store_progress::copy_has_room, wait);
+    }
+    static void drop_rows(state_store& store) { store.drop_copy(); }
+
+    template <class Files, class Sleeper>
+    static result<void> install(raft_snapshot snapshot, state_store* store, Files& files,
+                                const std::string& directory, Sleeper& wait) {
+        const auto failed = [](const auto& done) {
+            return refusal(backup_errc::storage, to_string(done.error()));
+        };
+        auto log = record_log<Files>::open(files, directory);
+        if (!log.has_value()) return failed(log);
+
+        if (store != nullptr) {
+            store->finish_copy(snapshot.index, disk_state::encode_header(snapshot));
+            if (auto done = await(*store, &store_progress::is_replaced, wait); !done.has_value())
+                return done;
+            snapshot.state.assign(disk_state::marker.begin(), disk_state::marker.end());
+        }
+        std::vector<std::byte> bytes;
+        writer w(bytes);
+        encode_newest(w, snapshot);
+        auto done = log->begin_snapshot(1);
+        if (done.has_value()) done = log->add_to_snapshot(bytes);
+        if (done.has_value()) done = log->finish_snapshot();
+        if (!done.has_value()) return failed(done);
+        return {};
+    }
+
+private:
+    template <class State>
+    [[nodiscard]] static bool is_encoding_of([[maybe_unused]] std::span<const std::byte> bytes) {
+        if constexpr (encodable<State>)
+            return decode<State>(bytes, coterie::detail::stored_limits()).has_value();
+        return false;
+    }
+
+    template <class Sleeper>
+    static result<void> await(state_store& store, bool store_progress::* flag, Sleeper& wait) {
+        for (;;) {
+            const bool is_reached = store.poll().*flag;
+            if (!store.failure().empty()) return refusal(backup_errc::storage, store.failure());
+            if (is_reached) return {};
+            if (!wait.sleep_for(std::chrono::milliseconds(1)))
+                return refusal(backup_errc::cancelled);
+        }
+    }
+};
+
+}
+
+template <replicable_machine Machine>
+std::expected<backup_summary, backup_error> check_backup(backup_source source) {
+    const auto read = detail::restorer::read<Machine>(
+        source, stored_machine<Machine>,
+        [](const std::vector<row_change>&) { return std::expected<void, backup_error>(); });
+    if (!read.has_value()) return std::unexpected(read.error());
+    return read->summary;
+}
+
+template <replicable_machine Machine, file_system Files, sleeper Sleeper>
+std::expected<backup_summary, backup_error> restore_backup(
+    backup_source source, const raft_identity& identity, [[maybe_unused]] Machine& machine,
+    Files& files, const std::string& directory, Sleeper&& wait) {
+    using detail::restorer;
+    state_store* store = nullptr;
+    if constexpr (stored_machine<Machine>) store = machine.store();
+    auto members = restorer::members_of(identity);
+    if (!members.has_value()) return std::unexpected(std::move(members.error()));
+    if (auto empty = restorer::check_empty(store, files, directory); !empty.has_value())
+        return std::unexpected(std::move(empty.error()));
+    const auto give_up = [&](const backup_error& why) {
+        if (store != nullptr) restorer::drop_rows(*store);
+        return std::unexpected(why);
+    };
+    auto read =
+        restorer::read<Machine>(source, store != nullptr, [&](std::vector<row_change> rows) {
+            return restorer::add_rows(*store, std::move(rows), wait);
+        });
+    if (!read.has_value()) return give_up(read.error());
+    const auto done =
+        restorer::install(restorer::snapshot_of(*read, *std::move(members), identity),
+                          read->summary.has_rows ? store : nullptr, files, directory, wait);
+    if (!done.has_value()) return give_up(done.error());
+    return read->summary;
+}
+
+}
+
+// <coterie/consensus/detail/disk_digest.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+template <class R>
+digest_form disk_state::begin_digest(R& r) {
+    if constexpr (requires { r.machine_.begin_state_digest(); }) {
+        r.machine_.begin_state_digest();
+        return digest_form::custom;
+    } else {
+        store_of(r).digest_.begin();
+        return digest_form::rows;
+    }
+}
+
+template <class R>
+std::optional<std::uint64_t> disk_state::continue_digest(R& r, [[maybe_unused]] std::size_t bytes) {
+    if (!has_prefetched(digest_prefetch_)) return std::nullopt;
+    state_store& store = store_of(r);
+    std::optional<std::uint64_t> digest;
+    if constexpr (requires { r.machine_.begin_state_digest(); })
+        digest = r.machine_.continue_state_digest();
+    else
+        digest = store.digest_.scan(store, bytes);
+    digest_prefetch_ = store.prefetches_;
+
+    return store.failure().empty() ? digest : std::nullopt;
 }
 
 }
@@ -39715,6 +42100,7 @@ void disk_state::send_rows(R& r, steady_time now, typename R::output& out) {
                         [&](const outgoing& o) { return o.to == p.name; }))
             continue;
         p.catch_up_from = 0;
+        p.rows_received = 0;
         outgoing_.push_back(
             {.to = p.name, .number = ++last_stream_, .began = now, .rows = {}, .window = {}});
     }
@@ -39729,28 +42115,27 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
     const std::size_t peer = raft.find(o.to);
     if (peer == raft.nobody) return false;
     peer_progress& p = raft.peers_[peer];
-    if (p.state != progress_state::snapshot || !p.backoff.is_over(now) ||
-        !raft.is_responding(p, now))
-        return false;
+    if (p.state != progress_state::snapshot || !p.backoff.is_over(now)) return false;
+    const auto limits = transfer_limits_of(options);
 
     const bool is_ignored = o.window.acknowledged() == 0 &&
                             now >= saturating_add(o.began, 16 * options.election_timeout);
     const bool is_too_slow = o.rows.end() - o.window.next() >
                              std::max(options.max_catch_up_bytes, options.max_uncommitted_bytes);
-    if (is_ignored || is_too_slow) {
-        raft.fail_snapshot(peer, options.election_timeout, now, out);
+    const bool has_sent_all = o.rows.is_finished() && o.window.next() == o.rows.end();
+    if (is_ignored || is_too_slow || o.window.is_stuck(has_sent_all, p.heard_at, now, limits)) {
+        raft.fail_snapshot(peer, o.window.explain(transfer_failure::stuck, p.heard_at), now, out);
         return false;
     }
-    const auto send = [&](std::size_t most) {
-        const auto part = o.rows.part(o.window.next(), most);
+    const auto send = [&](std::uint64_t offset, std::size_t size) {
+        const auto part = o.rows.part(offset, size);
         auto& m = raft.send(o.to, raft_kind::snapshot, out);
         m.sum = o.number;
-        m.offset = o.window.next();
+        m.offset = offset;
         m.part.assign(part.begin(), part.end());
-        return part.size();
     };
     const bool wants_rows =
-        !o.rows.is_finished() && o.window.next() == o.rows.end() && o.window.has_room(options);
+        !o.rows.is_finished() && o.window.next() == o.rows.end() && o.window.has_room(limits);
     const std::size_t bytes = std::min(options.snapshot_part_bytes, slice_bytes);
     state_store& store = store_of(r);
     if (wants_rows && o.prefetch != 0 && prefetched_ >= o.prefetch) {
@@ -39767,11 +42152,10 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
         store.prefetch(o.rows.cursor(), bytes);
         o.prefetch = store.prefetches_;
     }
-    while (o.window.next() < o.rows.end() && o.window.has_room(options))
-        o.window.sent(send(options.snapshot_part_bytes), now);
-    if (!o.rows.is_finished() && o.window.has_room(options))
+    o.window.fill(o.rows.end(), now, limits, send);
+    if (!o.rows.is_finished() && o.window.has_room(limits))
         wake_at_ = saturating_add(now, poll_interval);
-    if (o.window.begin_probe(now, options)) (void)send(0);
+    o.window.probe(p.heard_at, now, limits, send);
     return true;
 }
 
@@ -39788,10 +42172,12 @@ void disk_state::take_response(R& r, const std::string& from, const typename R::
     if (m.offset != 0 && m.offset < before) return;
     if (m.offset > before) raft.peers_[peer].moved_at = now;
 
-    if (o->window.take_response(m.offset, now, raft.options_) && m.offset == 0) {
+    if (o->window.take_response(m.offset, now, transfer_limits_of(raft.options_)) &&
+        m.offset == 0) {
         outgoing_.erase(o);
-        return raft.fail_snapshot(peer, raft.options_.heartbeat_interval, now, out);
+        return raft.fail_snapshot(peer, transfer_failure::interrupted, now, out);
     }
+    raft.peers_[peer].rows_received = o->window.acknowledged();
     o->rows.release(o->window.acknowledged());
 }
 
@@ -39811,10 +42197,13 @@ void disk_state::take_rows(R& r, typename R::output& out) {
         response.sum = incoming_.term_and_number.second;
         response.offset = incoming_.rows->end();
     }
+    raft.rows_received_ = incoming_.rows->end();
     if (next.what == kind::incomplete) return;
     incoming_.rows.reset();
     if (next.what == kind::end) finish_copy(r, next.header);
-    if (!installing_) store_of(r).drop_copy();
+    if (installing_) return;
+    store_of(r).drop_copy();
+    raft.rows_received_ = 0;
 }
 
 template <class R>
@@ -39847,6 +42236,7 @@ public:
         std::vector<std::byte> header;
         std::uint64_t index = 0;
         bool is_failing = false;
+        bool is_hanging = false;
     };
 
     simulated_state(disk& on, std::uint64_t seed) : disk_(&on), current_(on), random_(seed) {}
@@ -39915,6 +42305,12 @@ private:
     }
 
     store_progress poll() override {
+        if (disk_->is_hanging)
+            return {.durable = disk_->index,
+                    .is_busy = true,
+                    .is_writable = false,
+                    .copy_has_room = false,
+                    .prefetched = prefetched_};
         const bool is_replaced =
             chance(is_checkpointing_ || step_ != copy_step::filling ? 3 : 50) && step();
         if (chance(2)) prefetched_ = requested_;
@@ -39961,6 +42357,257 @@ private:
     copy_step step_ = copy_step::filling;
     bool is_checkpointing_ = false;
 };
+
+}
+
+// <coterie/consensus/verify.hpp>
+namespace coterie::inline v0::consensus {
+
+enum class verify_errc : std::uint8_t {
+
+    no_leader,
+
+    busy,
+
+    node_stopped,
+
+    no_cluster_id,
+
+    unknown_request,
+};
+
+[[nodiscard]] constexpr const char* describe(verify_errc code) noexcept {
+    switch (code) {
+        case verify_errc::no_leader: return "no majority has committed the request";
+        case verify_errc::busy: return "too many backups and comparisons in flight";
+        case verify_errc::node_stopped: return "this node has stopped";
+        case verify_errc::no_cluster_id:
+            return "the cluster has no id yet; start and upgrade all members";
+        case verify_errc::unknown_request: return "no such comparison";
+    }
+    return "unknown verify error";
+}
+
+enum class replica_verdict : std::uint8_t {
+    agrees,
+    differs,
+    silent,
+    incomparable,
+};
+
+[[nodiscard]] constexpr const char* describe(replica_verdict verdict) noexcept {
+    switch (verdict) {
+        case replica_verdict::agrees: return "agrees";
+        case replica_verdict::differs: return "differs";
+        case replica_verdict::silent: return "did not respond";
+        case replica_verdict::incomparable: return "is not comparable";
+    }
+    return "unknown verdict";
+}
+
+struct verification {
+
+    struct replica {
+        std::string node;
+        replica_verdict verdict = replica_verdict::silent;
+        std::uint64_t digest = 0;
+    };
+
+    std::uint64_t index = 0;
+    std::vector<replica> replicas;
+
+    [[nodiscard]] std::vector<std::string> nodes_with(replica_verdict verdict) const {
+        std::vector<std::string> names;
+        for (const replica& r : replicas)
+            if (r.verdict == verdict) names.push_back(r.node);
+        return names;
+    }
+
+    [[nodiscard]] bool is_equal() const noexcept {
+        return std::all_of(replicas.begin(), replicas.end(),
+                           [](const replica& r) { return r.verdict == replica_verdict::agrees; });
+    }
+
+    void append_to(std::string& out) const {
+        out += "entry " + std::to_string(index);
+        for (const replica& r : replicas)
+            out += (&r == replicas.data() ? ": " : ", ") + r.node + ' ' + describe(r.verdict);
+    }
+};
+
+namespace detail {
+
+template <class R>
+class verify_task final : public replica_task<R> {
+public:
+    verify_task(R& r, steady_time now) : patience_(10 * r.options_.raft.election_timeout) {
+        this->number = check_word::make(check_word::request, r.random_());
+        begin(now);
+    }
+
+    std::optional<std::expected<verification, verify_errc>> result;
+
+private:
+    struct response {
+        std::string node;
+        digest_form form = digest_form::pending;
+        std::uint64_t digest = 0;
+    };
+
+    void begin(steady_time now) {
+        index_ = 0;
+        ask_at_ = now;
+        give_up_at_ = saturating_add(now, patience_);
+    }
+
+    void take(std::uint64_t index, std::uint64_t word) override {
+        if (is_told_) return;
+        if (word == this->number || (index_ != 0 && check_word::is(check_word::request, word))) {
+            index_ = index;
+            responses_.clear();
+            words_.clear();
+        } else if (index_ != 0) {
+            words_.emplace_back(index, word);
+        }
+    }
+
+    bool settle(R& r, steady_time now, typename R::output& out) override {
+        if (is_told_) return result.has_value() && now < this->wake_at;
+        if (r.stopped_by_) return tell(std::unexpected(verify_errc::node_stopped), now, out);
+
+        if (std::exchange(this->is_state_replaced, false)) begin(now);
+        if (index_ == 0) return ask(r, now, out);
+        if (responses_.empty()) {
+            std::vector<std::string> members = r.raft_.members().members();
+            std::sort(members.begin(), members.end());
+            for (std::string& node : members) responses_.push_back({std::move(node)});
+            give_up_at_ = saturating_add(now, patience_);
+        }
+        for (const auto& [index, word] : std::exchange(words_, {}))
+            if (take_response(index, word)) give_up_at_ = saturating_add(now, patience_);
+        this->wake_at = give_up_at_;
+        if (now < give_up_at_ && count(digest_form::pending) > 0) return true;
+        return tell(judge(), now, out);
+    }
+
+    bool ask(R& r, steady_time now, typename R::output& out) {
+        const bool has_id = r.raft_.cluster_id() != 0;
+        if (now >= give_up_at_) {
+            const bool lacks_id = !has_id && !r.raft_.leader().empty();
+            return tell(
+                std::unexpected(lacks_id ? verify_errc::no_cluster_id : verify_errc::no_leader),
+                now, out);
+        }
+
+        if (now >= ask_at_ && has_id && !r.raft_.leader().empty()) {
+            const typename R::entry request{.sequence = this->number};
+            replica_digest<R>::propose(r, std::span(&request, 1), now, out);
+            ask_at_ = saturating_add(now, 2 * r.options_.raft.election_timeout);
+        }
+        this->wake_at = ask_at_ > now ? std::min(ask_at_, give_up_at_) : give_up_at_;
+        return true;
+    }
+
+    bool take_response(std::uint64_t index, std::uint64_t word) {
+        const auto [last_index, last_word] = std::exchange(last_, {index, word});
+        const bool is_digest = check_word::is(check_word::digest, word) && last_index + 1 == index;
+        for (response& from : responses_) {
+            if (from.form != digest_form::pending) continue;
+            if (word == check_word::response_of(from.node, index_, digest_form::pending))
+                return true;
+            for (const digest_form form :
+                 {digest_form::encoding, digest_form::rows, digest_form::custom}) {
+                if (!is_digest || last_word != check_word::response_of(from.node, index_, form))
+                    continue;
+                from.form = form;
+                from.digest = word << 3 >> 4;
+                return true;
+            }
+        }
+        return false;
+    }
+
+    [[nodiscard]] std::ptrdiff_t count(digest_form form) const {
+        return std::count_if(responses_.begin(), responses_.end(),
+                             [&](const response& r) { return r.form == form; });
+    }
+
+    [[nodiscard]] verification judge() const {
+        const digest_form usual =
+            std::max({digest_form::custom, digest_form::rows, digest_form::encoding},
+                     [this](digest_form a, digest_form b) { return count(a) < count(b); });
+        verification found{.index = index_, .replicas = {}};
+        for (const response& from : responses_) {
+            const auto equal =
+                std::count_if(responses_.begin(), responses_.end(), [&](const response& other) {
+                    return other.form == from.form && other.digest == from.digest;
+                });
+            replica_verdict verdict = replica_verdict::agrees;
+            if (from.form == digest_form::pending)
+                verdict = replica_verdict::silent;
+            else if (2 * equal <= count(from.form))
+                verdict = replica_verdict::differs;
+            else if (from.form != usual)
+                verdict = replica_verdict::incomparable;
+            found.replicas.push_back({from.node, verdict, from.digest});
+        }
+        return found;
+    }
+
+    bool tell(std::expected<verification, verify_errc> found, steady_time now,
+              typename R::output& out) {
+        result = std::move(found);
+        is_told_ = true;
+        this->wake_at = saturating_add(now, this->idle_limit);
+        out.events.push_back({typename R::event(replicated_event_kind::verified, this->number)});
+        return true;
+    }
+
+    std::chrono::nanoseconds patience_;
+    std::uint64_t index_ = 0;
+    steady_time ask_at_;
+    steady_time give_up_at_;
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> words_;
+    std::pair<std::uint64_t, std::uint64_t> last_;
+    std::vector<response> responses_;
+    bool is_told_ = false;
+};
+
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::verify_replicas(steady_time now, output& out)
+    -> std::expected<std::uint64_t, verify_errc> {
+    if (stopped_by_) return std::unexpected(verify_errc::node_stopped);
+    if (tasks_.all.size() >= most_tasks) return std::unexpected(verify_errc::busy);
+    tasks_.all.push_back(new detail::verify_task<basic_replicated>(*this, now));
+    const std::uint64_t number = tasks_.all.back()->number;
+    settle(now, out);
+    return number;
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::take_verification(std::uint64_t number)
+    -> std::expected<verification, verify_errc> {
+    const bool is_comparison = detail::check_word::is(detail::check_word::request, number);
+    auto* const task = static_cast<detail::verify_task<basic_replicated>*>(
+        is_comparison ? tasks_.find(number) : nullptr);
+    if (task == nullptr || !task->result.has_value())
+        return std::unexpected(verify_errc::unknown_request);
+    return *std::exchange(task->result, std::nullopt);
+}
+
+template <class Hosted, class Machine, class Event>
+void replicated_requests<Hosted, Machine, Event>::verify_replicas(
+    callback<void(verify_result)> done) {
+    this->request(
+        false, std::move(done),
+        [](auto& state, steady_time now, auto& out) { return state.verify_replicas(now, out); },
+        [this](const Event& e) {
+            return static_cast<Hosted&>(*this).call(
+                [&](auto& state, steady_time, auto&) { return state.take_verification(e.number); });
+        });
+}
 
 }
 
@@ -43225,923 +45872,6 @@ void observe(host_observer& observer, const any_hosted& p, const Event& e) {
         else if constexpr (requires { requires std::is_same_v<decltype(e.member), std::string>; })
             observer.emitted(p, type, static_cast<int>(e.what), e.member);
     }
-}
-
-}
-
-// <coterie/core/detail/record_frame.hpp>
-namespace coterie::inline v0::detail {
-
-struct log_file_header {
-    static constexpr std::size_t size = 24;
-    static constexpr std::byte version{1};
-    using bytes = std::array<std::byte, size>;
-
-    char kind;
-    std::uint64_t number;
-    std::uint32_t salt;
-
-    [[nodiscard]] constexpr bytes encode() const noexcept {
-        bytes out{std::byte{'c'},
-                  std::byte{'l'},
-                  std::byte{'o'},
-                  std::byte{'g'},
-                  static_cast<std::byte>(kind),
-                  std::byte{0},
-                  std::byte{0},
-                  version};
-        store<std::endian::little>(number, out.data() + 8);
-        store<std::endian::little>(salt, out.data() + 16);
-        store<std::endian::little>(crc32c(std::span(out).first(20)), out.data() + 20);
-        return out;
-    }
-
-    [[nodiscard]] static constexpr bool is_whole(std::span<const std::byte, size> in) noexcept {
-        return crc32c(in.first(20)) == load<std::uint32_t, std::endian::little>(in.data() + 20);
-    }
-};
-
-struct record_frame {
-    static constexpr std::size_t header_size = 24;
-    static constexpr std::uint32_t max_size = 1024 * 1024 * 1024;
-
-    std::uint64_t number;
-    std::uint32_t size;
-    std::uint32_t unsynced;
-    std::uint32_t sum;
-
-    [[nodiscard]] constexpr bool is_mark() const noexcept { return unsynced == 0; }
-
-    [[nodiscard]] constexpr std::uint64_t synced() const noexcept { return number - unsynced; }
-
-    constexpr void encode(std::uint32_t salt,
-                          std::span<std::byte, header_size> out) const noexcept {
-        store<std::endian::little>(size, out.data() + 4);
-        store<std::endian::little>(number, out.data() + 8);
-        store<std::endian::little>(unsynced, out.data() + 16);
-        store<std::endian::little>(sum, out.data() + 20);
-        store<std::endian::little>(crc32c(out.subspan(4), salt), out.data());
-    }
-
-    [[nodiscard]] static constexpr std::optional<record_frame> decode(
-        std::uint32_t salt, std::span<const std::byte, header_size> in) noexcept {
-        if (crc32c(in.subspan(4), salt) != load<std::uint32_t, std::endian::little>(in.data()))
-            return {};
-        const record_frame f{.number = load<std::uint64_t, std::endian::little>(in.data() + 8),
-                             .size = load<std::uint32_t, std::endian::little>(in.data() + 4),
-                             .unsynced = load<std::uint32_t, std::endian::little>(in.data() + 16),
-                             .sum = load<std::uint32_t, std::endian::little>(in.data() + 20)};
-        if (f.size > max_size || f.unsynced > f.number || (f.is_mark() && f.size != 0)) return {};
-        return f;
-    }
-};
-
-}
-
-// <coterie/core/detail/log_files.hpp>
-namespace coterie::inline v0::detail {
-
-template <class T>
-using log_result = std::expected<T, record_log_error>;
-
-inline std::unexpected<record_log_error> log_error(record_log_errc code, std::string file = {},
-                                                   std::uint64_t offset = 0) {
-    return std::unexpected(
-        record_log_error{.code = code, .file = std::move(file), .offset = offset});
-}
-
-inline std::unexpected<record_log_error> missing_records(std::string file,
-                                                         std::uint64_t offset = 0) {
-    auto error = log_error(record_log_errc::missing, std::move(file), offset);
-    error.error().option =
-        "restore the newest content of this file, or treat the whole directory as a lost disk";
-    return error;
-}
-
-inline constexpr std::size_t log_name_digits = 20;
-
-inline std::optional<std::uint64_t> number_in(std::string_view name, std::string_view kind) {
-    if (name.size() != log_name_digits + kind.size() || !name.ends_with(kind)) return {};
-
-    constexpr std::uint64_t most = ~std::uint64_t{0} / 2;
-    std::uint64_t number = 0;
-    for (const char c : name.substr(0, log_name_digits)) {
-        if (c < '0' || c > '9' || number > most / 10) return {};
-        number = number * 10 + static_cast<std::uint64_t>(c - '0');
-    }
-    if (number == 0) return {};
-    return number;
-}
-
-template <file_system Files>
-class log_files {
-public:
-    log_files(Files& files, std::string directory)
-        : files_(&files), directory_(std::move(directory)) {}
-
-    [[nodiscard]] Files& files() const noexcept { return *files_; }
-    [[nodiscard]] const std::string& directory() const noexcept { return directory_; }
-
-    [[nodiscard]] std::string path(std::string_view name) const {
-        return std::string(directory_).append(1, '/').append(name);
-    }
-    [[nodiscard]] std::string path(std::uint64_t number, std::string_view kind) const {
-        std::string digits(log_name_digits, '0');
-        for (auto digit = digits.rbegin(); number != 0; number /= 10)
-            *digit++ = static_cast<char>('0' + number % 10);
-        return path(digits.append(kind));
-    }
-
-    [[nodiscard]] log_result<void> usable() const {
-        if (unusable_) return log_error(record_log_errc::unusable, directory_);
-        return {};
-    }
-
-    log_result<std::vector<file_entry>> take() {
-        auto done = files_->take_directory(directory_);
-
-        if (done.has_value()) done = files_->sync_directory(directory_);
-        if (!done.has_value()) return failed(directory_, done.error());
-        auto found = files_->list(directory_);
-        if (!found.has_value()) return failed(directory_, found.error());
-        return *std::move(found);
-    }
-
-    log_result<std::uint64_t> make(const std::string& path, const log_file_header& header) {
-        const auto gone = files_->remove(path);
-        if (!gone.has_value() && gone.error() != file_errc::not_found)
-            return failed(path, gone.error());
-        std::uint64_t size = 0;
-        const auto done = put(path, size, header.encode());
-        if (!done.has_value()) return std::unexpected(done.error());
-        return size;
-    }
-
-    log_result<void> put(const std::string& path, std::uint64_t& size,
-                         std::span<const std::byte> data) {
-        const auto done = files_->append(path, data);
-        if (done.has_value()) {
-            size += data.size();
-            return {};
-        }
-        const bool is_full = done.error() == file_errc::no_space;
-        if (is_full && (size == 0 || files_->truncate(path, size).has_value()))
-            return log_error(record_log_errc::no_space, path);
-        return failed(path, done.error());
-    }
-
-    log_result<void> sync(const std::string& path) {
-        const auto done = files_->sync(path);
-        if (!done.has_value()) return failed(path, done.error());
-        return {};
-    }
-
-    log_result<void> publish(const std::string& fresh, const std::string& path) {
-        auto done = files_->sync(fresh);
-        if (done.has_value()) done = files_->rename(fresh, path);
-        if (done.has_value()) done = files_->sync_directory(directory_);
-        if (done.has_value()) return {};
-        if (done.error() == file_errc::no_space) return log_error(record_log_errc::no_space, path);
-        return failed(path, done.error());
-    }
-
-    void remove(const std::string& path) { (void)files_->remove(path); }
-
-private:
-    std::unexpected<record_log_error> failed(const std::string& path, file_errc cause) {
-        if (cause == file_errc::too_many_open)
-            return log_error(record_log_errc::too_many_open, path);
-        unusable_ = true;
-        return std::unexpected(
-            record_log_error{.code = record_log_errc::files_failed, .file = path, .cause = cause});
-    }
-
-    Files* files_;
-    std::string directory_;
-    bool unusable_ = false;
-};
-
-}
-
-// <coterie/core/detail/segment_reader.hpp>
-namespace coterie::inline v0::detail {
-
-template <file_system Files>
-class file_window {
-public:
-    file_window(Files& files, std::string path, std::uint64_t size)
-        : files_(&files), path_(std::move(path)), size_(size) {}
-
-    [[nodiscard]] const std::string& path() const noexcept { return path_; }
-    [[nodiscard]] std::uint64_t size() const noexcept { return size_; }
-
-    log_result<std::span<const std::byte>> view(std::uint64_t offset, std::size_t size) {
-        if (offset < begin_ || offset + size > begin_ + held_.size()) {
-            constexpr std::size_t ahead = 256 * 1024;
-            const std::uint64_t most = std::max(size, ahead);
-            held_.resize(static_cast<std::size_t>(std::min(most, size_ - offset)));
-            begin_ = offset;
-            if (const auto done = read(offset, held_); !done.has_value()) {
-                held_.clear();
-                return std::unexpected(done.error());
-            }
-        }
-        return std::span<const std::byte>(held_).subspan(static_cast<std::size_t>(offset - begin_),
-                                                         size);
-    }
-
-    log_result<void> read(std::uint64_t offset, std::span<std::byte> into) const {
-        const auto got = files_->read(path_, offset, into);
-        if (got.has_value() && *got == into.size()) return {};
-        return std::unexpected(
-            record_log_error{.code = record_log_errc::files_failed,
-                             .file = path_,
-                             .cause = got.has_value() ? file_errc::io_error : got.error()});
-    }
-
-private:
-    Files* files_;
-    std::string path_;
-    std::uint64_t size_;
-    std::uint64_t begin_ = 0;
-    std::vector<std::byte> held_;
-};
-
-template <file_system Files>
-log_result<std::uint32_t> read_header(file_window<Files>& file, char kind, std::uint64_t number) {
-    constexpr std::size_t size = log_file_header::size;
-    if (file.size() < size) return log_error(record_log_errc::damaged, file.path());
-    const auto bytes = file.view(0, size);
-    if (!bytes.has_value()) return std::unexpected(bytes.error());
-    const auto found = bytes->template first<size>();
-    if (!log_file_header::is_whole(found)) return log_error(record_log_errc::damaged, file.path());
-    if (found[7] > log_file_header::version)
-        return log_error(record_log_errc::unsupported_version, file.path());
-    const auto salt = load<std::uint32_t, std::endian::little>(found.data() + 16);
-    const auto expected = log_file_header{.kind = kind, .number = number, .salt = salt}.encode();
-    if (!std::ranges::equal(found, expected))
-        return log_error(record_log_errc::damaged, file.path());
-    return salt;
-}
-
-template <file_system Files>
-class segment_reader {
-public:
-
-    static log_result<segment_reader> open(Files& files, std::string path, std::uint64_t size,
-                                           std::uint64_t first) {
-        file_window<Files> file(files, std::move(path), size);
-        const auto salt = read_header(file, 'r', first);
-        if (!salt.has_value()) return std::unexpected(salt.error());
-        return segment_reader(std::move(file), *salt, first);
-    }
-
-    log_result<std::optional<std::span<const std::byte>>> next() {
-        constexpr std::size_t header_size = record_frame::header_size;
-        const std::optional<std::span<const std::byte>> none;
-        while (file_.size() - offset_ >= header_size) {
-            const auto header = file_.view(offset_, header_size);
-            if (!header.has_value()) return std::unexpected(header.error());
-            const auto frame = record_frame::decode(salt_, header->template first<header_size>());
-            if (!frame.has_value()) return none;
-            if (frame->is_mark()) {
-                if (frame->number + 1 != number_) return none;
-                synced_ = frame->number;
-                offset_ += header_size;
-                continue;
-            }
-            if (frame->number != number_ || frame->size > file_.size() - offset_ - header_size)
-                return none;
-            const auto whole = file_.view(offset_, header_size + frame->size);
-            if (!whole.has_value()) return std::unexpected(whole.error());
-            const auto record = whole->subspan(header_size);
-            if (crc32c(record, salt_) != frame->sum) return none;
-            synced_ = std::max(synced_, frame->synced());
-            offset_ += whole->size();
-            ++number_;
-            return record;
-        }
-        return none;
-    }
-
-    log_result<std::span<const std::byte>> next_whole() {
-        const auto found = next();
-        if (!found.has_value()) return std::unexpected(found.error());
-        const std::optional<std::span<const std::byte>>& record = *found;
-        if (!record.has_value()) return log_error(record_log_errc::damaged, path(), offset_);
-        return *record;
-    }
-
-    log_result<std::uint64_t> find_synced() {
-        constexpr std::size_t header_size = record_frame::header_size;
-
-        const std::uint64_t last = number_ + (file_.size() - offset_) / header_size;
-        std::uint64_t synced = synced_;
-        for (std::uint64_t at = offset_; file_.size() - at >= header_size; ++at) {
-            const auto header = file_.view(at, header_size);
-            if (!header.has_value()) return std::unexpected(header.error());
-            const auto number = load<std::uint64_t, std::endian::little>(header->data() + 8);
-            if (number < number_ || number > last) continue;
-            const auto frame = record_frame::decode(salt_, header->template first<header_size>());
-            if (frame.has_value()) synced = std::max(synced, frame->synced());
-        }
-        return synced;
-    }
-
-    [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
-    [[nodiscard]] std::uint64_t offset() const noexcept { return offset_; }
-    [[nodiscard]] const std::string& path() const noexcept { return file_.path(); }
-
-private:
-    segment_reader(file_window<Files> file, std::uint32_t salt, std::uint64_t first)
-        : file_(std::move(file)), salt_(salt), number_(first), synced_(first - 1) {}
-
-    file_window<Files> file_;
-    std::uint32_t salt_;
-    std::uint64_t number_;
-    std::uint64_t offset_ = log_file_header::size;
-
-    std::uint64_t synced_;
-};
-
-}
-
-// <coterie/core/detail/log_progress.hpp>
-namespace coterie::inline v0::detail {
-
-struct log_progress {
-    std::uint64_t synced = 0;
-    std::uint64_t covered = 0;
-    std::uint64_t segment = 0;
-
-    friend bool operator==(const log_progress&, const log_progress&) = default;
-};
-
-template <file_system Files>
-class progress_file {
-public:
-    static constexpr std::string_view name = "durable";
-    static constexpr std::string_view new_name = "durable.new";
-
-    [[nodiscard]] const log_progress& last() const noexcept { return last_; }
-
-    log_result<void> read(const log_files<Files>& files, std::uint64_t size) {
-        file_window<Files> file(files.files(), files.path(name), size);
-        const auto salt = read_header(file, kind, 0);
-        if (!salt.has_value() && salt.error().code == record_log_errc::damaged) return {};
-        if (!salt.has_value()) return std::unexpected(salt.error());
-        for (std::uint64_t at = log_file_header::size; size - at >= entry_size; at += entry_size) {
-            const auto entry = file.view(at, entry_size);
-            if (!entry.has_value()) return std::unexpected(entry.error());
-            const auto number = [&entry](std::size_t offset) {
-                return load<std::uint64_t, std::endian::little>(entry->data() + offset);
-            };
-            const auto sum = load<std::uint32_t, std::endian::little>(entry->data() + sum_offset);
-
-            if (crc32c(entry->first(sum_offset), *salt) == sum && number(0) >= last_.synced)
-                last_ = {.synced = number(0), .covered = number(8), .segment = number(16)};
-        }
-        return {};
-    }
-
-    void append(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
-        if (size_ == 0 || size_ >= max_size) {
-            [[maybe_unused]] const auto replaced = replace(files, now, salt);
-        } else if (files.put(files.path(name), size_, encode(now, salt)).has_value()) {
-            last_ = now;
-        }
-    }
-
-    log_result<void> replace(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
-        size_ = 0;
-        const std::string fresh = files.path(new_name);
-        auto size = files.make(fresh, {.kind = kind, .number = 0, .salt = salt});
-        auto done = size.has_value() ? files.put(fresh, *size, encode(now, salt))
-                                     : std::unexpected(size.error());
-        if (done.has_value()) done = files.publish(fresh, files.path(name));
-        if (!done.has_value()) return can_repeat(done.error().code) ? log_result<void>() : done;
-        size_ = *size;
-        last_ = now;
-        return {};
-    }
-
-private:
-    static constexpr char kind = 'd';
-    static constexpr std::size_t sum_offset = 24;
-    static constexpr std::size_t entry_size = sum_offset + 4;
-
-    static constexpr std::uint64_t max_size = 64 * 1024;
-
-    static std::array<std::byte, entry_size> encode(const log_progress& p, std::uint32_t salt) {
-        std::array<std::byte, entry_size> out{};
-        store<std::endian::little>(p.synced, out.data());
-        store<std::endian::little>(p.covered, out.data() + 8);
-        store<std::endian::little>(p.segment, out.data() + 16);
-        store<std::endian::little>(crc32c(std::span(out).first(sum_offset), salt),
-                                   out.data() + sum_offset);
-        return out;
-    }
-
-    log_progress last_;
-
-    std::uint64_t size_ = 0;
-};
-
-}
-
-// <coterie/core/record_log.hpp>
-namespace coterie::inline v0 {
-
-struct record_log_options {
-
-    std::uint64_t segment_bytes = 64 * 1024 * 1024;
-
-    std::uint64_t max_record_bytes = 64 * 1024 * 1024;
-
-    std::uint64_t max_collected_bytes = 256 * 1024 * 1024;
-
-    bool create = true;
-
-    hash_key key = default_hash_key();
-
-    bool defer_repair = false;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-
-        constexpr std::uint64_t most = detail::record_frame::max_size;
-        if (segment_bytes > 4 * most) return "segment_bytes: expected at most 4 GiB";
-        if (max_record_bytes > most) return "max_record_bytes: expected at most 1 GiB";
-        if (max_collected_bytes > 4 * most) return "max_collected_bytes: expected at most 4 GiB";
-        return nullptr;
-    }
-};
-
-template <file_system Files>
-class record_log {
-public:
-
-    template <class T>
-    using result = std::expected<T, record_log_error>;
-
-    static result<record_log> open(Files& files, std::string directory,
-                                   const record_log_options& options = {}) {
-        if (const char* const bad = options.find_bad())
-            return std::unexpected(
-                record_log_error{.code = record_log_errc::bad_option, .file = {}, .option = bad});
-        record_log log(files, std::move(directory), options);
-        if (const auto done = log.recover(); !done.has_value())
-            return std::unexpected(done.error());
-        return log;
-    }
-    record_log(record_log&&) noexcept = default;
-    record_log& operator=(record_log&&) noexcept = default;
-    ~record_log() = default;
-
-    [[nodiscard]] std::uint64_t next() const noexcept { return next_; }
-
-    [[nodiscard]] std::uint64_t synced() const noexcept { return std::max(synced_, covered_); }
-
-    [[nodiscard]] std::uint64_t covered() const noexcept { return covered_; }
-
-    [[nodiscard]] std::size_t max_record_bytes() const noexcept {
-
-        return static_cast<std::size_t>(
-            std::min(options_.max_record_bytes, options_.max_collected_bytes));
-    }
-
-    [[nodiscard]] result<std::vector<std::byte>> read_snapshot() const;
-
-    template <class Visit>
-    result<void> replay(Visit&& visit);
-
-    result<void> repair();
-
-    result<std::uint64_t> append(std::span<const std::byte> record);
-
-    result<void> write();
-
-    result<void> sync();
-
-    result<void> begin_snapshot(std::uint64_t covers);
-
-    result<void> add_to_snapshot(std::span<const std::byte> part);
-
-    result<void> finish_snapshot();
-
-private:
-    struct segment {
-        std::uint64_t first;
-        std::uint64_t size;
-    };
-    struct snapshot {
-        std::uint64_t covers;
-        std::uint64_t size;
-        std::uint64_t unsynced;
-        std::uint32_t sum;
-    };
-    using reader = detail::segment_reader<Files>;
-
-    record_log(Files& files, std::string directory, const record_log_options& options)
-        : files_(files, std::move(directory)), options_(options) {}
-
-    [[nodiscard]] std::string path(const segment& s) const { return files_.path(s.first, ".log"); }
-    [[nodiscard]] std::string snapshot_path() const { return files_.path(covered_, ".snapshot"); }
-    [[nodiscard]] std::string new_segment() const { return files_.path("segment.new"); }
-    [[nodiscard]] std::string new_snapshot() const { return files_.path("snapshot.new"); }
-    result<reader> open(const segment& s) const {
-        return reader::open(files_.files(), path(s), s.size, s.first);
-    }
-
-    [[nodiscard]] detail::log_progress progress() const noexcept {
-        return {.synced = synced(), .covered = covered_, .segment = segments_.back().first};
-    }
-
-    void collect(std::span<const std::byte> record);
-    result<void> begin_segment();
-    result<void> add_segment(segment fresh);
-    void mark_synced();
-    [[nodiscard]] std::size_t covered_segments() const noexcept;
-    void remove_covered();
-    void skip_to_covered() noexcept;
-    result<void> put_in_snapshot(snapshot& begun, std::span<const std::byte> data);
-
-    result<void> recover();
-    result<void> check_snapshots(const std::vector<file_entry>& found);
-    result<void> check_progress(const std::vector<file_entry>& found);
-    result<void> check_segments();
-    result<void> end_after_crash(reader& last);
-    result<void> copy_records(segment from, std::uint64_t end);
-
-    detail::log_files<Files> files_;
-    detail::progress_file<Files> progress_;
-    record_log_options options_;
-    std::uint32_t salt_ = 0;
-
-    std::vector<segment> segments_;
-
-    bool appending_ = false;
-
-    std::optional<std::vector<std::string>> leftovers_;
-
-    std::vector<std::byte> collected_;
-    std::uint64_t next_ = 1;
-    std::uint64_t written_ = 0;
-    std::uint64_t synced_ = 0;
-
-    std::uint64_t covered_ = 0;
-    std::uint64_t snapshot_size_ = 0;
-    std::optional<snapshot> begun_;
-};
-
-template <file_system Files>
-void record_log<Files>::collect(std::span<const std::byte> record) {
-    constexpr std::size_t header_size = detail::record_frame::header_size;
-    const std::size_t begin = collected_.size();
-    collected_.resize(begin + header_size);
-    collected_.insert(collected_.end(), record.begin(), record.end());
-    detail::record_frame{.number = next_,
-                         .size = static_cast<std::uint32_t>(record.size()),
-                         .unsynced = static_cast<std::uint32_t>(next_ - synced_),
-                         .sum = crc32c(record, salt_)}
-        .encode(salt_, std::span(collected_).subspan(begin).template first<header_size>());
-    ++next_;
-}
-
-template <file_system Files>
-auto record_log<Files>::append(std::span<const std::byte> record) -> result<std::uint64_t> {
-    if (const auto usable = files_.usable(); !usable.has_value())
-        return std::unexpected(usable.error());
-    if (leftovers_.has_value())
-        if (const auto done = repair(); !done.has_value()) return std::unexpected(done.error());
-    if (record.size() > max_record_bytes())
-        return detail::log_error(record_log_errc::record_too_large, files_.directory());
-    if (collected_.size() + record.size() > options_.max_collected_bytes)
-        return detail::log_error(record_log_errc::too_much_collected);
-    collect(record);
-    return next_ - 1;
-}
-
-template <file_system Files>
-auto record_log<Files>::write() -> result<void> {
-    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
-    if (collected_.empty()) return {};
-    if (!appending_ || segments_.back().size >= options_.segment_bytes)
-        if (const auto begun = begin_segment(); !begun.has_value()) return begun;
-    segment& last = segments_.back();
-    if (const auto done = files_.put(path(last), last.size, collected_); !done.has_value())
-        return done;
-    collected_.clear();
-    written_ = next_ - 1;
-    return {};
-}
-
-template <file_system Files>
-auto record_log<Files>::sync() -> result<void> {
-    if (const auto done = repair(); !done.has_value()) return done;
-    if (const auto done = write(); !done.has_value()) return done;
-    if (synced_ == written_) return {};
-    if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
-    mark_synced();
-    return {};
-}
-
-template <file_system Files>
-void record_log<Files>::mark_synced() {
-    synced_ = written_;
-    std::array<std::byte, detail::record_frame::header_size> mark{};
-    const detail::record_frame all{.number = synced_, .size = 0, .unsynced = 0, .sum = salt_};
-    all.encode(salt_, mark);
-    segment& last = segments_.back();
-    (void)files_.put(path(last), last.size, mark);
-    progress_.append(files_, progress(), salt_);
-}
-
-template <file_system Files>
-auto record_log<Files>::begin_segment() -> result<void> {
-    if (appending_) {
-        if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
-        synced_ = written_;
-    }
-    const std::uint64_t first = written_ + 1;
-    const auto size = files_.make(new_segment(), {.kind = 'r', .number = first, .salt = salt_});
-    if (!size.has_value()) return std::unexpected(size.error());
-    return add_segment({.first = first, .size = *size});
-}
-
-template <file_system Files>
-auto record_log<Files>::add_segment(segment fresh) -> result<void> {
-    if (const auto done = files_.publish(new_segment(), path(fresh)); !done.has_value())
-        return done;
-
-    if (!segments_.empty() && segments_.back().first == fresh.first) segments_.pop_back();
-    segments_.push_back(fresh);
-    appending_ = true;
-    remove_covered();
-    return progress_.replace(files_, progress(), salt_);
-}
-
-template <file_system Files>
-std::size_t record_log<Files>::covered_segments() const noexcept {
-    std::size_t count = 0;
-    while (count + 1 < segments_.size() && segments_[count + 1].first <= covered_ + 1) ++count;
-    return count;
-}
-
-template <file_system Files>
-void record_log<Files>::remove_covered() {
-    const std::size_t count = covered_segments();
-    for (std::size_t i = 0; i < count; ++i) files_.remove(path(segments_[i]));
-    segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(count));
-}
-
-template <file_system Files>
-template <class Visit>
-auto record_log<Files>::replay(Visit&& visit) -> result<void> {
-    if (const auto done = write(); !done.has_value()) return done;
-    for (std::size_t i = 0; i < segments_.size(); ++i) {
-        const std::uint64_t end = i + 1 < segments_.size() ? segments_[i + 1].first : next_;
-        if (end <= covered_ + 1) continue;
-        auto records = open(segments_[i]);
-        if (!records.has_value()) return std::unexpected(records.error());
-        while (records->number() < end) {
-            const std::uint64_t number = records->number();
-            const auto record = records->next_whole();
-            if (!record.has_value()) return std::unexpected(record.error());
-            if (number <= covered_) continue;
-            if constexpr (std::is_void_v<decltype(visit(number, *record))>) {
-                visit(number, *record);
-            } else {
-                auto&& visited = visit(number, *record);
-                if (!detail::is_success(visited))
-                    return detail::log_error(record_log_errc::visit_failed, path(segments_[i]));
-
-                if constexpr (!detail::status_like<std::remove_cvref_t<decltype(visited)>>) {
-                    if (!visited) return {};
-                }
-            }
-        }
-    }
-    return {};
-}
-
-template <file_system Files>
-auto record_log<Files>::begin_snapshot(std::uint64_t covers) -> result<void> {
-    COTERIE_ASSERT(covers > 0 && covers >= covered_);
-    if (const auto done = repair(); !done.has_value()) return done;
-    begun_.reset();
-    const auto size = files_.make(new_snapshot(), {.kind = 's', .number = covers, .salt = salt_});
-    if (!size.has_value()) return std::unexpected(size.error());
-    begun_ = snapshot{.covers = covers, .size = *size, .unsynced = 0, .sum = salt_};
-    return {};
-}
-
-template <file_system Files>
-auto record_log<Files>::put_in_snapshot(snapshot& begun, std::span<const std::byte> data)
-    -> result<void> {
-    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
-    const auto done = files_.put(new_snapshot(), begun.size, data);
-    if (done.has_value()) return done;
-    begun_.reset();
-    files_.remove(new_snapshot());
-    return done;
-}
-
-template <file_system Files>
-auto record_log<Files>::add_to_snapshot(std::span<const std::byte> part) -> result<void> {
-    COTERIE_ASSERT(begun_.has_value());
-    snapshot& begun = *begun_;
-    if (const auto done = put_in_snapshot(begun, part); !done.has_value()) return done;
-    begun.sum = crc32c(part, begun.sum);
-    begun.unsynced += part.size();
-
-    constexpr std::uint64_t most_unsynced = 8 * 1024 * 1024;
-    if (begun.unsynced < most_unsynced) return {};
-    begun.unsynced = 0;
-    return files_.sync(new_snapshot());
-}
-
-template <file_system Files>
-auto record_log<Files>::finish_snapshot() -> result<void> {
-    COTERIE_ASSERT(begun_.has_value());
-    snapshot finished = *begun_;
-    std::array<std::byte, 4> sum{};
-    detail::store<std::endian::little>(finished.sum, sum.data());
-    if (const auto done = put_in_snapshot(finished, sum); !done.has_value()) return done;
-    begun_.reset();
-    const auto done = files_.publish(new_snapshot(), files_.path(finished.covers, ".snapshot"));
-    if (!done.has_value()) return done;
-    if (covered_ != 0 && covered_ != finished.covers) files_.remove(snapshot_path());
-    covered_ = finished.covers;
-    snapshot_size_ = finished.size;
-    if (covered_ >= next_) skip_to_covered();
-    remove_covered();
-    return progress_.replace(files_, progress(), salt_);
-}
-
-template <file_system Files>
-void record_log<Files>::skip_to_covered() noexcept {
-    collected_.clear();
-    written_ = synced_ = covered_;
-    next_ = covered_ + 1;
-    appending_ = false;
-}
-
-template <file_system Files>
-auto record_log<Files>::read_snapshot() const -> result<std::vector<std::byte>> {
-    std::vector<std::byte> data;
-    if (covered_ == 0) return data;
-    detail::file_window<Files> file(files_.files(), snapshot_path(), snapshot_size_);
-    const auto salt = detail::read_header(file, 's', covered_);
-    if (!salt.has_value()) return std::unexpected(salt.error());
-    constexpr std::uint64_t begin = detail::log_file_header::size;
-    data.resize(static_cast<std::size_t>(snapshot_size_ - begin));
-    if (const auto done = file.read(begin, data); !done.has_value())
-        return std::unexpected(done.error());
-    const auto damaged = detail::log_error(record_log_errc::damaged, file.path(), begin);
-    if (data.size() < 4) return damaged;
-    const auto sum = detail::load<std::uint32_t, std::endian::little>(&data[data.size() - 4]);
-    data.resize(data.size() - 4);
-    if (crc32c(data, *salt) != sum) return damaged;
-    return data;
-}
-
-template <file_system Files>
-auto record_log<Files>::recover() -> result<void> {
-    const auto no_log = detail::log_error(record_log_errc::no_log, files_.directory());
-    if (!options_.create && !files_.files().list(files_.directory()).has_value()) return no_log;
-    const auto found = files_.take();
-    if (!found.has_value()) return std::unexpected(found.error());
-    for (const file_entry& f : *found)
-        if (const auto first = detail::number_in(f.name, ".log"))
-            segments_.push_back({.first = *first, .size = f.size});
-    std::sort(segments_.begin(), segments_.end(),
-              [](const segment& a, const segment& b) { return a.first < b.first; });
-    salt_ = static_cast<std::uint32_t>(
-        hash_of(options_.key, files_.directory(), segments_.empty() ? 0 : segments_.back().first));
-    if (const auto done = check_snapshots(*found); !done.has_value()) return done;
-    if (const auto done = check_progress(*found); !done.has_value()) return done;
-    if (!segments_.empty()) {
-        if (const auto done = check_segments(); !done.has_value()) return done;
-        return options_.defer_repair ? result<void>() : repair();
-    }
-    if (covered_ != 0) return detail::log_error(record_log_errc::missing, files_.directory());
-    if (!options_.create) return no_log;
-    if (const auto done = repair(); !done.has_value()) return done;
-    return begin_segment();
-}
-
-template <file_system Files>
-auto record_log<Files>::repair() -> result<void> {
-    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
-    if (!leftovers_.has_value()) return {};
-    for (const std::string& name : *leftovers_) files_.remove(files_.path(name));
-    remove_covered();
-    if (const std::uint64_t end = next_; synced_ + 1 < end) {
-        next_ = synced_ + 1;
-        const auto copied = copy_records(segments_.back(), end);
-        next_ = end;
-        collected_.clear();
-        if (!copied.has_value()) return copied;
-    }
-    leftovers_.reset();
-
-    if (segments_.empty() || progress_.last() == progress()) return {};
-    return progress_.replace(files_, progress(), salt_);
-}
-
-template <file_system Files>
-auto record_log<Files>::check_snapshots(const std::vector<file_entry>& found) -> result<void> {
-    for (const file_entry& f : found) {
-        const auto covers = detail::number_in(f.name, ".snapshot");
-        if (!covers.has_value() || *covers < covered_) continue;
-        covered_ = *covers;
-        snapshot_size_ = f.size;
-    }
-    if (covered_ != 0) {
-        detail::file_window<Files> file(files_.files(), snapshot_path(), snapshot_size_);
-        const auto salt = detail::read_header(file, 's', covered_);
-        if (!salt.has_value()) return std::unexpected(salt.error());
-    }
-    std::vector<std::string>& leftovers = leftovers_.emplace();
-    for (const file_entry& f : found)
-        if (detail::number_in(f.name, ".snapshot").value_or(covered_) != covered_ ||
-            f.name == "segment.new" || f.name == "snapshot.new" || f.name == progress_.new_name)
-            leftovers.push_back(f.name);
-    return {};
-}
-
-template <file_system Files>
-auto record_log<Files>::check_progress(const std::vector<file_entry>& found) -> result<void> {
-    for (const file_entry& f : found)
-        if (f.name == progress_.name)
-            if (const auto done = progress_.read(files_, f.size); !done.has_value()) return done;
-    const detail::log_progress& was = progress_.last();
-    if (covered_ < was.covered)
-        return detail::missing_records(files_.path(was.covered, ".snapshot"));
-    if ((segments_.empty() ? 0 : segments_.back().first) < was.segment)
-        return detail::missing_records(files_.path(was.segment, ".log"));
-    return {};
-}
-
-template <file_system Files>
-auto record_log<Files>::check_segments() -> result<void> {
-    const std::size_t first = covered_segments();
-    if (segments_[first].first > covered_ + 1)
-        return detail::log_error(record_log_errc::missing, path(segments_[first]));
-    for (std::size_t i = first;; ++i) {
-        const bool is_last = i + 1 == segments_.size();
-        const std::uint64_t end = is_last ? ~std::uint64_t{0} : segments_[i + 1].first;
-        auto records = open(segments_[i]);
-        if (!records.has_value()) return std::unexpected(records.error());
-        while (records->number() < end) {
-            const auto record = records->next();
-            if (!record.has_value()) return std::unexpected(record.error());
-            if (!record->has_value()) break;
-        }
-        if (is_last) return end_after_crash(*records);
-        if (records->number() == end) continue;
-        if (records->offset() == segments_[i].size)
-            return detail::missing_records(records->path(), records->offset());
-        return detail::log_error(record_log_errc::damaged, records->path(), records->offset());
-    }
-}
-
-template <file_system Files>
-auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
-    const auto synced = last.find_synced();
-    if (!synced.has_value()) return std::unexpected(synced.error());
-    if (*synced >= last.number() && *synced > covered_)
-        return detail::log_error(record_log_errc::damaged, last.path(), last.offset());
-    synced_ = written_ = std::max(*synced, covered_);
-    next_ = std::max(written_ + 1, last.number());
-    if (next_ <= progress_.last().synced)
-        return detail::missing_records(last.path(), last.offset());
-    return {};
-}
-
-template <file_system Files>
-auto record_log<Files>::copy_records(segment from, std::uint64_t end) -> result<void> {
-    auto records = open(from);
-    if (!records.has_value()) return std::unexpected(records.error());
-    const auto size = files_.make(new_segment(), {.kind = 'r', .number = next_, .salt = salt_});
-    if (!size.has_value()) return std::unexpected(size.error());
-    segment fresh{.first = next_, .size = *size};
-    while (records->number() < end) {
-        const std::uint64_t number = records->number();
-        const auto record = records->next_whole();
-        if (!record.has_value()) return std::unexpected(record.error());
-        if (number < fresh.first) continue;
-        collect(*record);
-        constexpr std::size_t enough = 1024 * 1024;
-        if (collected_.size() < enough && records->number() < end) continue;
-        const auto done = files_.put(new_segment(), fresh.size, collected_);
-        if (!done.has_value()) return done;
-        collected_.clear();
-    }
-    written_ = next_ - 1;
-    if (const auto done = add_segment(fresh); !done.has_value()) return done;
-    mark_synced();
-    return files_.usable();
 }
 
 }
@@ -52236,6 +53966,7 @@ struct leader_follower_event {
         other_cluster,
         log_reverted,
         undeliverable,
+        snapshot_failed,
     };
     using enum kind;
 
@@ -52255,6 +53986,9 @@ struct shipping_status {
     std::uint64_t lag = 0;
     bool needs_state = false;
     bool is_other_cluster = false;
+
+    std::uint64_t snapshot_received = 0;
+    std::uint64_t snapshot_size = 0;
 };
 
 struct leader_follower_status {
@@ -52275,6 +54009,9 @@ struct leader_follower_status {
     std::uint64_t unreadable_snapshots = 0;
     bool needs_state = false;
 
+    std::uint64_t snapshot_received = 0;
+    std::uint64_t snapshot_size = 0;
+
     void append_to(std::string& out) const {
         append_field(out, "role", std::string_view(is_leader ? "leader" : "follower"));
         append_field(out, "epoch", epoch);
@@ -52292,6 +54029,12 @@ struct leader_follower_status {
                         (f.is_other_cluster ? ":other_cluster" : "") +
                         (f.needs_state ? ":needs_state" : "");
             append_field(out, "lag", lags);
+            std::string sent;
+            for (const shipping_status& f : followers)
+                if (f.snapshot_received != 0)
+                    sent += (sent.empty() ? "" : " ") + f.node + ':' +
+                            std::to_string(f.snapshot_received);
+            if (!sent.empty()) append_field(out, "snapshot_sent", sent);
         }
         append_field(out, "refused_messages", refused_messages);
         append_field(out, "refused_appends", refused_appends);
@@ -52299,6 +54042,7 @@ struct leader_follower_status {
         append_field(out, "snapshots_installed", snapshots_installed);
         append_field(out, "unreadable_snapshots", unreadable_snapshots);
         append_field(out, "needs_state", needs_state);
+        if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
     }
 };
 
@@ -52708,11 +54452,17 @@ public:
     void replay(persist_token token, const record& r);
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
+    void met(const std::string& peer, steady_time  , output&  ) {
+
+        if (follower* const f = find(peer)) f->backoff = {};
+    }
 
 private:
+    using transfer_failure = coterie::detail::transfer_failure;
     using kind = leader_follower_event::kind;
 
     static constexpr std::size_t most_writes = 1'024;
+    static constexpr std::size_t most_parts_in_flight = 256;
 
     static constexpr std::size_t header_bytes = 192;
     static constexpr std::size_t start_bytes = 27;
@@ -52739,13 +54489,14 @@ private:
         std::uint64_t ignored_until = 0;
         std::uint64_t matched_at = 0;
         std::uint64_t answered = 0;
-        std::uint64_t has_all_of = 0;
         std::uint64_t state_from = 0;
         std::uint64_t part_of = 0;
-        std::uint64_t part_at = 0;
+        std::uint64_t catch_up_from = 0;
 
         steady_time progress_at{};
         steady_time heard_at{};
+        coterie::detail::transfer_window transfer{};
+        coterie::detail::transfer_backoff backoff{};
 
     };
 
@@ -52806,7 +54557,14 @@ private:
 
     void want_state(follower& f, std::uint64_t from, steady_time now, output& out);
     void serve_states(steady_time now, output& out);
-    void send_part(follower& f, std::uint64_t at, steady_time now, output& out);
+    [[nodiscard]] std::uint64_t retain_for_followers(std::uint64_t first);
+    [[nodiscard]] coterie::detail::transfer_limits transfer_limits() const noexcept;
+    [[nodiscard]] bool is_served(const follower& f) const noexcept {
+        return f.wants_state && f.part_of != 0 && f.part_of == leaving_.number;
+    }
+    void expire_transfer(follower& f, steady_time now, output& out);
+    void fail_transfer(follower& f, transfer_failure why, steady_time now, output& out);
+    void send_parts(follower& f, steady_time now, output& out);
     result<void> take_state(const std::string& from, const message& m, output& out);
     void take_state_answer(follower& f, const message& m, steady_time now, output& out);
     void replace_log(arriving_state a, output& out);
@@ -56311,7 +58069,6 @@ void basic_leader_follower<M>::stream_changed(const std::string& peer, stream_st
     if (!f->is_probed) f->next = f->matched + 1;
     f->is_probed = true;
     f->is_asked = false;
-    f->part_of = 0;
     if (state != stream_state::ready) return;
     send_entries(*f, now, out);
     serve_states(now, out);
@@ -56456,9 +58213,9 @@ void basic_leader_follower<M>::tick(steady_time now, output& out) {
             f.is_probed = true;
             f.next = f.matched + 1;
         }
-        if (is_late) f.part_of = 0;
 
-        if (now >= saturating_add(f.heard_at, 4 * options_.answer_timeout)) f.wants_state = false;
+        if (!is_served(f) && now >= saturating_add(f.heard_at, 4 * options_.answer_timeout))
+            f.wants_state = false;
         send_heartbeat(f, out);
     }
     serve_states(now, out);
@@ -56485,14 +58242,18 @@ leader_follower_status basic_leader_follower<M>::status() const {
                              .discarded = discarded_,
                              .snapshots_installed = snapshots_installed_,
                              .unreadable_snapshots = unreadable_snapshots_,
-                             .needs_state = is_state_lost_ || arriving_.is_own};
+                             .needs_state = is_state_lost_ || arriving_.is_own,
+                             .snapshot_received = arriving_.is_own ? 0 : arriving_.bytes.size(),
+                             .snapshot_size = arriving_.size};
     for (const follower& f : followers_)
         s.followers.push_back({.node = f.name,
                                .counts = f.counts,
                                .matched = f.matched,
                                .lag = log_.last() - f.matched,
                                .needs_state = f.wants_state,
-                               .is_other_cluster = f.is_foreign});
+                               .is_other_cluster = f.is_foreign,
+                               .snapshot_received = is_served(f) ? f.transfer.acknowledged() : 0,
+                               .snapshot_size = is_served(f) ? leaving_.bytes.size() : 0});
     return s;
 }
 
@@ -56746,10 +58507,12 @@ auto basic_leader_follower<M>::take_taken(follower& f, const message& m, steady_
     f.next = std::max(f.next, f.matched + 1);
     f.is_probed = f.is_asked = false;
 
-    if (m.wants_state)
+    if (m.wants_state) {
         want_state(f, f.wants_state ? begin_ : std::max(begin_, commit_), now, out);
-    else
+    } else if (f.wants_state && f.matched >= std::max(f.state_from, log_.base())) {
+
         f.wants_state = false;
+    }
     if (m.index == f.matched) count_in(f, out);
     advance(out);
     send_entries(f, now, out);
@@ -56928,12 +58691,35 @@ void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, outpu
         const std::uint64_t middle = base + (left + 1) / 2;
         if (log_.memory(middle - 1, applied_) > options_.kept_bytes) base = middle;
     }
-    log_.drop_until(base);
+    log_.drop_until(retain_for_followers(base + 1) - 1);
     saved_ = applied_;
     const std::uint64_t index = applied_;
+
     out.snapshot = {.covers = last_token_,
-                    .snapshot = {.epoch = epoch_, .index = index, .log = log_, .state = {}}};
+                    .snapshot = {.epoch = epoch_,
+                                 .index = index,
+                                 .log = log_.part(base, log_.last(), true),
+                                 .state = {}}};
     out.snapshot->snapshot.state = std::move(state);
+}
+
+template <class M>
+std::uint64_t basic_leader_follower<M>::retain_for_followers(std::uint64_t first) {
+    const auto bytes_from = [this](std::uint64_t index) {
+        return log_.memory(index - 1, applied_);
+    };
+    std::uint64_t retained = first;
+    for (follower& f : followers_) {
+        if (f.catch_up_from == 0) continue;
+        const std::uint64_t needed = coterie::detail::first_needed(f.catch_up_from, f.matched);
+        retained = coterie::detail::retain(needed, log_.base() + 1, retained,
+                                           options_.max_log_bytes / 4, bytes_from);
+
+        if (f.wants_state || f.matched + 1 < first) continue;
+        f.catch_up_from = 0;
+        f.backoff = {};
+    }
+    return retained;
 }
 
 template <class M>
@@ -56955,23 +58741,64 @@ void basic_leader_follower<M>::want_state(follower& f, std::uint64_t from, stead
 }
 
 template <class M>
-void basic_leader_follower<M>::serve_states(steady_time now, output& out) {
-    bool is_wanted = false;
-    for (follower& f : followers_) {
-        if (!f.wants_state) continue;
-        is_wanted = true;
+coterie::detail::transfer_limits basic_leader_follower<M>::transfer_limits() const noexcept {
+    constexpr std::chrono::nanoseconds day = std::chrono::hours(24);
 
-        const std::uint64_t least = std::max(f.state_from, log_.base());
-        if (leaving_.number != 0 && leaving_.starts.base() >= least) {
-            if (f.part_of != leaving_.number) send_part(f, 0, now, out);
-        } else if (applied_ >= least && !arriving_.is_own && !is_state_lost_ &&
+    const std::size_t starts = leaving_.starts.starts().size() * start_bytes;
+    const std::size_t room = message_room_ > starts ? message_room_ - starts : 1;
+    return {.part_bytes = std::clamp(options_.snapshot_part_bytes, std::size_t{1}, room),
+            .max_in_flight_bytes = options_.max_in_flight_bytes,
+            .max_in_flight_parts = most_parts_in_flight,
+            .heartbeat_interval = std::min(options_.heartbeat_interval, day),
+            .timeout = std::min(options_.answer_timeout, day)};
+}
+
+template <class M>
+void basic_leader_follower<M>::serve_states(steady_time now, output& out) {
+    bool is_served_to_any = false;
+    for (follower& f : followers_) {
+        expire_transfer(f, now, out);
+        if (!f.wants_state || !f.backoff.is_over(now)) continue;
+
+        const std::uint64_t index = leaving_.starts.base();
+        if (leaving_.number != 0 && index >= f.state_from &&
+            std::max(index, f.matched) >= log_.base()) {
+            is_served_to_any = true;
+            send_parts(f, now, out);
+        } else if (applied_ >= std::max(f.state_from, log_.base()) && !arriving_.is_own &&
+                   !is_state_lost_ &&
                    (!state_asked_at_.has_value() ||
                     now >= saturating_add(*state_asked_at_, options_.answer_timeout))) {
             state_asked_at_ = now;
             tell({.what = kind::snapshot_wanted}, out);
         }
     }
-    if (!is_wanted) leaving_ = {};
+
+    if (!is_served_to_any) leaving_ = {};
+}
+
+template <class M>
+void basic_leader_follower<M>::expire_transfer(follower& f, steady_time now, output& out) {
+    if (f.catch_up_from == 0) return;
+    const bool has_sent_all = f.transfer.next() == leaving_.bytes.size();
+    if (coterie::detail::first_needed(f.catch_up_from, f.matched) <= log_.base()) {
+
+        fail_transfer(f, is_served(f) ? transfer_failure::outrun : transfer_failure::interrupted,
+                      now, out);
+    } else if (is_served(f) &&
+               f.transfer.is_stuck(has_sent_all, f.heard_at, now, transfer_limits())) {
+        fail_transfer(f, transfer_failure::stuck, now, out);
+    }
+}
+
+template <class M>
+void basic_leader_follower<M>::fail_transfer(follower& f, transfer_failure why, steady_time now,
+                                             output& out) {
+    if (is_served(f)) why = f.transfer.explain(why, f.heard_at);
+    f.part_of = 0;
+    f.catch_up_from = 0;
+    if (f.backoff.fail(why, now, transfer_limits()))
+        tell({.what = kind::snapshot_failed, .node = f.name}, out);
 }
 
 template <class M>
@@ -56979,7 +58806,12 @@ auto basic_leader_follower<M>::send_snapshot(std::vector<std::byte> state, stead
                                              output& out) -> result<void> {
     if (!is_leader_) return no(error::not_leader);
     if (arriving_.is_own || is_state_lost_) return no(error::no_state);
-    if (state.size() > options_.max_snapshot_bytes) return no(error::too_large);
+    if (state.size() > options_.max_snapshot_bytes) {
+        for (follower& f : followers_)
+            if (f.wants_state && !is_served(f) && f.backoff.is_over(now))
+                fail_transfer(f, transfer_failure::too_large, now, out);
+        return no(error::too_large);
+    }
     state_asked_at_.reset();
     const std::uint64_t index = applied_;
     leaving_ = {.number = ++last_state_, .starts = log_.part(index, index, true), .bytes = {}};
@@ -56989,24 +58821,25 @@ auto basic_leader_follower<M>::send_snapshot(std::vector<std::byte> state, stead
 }
 
 template <class M>
-void basic_leader_follower<M>::send_part(follower& f, std::uint64_t at, steady_time now,
-                                         output& out) {
+void basic_leader_follower<M>::send_parts(follower& f, steady_time now, output& out) {
+    if (std::exchange(f.part_of, leaving_.number) != leaving_.number) f.transfer = {};
+    f.catch_up_from = leaving_.starts.base() + 1;
     if (f.is_full) return;
-    const bool is_first = std::exchange(f.part_of, leaving_.number) != leaving_.number;
-    f.part_at = is_first ? max_log_number : at;
-    f.progress_at = now;
-    message& m = send(f.name, shipping_kind::state, out);
-    out.messages.back().via = channel::stream;
-    m.number = leaving_.number;
-    m.offset = at;
-    m.size = leaving_.bytes.size();
-    m.entries = leaving_.starts;
-    const auto rest = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(at));
-    const std::size_t starts = m.entries.starts().size() * start_bytes;
-    const std::size_t room = message_room_ > starts ? message_room_ - starts : 1;
-    const auto part = rest.first(
-        is_first ? 0 : std::min(std::min(rest.size(), options_.snapshot_part_bytes), room));
-    m.part.assign(part.begin(), part.end());
+    const auto send_part = [&](std::uint64_t offset, std::size_t size) {
+        message& m = send(f.name, shipping_kind::state, out);
+        out.messages.back().via = channel::stream;
+        m.number = leaving_.number;
+        m.offset = offset;
+        m.size = leaving_.bytes.size();
+        m.entries = leaving_.starts;
+        const auto part = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(offset), size);
+        m.part.assign(part.begin(), part.end());
+    };
+
+    if (leaving_.bytes.empty()) return send_part(0, 0);
+    const coterie::detail::transfer_limits limits = transfer_limits();
+    f.transfer.fill(leaving_.bytes.size(), now, limits, send_part);
+    f.transfer.probe(f.heard_at, now, limits, send_part);
 }
 
 template <class M>
@@ -57015,15 +58848,12 @@ void basic_leader_follower<M>::take_state_answer(follower& f, const message& m, 
 
     if (m.number == 0 && !std::exchange(f.is_greeted, true))
         return stream_changed(f.name, stream_state::ready, now, out);
-    const bool is_it = f.wants_state && f.part_of == m.number && m.number == leaving_.number;
+    const std::size_t size = leaving_.bytes.size();
+    if (!is_served(f) || m.number != leaving_.number || size == 0 || m.offset > size) return;
+    const bool has_sent_all = f.transfer.next() == size;
 
-    if (!is_it || m.number == 0 || m.offset == f.part_at) return;
-    f.progress_at = now;
-    if (m.offset >= leaving_.bytes.size()) return void(f.has_all_of = m.number);
-    for (const follower& x : followers_)
-        if (x.wants_state && x.has_all_of != m.number) return send_part(f, m.offset, now, out);
-
-    leaving_ = {};
+    if (f.transfer.take_response(m.offset, now, transfer_limits()) && m.offset == 0 && has_sent_all)
+        fail_transfer(f, transfer_failure::interrupted, now, out);
     serve_states(now, out);
 }
 
@@ -57043,7 +58873,7 @@ auto basic_leader_follower<M>::take_state(const std::string& from, const message
         a.number = m.number;
         a.starts = m.entries;
         a.size = m.size;
-        if (m.offset == a.bytes.size()) a.bytes.insert(a.bytes.end(), m.part.begin(), m.part.end());
+        coterie::detail::add_part(a.bytes, m.part, m.offset);
     }
     if (a.bytes.size() >= a.size && !std::exchange(a.is_ready, true))
         tell({.what = kind::snapshot_ready, .index = a.starts.base()}, out);

@@ -22,6 +22,7 @@
 // The store commits its rows together with the index of the last applied entry, and makes checkpoints in the background.
 // A follower that is far behind gets the rows as a stream, while the leader goes on applying commands.
 
+#include <coterie/consensus/detail/disk_digest.hpp>    // IWYU pragma: export
 #include <coterie/consensus/detail/disk_transfer.hpp>  // IWYU pragma: export
 #include <coterie/consensus/replicated.hpp>            // IWYU pragma: export
 #include <coterie/consensus/state_store.hpp>           // IWYU pragma: export

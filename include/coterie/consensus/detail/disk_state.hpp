@@ -2,7 +2,7 @@
 #pragma once
 
 // What `replicated` does for a `stored_machine`: it recovers, applies entries, and compacts the log behind checkpoints.
-// detail/disk_transfer.hpp defines the transfer to followers. For consensus/stored_machine.hpp.
+// detail/disk_transfer.hpp defines the transfer to followers, and detail/disk_digest.hpp the hash. For consensus/stored_machine.hpp.
 //
 // Each commit of the store has a header: a `raft_snapshot` whose state is the session table. The snapshot in Raft's own
 // log only says that the state is in the store, and is written once a checkpoint has made that true. So the store is never
@@ -454,31 +454,6 @@ void disk_state::watch_for_stall(R& r, bool has_moved, steady_time now, typename
         if (successor == nullptr || p.match > successor->match) successor = &p;
     }
     if (successor != nullptr) (void)raft.transfer_to(successor->name, now, out);
-}
-
-template <class R>
-digest_form disk_state::begin_digest(R& r) {
-    if constexpr (requires { r.machine_.begin_state_digest(); }) {
-        r.machine_.begin_state_digest();
-        return digest_form::custom;
-    } else {
-        store_of(r).digest_.begin();
-        return digest_form::rows;
-    }
-}
-
-template <class R>
-std::optional<std::uint64_t> disk_state::continue_digest(R& r, [[maybe_unused]] std::size_t bytes) {
-    if (!has_prefetched(digest_prefetch_)) return std::nullopt;
-    state_store& store = store_of(r);
-    std::optional<std::uint64_t> digest;
-    if constexpr (requires { r.machine_.begin_state_digest(); })
-        digest = r.machine_.continue_state_digest();
-    else
-        digest = store.digest_.scan(store, bytes);
-    digest_prefetch_ = store.prefetches_;
-    // A scan that has failed ends early. The next `settle` stops the node.
-    return store.failure().empty() ? digest : std::nullopt;
 }
 
 // The results in this output may come from rows that could not be read.

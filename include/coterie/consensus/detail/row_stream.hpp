@@ -21,6 +21,7 @@
 
 #include <coterie/consensus/state_store.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/snapshot_transfer.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline v0::consensus::detail {
@@ -132,8 +133,8 @@ public:
 
     /// Takes a part. One that was sent again may overlap what has arrived, and one after a gap is ignored.
     void add(std::uint64_t offset, std::span<const std::byte> part) {
-        if (offset > end_ || end_ - offset >= part.size()) return;
-        part = part.subspan(static_cast<std::size_t>(end_ - offset));
+        part = coterie::detail::new_bytes_of(part, offset, end_);
+        if (part.empty()) return;
         bytes_.erase(bytes_.begin(),
                      bytes_.begin() + static_cast<std::ptrdiff_t>(std::exchange(consumed_, 0)));
         bytes_.insert(bytes_.end(), part.begin(), part.end());
