@@ -74,6 +74,30 @@ TEST_CASE("a file keeps a mark") {
     CHECK(std::distance(fs::directory_iterator(dir.path()), {}) == 1);
 }
 
+TEST_CASE("a mark gains a checksum at its next store, and then no flipped bit changes it") {
+    const test::temporary_folder dir;
+    const fs::path path = dir.path() / "mark";
+    const file_mark plain = file_mark::create(path.string()).value();
+    const file_mark mark(path.string(), adapt::mark_format::checksummed);
+    CHECK(mark.load() == sys_milliseconds::min());
+    for (const auto t : {sys_milliseconds(1770076800000ms), sys_milliseconds(0ms),
+                         sys_milliseconds::max(), sys_milliseconds::min()}) {
+        REQUIRE(mark.store(t).has_value());
+        CHECK(mark.load() == t);
+        CHECK(plain.load() == t);
+        const std::string whole = read(path);
+        for (std::size_t bit = 0; bit < 8 * whole.size(); ++bit) {
+            std::string flipped = whole;
+            flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << (bit % 8)));
+            write(path, flipped);
+            CHECK(mark.load() == std::unexpected(mark_errc::load_failed));
+        }
+    }
+    // 0xE3069283 is the published check value of CRC-32C, for these nine digits.
+    REQUIRE(mark.store(sys_milliseconds(123456789ms)).has_value());
+    CHECK(read(path) == "v1 123456789 " + std::to_string(0xE306'9283) + "\n");
+}
+
 TEST_CASE("a file that holds anything else than a mark is no mark") {
     const test::temporary_folder dir;
     const fs::path path = dir.path() / "mark";

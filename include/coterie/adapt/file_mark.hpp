@@ -14,6 +14,8 @@
 //
 // The file is one line, the mark in milliseconds since 1970. A new mark is written beside it, synced and renamed over
 // it, so that a crash leaves the old one or the new one. For POSIX systems.
+//
+// A flipped bit can turn one digit of that line into another. `mark_format::checksummed` makes that an error.
 
 #include <fcntl.h>
 #include <stdio.h>  // renameat
@@ -23,6 +25,7 @@
 #include <charconv>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <expected>
 #include <optional>
 #include <span>
@@ -33,9 +36,16 @@
 
 #include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/crc32c.hpp>
 #include <coterie/core/high_water_mark.hpp>
 
 namespace coterie::inline v0::adapt {
+
+/// The format in which a `file_mark` writes. It reads both.
+enum class mark_format : std::uint8_t {
+    plain,        ///< the number alone, which scripts and all releases can read
+    checksummed,  ///< with a version and a CRC-32C; 0.2.0 and earlier releases refuse it
+};
 
 /// Keeps the high-water mark of one worker id in one file.
 ///
@@ -49,6 +59,8 @@ class file_mark {
 public:
     /// Names a file that exists. Does not open it yet.
     explicit file_mark(std::string path) : path_(std::move(path)) {}
+    /// The same. The file gets this format at the next `store`.
+    file_mark(std::string path, mark_format format) : path_(std::move(path)), format_(format) {}
 
     /// Creates the file of a new worker id, and returns when it is on disk. `load` then returns the minimum.
     ///
@@ -66,6 +78,7 @@ public:
 
 private:
     std::string path_;
+    mark_format format_ = mark_format::plain;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -135,9 +148,15 @@ private:
     descriptor directory_;
 };
 
+/// No flipped bit turns this into a part of a number, so a damaged file never looks like a plain one.
+inline constexpr std::string_view checksummed_mark_prefix = "v1 ";
+
 /// The text of a mark.
-inline std::string mark_text(sys_milliseconds t) {
-    return std::to_string(t.time_since_epoch().count()) + '\n';
+inline std::string mark_text(sys_milliseconds t, mark_format format = mark_format::plain) {
+    const std::string number = std::to_string(t.time_since_epoch().count());
+    if (format == mark_format::plain) return number + '\n';
+    const std::uint32_t sum = crc32c(std::as_bytes(std::span(number)));
+    return std::string(checksummed_mark_prefix) + number + ' ' + std::to_string(sum) + '\n';
 }
 
 }  // namespace detail
@@ -159,24 +178,28 @@ inline std::expected<sys_milliseconds, mark_errc> file_mark::load() const {
     const detail::place at(path_);
     const detail::descriptor file = at.open(at.name(), O_RDONLY);
     if (!file.is_open() || !file.is_regular()) return std::unexpected(mark_errc::load_failed);
-    constexpr std::size_t longest = 21;  // a sign, 19 digits, the end of the line
+    constexpr std::size_t longest_plain = 21;            // a sign, 19 digits, the end of the line
+    constexpr std::size_t longest = longest_plain + 14;  // the prefix, a space, 10 digits
     std::string text(longest + 1, '\0');
     const auto size = file.read(0, std::as_writable_bytes(std::span(text)));
     if (!size.has_value() || *size > longest) return std::unexpected(mark_errc::load_failed);
     text.resize(*size);
     std::chrono::milliseconds::rep ms = 0;
     const char* const end = text.data() + text.size();
-    const auto [rest, error] = std::from_chars(text.data(), end, ms);
-    if (error != std::errc{} || std::string_view(rest, end) != "\n") {
-        return std::unexpected(mark_errc::load_failed);
-    }
-    return sys_milliseconds(std::chrono::milliseconds(ms));
+    const bool has_sum = text.starts_with(detail::checksummed_mark_prefix);
+    const std::size_t skipped = has_sum ? detail::checksummed_mark_prefix.size() : 0;
+    const auto [rest, error] = std::from_chars(text.data() + skipped, end, ms);
+    const sys_milliseconds mark{std::chrono::milliseconds(ms)};
+    const bool is_whole = has_sum ? text == detail::mark_text(mark, mark_format::checksummed)
+                                  : *size <= longest_plain && std::string_view(rest, end) == "\n";
+    if (error != std::errc{} || !is_whole) return std::unexpected(mark_errc::load_failed);
+    return mark;
 }
 
 inline std::expected<void, mark_errc> file_mark::store(sys_milliseconds t) const {
     const detail::place at(path_);
     const std::string beside = at.name() + ".new";
-    if (!at.holds(at.name()) || !at.write(beside, detail::mark_text(t), O_TRUNC)) {
+    if (!at.holds(at.name()) || !at.write(beside, detail::mark_text(t, format_), O_TRUNC)) {
         return std::unexpected(mark_errc::store_failed);
     }
     if (!at.rename(beside, at.name())) {
