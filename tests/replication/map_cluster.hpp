@@ -48,14 +48,44 @@ namespace coterie::test {
     return placement::hash_ring::make(nodes, {.copies = copies, .points = 16}).value();
 }
 
+/// The store of one node and its disk, in memory. replication/sqlite_map_disk.hpp has the same on SQLite.
 template <class Value>
-struct map_application {
+class memory_map_disk {
+public:
     using store = replication::memory_store<std::string, Value>;
+    using backup = store;
+    using result = std::expected<void, replication::store_errc>;
+
+    /// Opens the store, unless damage keeps it from that. Returns: whether it is open.
+    bool open() {
+        seen_ = durable_;
+        return true;
+    }
+    /// The node has stopped, and what it has not synced may be lost.
+    void crash() {}
+    [[nodiscard]] store& keys() const { return seen_; }
+    void begin_sync() { syncing_ = seen_; }
+    /// Ends the sync, which fails if `wanted` is an error.
+    result finish_sync(result wanted) {
+        if (wanted.has_value()) durable_ = std::move(syncing_);
+        return wanted;
+    }
+    /// Returns what is synced.
+    [[nodiscard]] backup& content() { return durable_; }
+    void restore(const backup& other) { durable_ = other; }
+
+private:
+    mutable store seen_;  // Reading a store is no const function.
+    store durable_, syncing_;
+};
+
+template <class Value, class Disk>
+struct map_application {
     using failure = std::function<std::optional<replication::store_errc>(
         const replication::store_operation<std::string, Value>&)>;
 
-    store seen, durable;
-    std::optional<store> syncing;
+    Disk disk;
+    bool is_syncing = false;
     bool holds = false;
     std::chrono::nanoseconds ahead{0};
     failure fails;
@@ -63,11 +93,11 @@ struct map_application {
     std::size_t scanned_rows = 0;
 };
 
-template <class Value>
-class map_cluster
-    : public test_cluster<replication::replicated_map<std::string, Value>, map_application<Value>> {
-    using base =
-        test_cluster<replication::replicated_map<std::string, Value>, map_application<Value>>;
+template <class Value, class Disk = memory_map_disk<Value>>
+class map_cluster : public test_cluster<replication::replicated_map<std::string, Value>,
+                                        map_application<Value, Disk>> {
+    using application = map_application<Value, Disk>;
+    using base = test_cluster<replication::replicated_map<std::string, Value>, application>;
     using base::machines_;
     using typename base::machine;
 
@@ -78,7 +108,7 @@ public:
     using typename base::output;
     using map = replication::replicated_map<std::string, Value>;
     using answer = replication::answered<Value>;
-    using store = map_application<Value>::store;
+    using store = Disk::store;
     using names = std::vector<std::string>;
 
     explicit map_cluster(const names& all, std::uint32_t copies = 3,
@@ -104,12 +134,13 @@ public:
     // --- nodes -------------------------------------------------------------------------------------
 
     void start(const std::string& name) override { start(name, ++boots_, view_, options_); }
-    /// Starts a node with its own settings. Its host has a new boot number each time.
+    /// Starts a node with its own settings. Its host has a new boot number each time. The node stays down if its store
+    /// does not open.
     void start(const std::string& name, std::uint64_t boot, const replication::ring_view& view,
                const replication::replicated_map_options& options) {
         machine& m = machines_[name];
-        m.seen = m.durable;
-        m.syncing.reset();
+        if (!m.disk.open()) return;
+        m.is_syncing = false;
         m.node.emplace(
             replication::store_identity<std::string>{
                 .name = name, .boot = boot, .token_of = token_of, .secret = secret},
@@ -117,36 +148,42 @@ public:
         if (has_hosts_) m.node->run_on({.boot = ++boots_, .max_message = max_message_});
         this->launch(name);
     }
+    void crash(const std::string& name) override {
+        base::crash(name);
+        machines_.at(name).disk.crash();
+    }
     /// Nodes that start from now on learn nothing from a host.
     void drop_hosts() { has_hosts_ = false; }
     /// Stops a node and empties its store.
     void wipe(const std::string& name) {
-        this->crash(name);
-        machines_.at(name).durable = store();
+        crash(name);
+        machines_.at(name).disk.restore({});
     }
     /// Returns what a node has synced. Assign to it to restore a backup.
-    [[nodiscard]] store& disk(const std::string& name) { return machines_.at(name).durable; }
+    [[nodiscard]] decltype(auto) disk(const std::string& name) { return device(name).content(); }
+    /// Returns the disk itself, also of a node that has never run.
+    [[nodiscard]] Disk& device(const std::string& name) { return machines_[name].disk; }
     /// Syncs of this node end only when `finish_sync` is called.
     void hold_syncs(const std::string& name, bool held = true) { machines_.at(name).holds = held; }
     void finish_sync(const std::string& name,
                      std::expected<void, replication::store_errc> result = {}) {
         machine& m = machines_.at(name);
-        if (!m.syncing.has_value() || !m.node.has_value()) return;
-        auto synced = *std::exchange(m.syncing, std::nullopt);
-        if (result.has_value()) m.durable = std::move(synced);
+        if (!m.is_syncing || !m.node.has_value()) return;
+        m.is_syncing = false;
+        result = m.disk.finish_sync(result);
         call(name, [&](map& n, steady_time now, output& out) { n.synced(result, now, out); });
     }
     [[nodiscard]] const store& keys(const std::string& name) const {
-        return machines_.at(name).seen;
+        return machines_.at(name).disk.keys();
     }
     /// What a node has of a key.
     [[nodiscard]] Value at(const std::string& name, const std::string& key) const {
         replication::stored<Value> found;
-        (void)keys(name).get(token_of(key), key, found);
+        (void)machines_.at(name).disk.keys().get(token_of(key), key, found);
         return found.value;
     }
     /// An operation of a node's store fails if `f` returns an error for it.
-    void fail_if(const std::string& name, map_application<Value>::failure f) {
+    void fail_if(const std::string& name, application::failure f) {
         machines_.at(name).fails = std::move(f);
     }
     /// The scans of a node's store fail when they reach this key.
@@ -155,7 +192,7 @@ public:
     }
     /// A key vanishes from the store of a node, and nobody tells the node.
     void lose_row(const std::string& name, const std::string& key) {
-        (void)machines_.at(name).seen.erase(token_of(key), key);
+        (void)machines_.at(name).disk.keys().erase(token_of(key), key);
     }
     /// Returns the number of rows that the scans of a node have read.
     [[nodiscard]] std::size_t scanned_rows(const std::string& name) const {
@@ -261,32 +298,37 @@ private:
 
         auto get(std::uint64_t token, const std::string& key,
                  replication::stored<Value>& into) const {
-            return m->seen.get(token, key, into);
+            return m->disk.keys().get(token, key, into);
         }
         auto put(std::uint64_t token, const std::string& key,
                  const replication::stored<Value>& what) const {
-            return m->seen.put(token, key, what);
+            return m->disk.keys().put(token, key, what);
         }
         auto erase(std::uint64_t token, const std::string& key) const {
-            return m->seen.erase(token, key);
+            return m->disk.keys().erase(token, key);
         }
-        auto set_mark(std::uint64_t n) const { return m->seen.set_mark(n); }
-        auto mark() const { return m->seen.mark(); }
-        auto commit() const { return m->seen.commit(); }
-        auto sync() const { return m->seen.sync(); }
+        auto set_mark(std::uint64_t n) const { return m->disk.keys().set_mark(n); }
+        auto mark() const { return m->disk.keys().mark(); }
+        auto commit() const { return m->disk.keys().commit(); }
+        auto sync() const { return m->disk.keys().sync(); }
+        std::vector<std::uint64_t> drop_damaged() const
+            requires requires(store& s) { s.drop_damaged(); }
+        {
+            return m->disk.keys().drop_damaged();
+        }
         template <class Visit>
         std::expected<void, replication::store_errc> scan(std::uint64_t first, std::uint64_t last,
                                                           const std::string* after,
                                                           Visit&& visit) const {
             bool has_failed = false;
-            (void)m->seen.scan(first, last, after,
-                               [&](auto token, const auto& key, const auto& value) {
-                                   ++m->scanned_rows;
-                                   has_failed = key == m->unreadable;
-                                   return !has_failed && visit(token, key, value);
-                               });
+            const auto scanned = m->disk.keys().scan(
+                first, last, after, [&](auto token, const auto& key, const auto& value) {
+                    ++m->scanned_rows;
+                    has_failed = key == m->unreadable;
+                    return !has_failed && visit(token, key, value);
+                });
             if (has_failed) return std::unexpected(replication::store_errc::failed);
-            return {};
+            return scanned;
         }
     };
     struct wall {
@@ -321,7 +363,8 @@ private:
         } else if (auto* r = std::get_if<replication::ready_for_change>(&e)) {
             ready_[name] = r->ring;
         } else {
-            m.syncing = m.seen;
+            m.disk.begin_sync();
+            m.is_syncing = true;
             if (!m.holds) finish_sync(name);
         }
     }
@@ -349,7 +392,7 @@ using small_texts = map_cluster<text>;
     extern_or_not template class coterie::replication::replicated_map<std::string, value>;    \
     extern_or_not template class coterie::test::test_cluster<                                 \
         coterie::replication::replicated_map<std::string, value>,                             \
-        coterie::test::map_application<value>>;                                               \
+        coterie::test::map_application<value, coterie::test::memory_map_disk<value>>>;        \
     extern_or_not template class coterie::test::map_cluster<value>;
 // NOLINTEND(bugprone-macro-parentheses)
 

@@ -3,6 +3,7 @@
 
 // One run of the swarm test of `replicated_map`. Its seed draws the size of the cluster, the options of each start of
 // each node, and the kinds of fault that occur. Clients check each response; after healing, all replicas must agree.
+// With last-writer-wins values, one key has only atomic requests, and its history must be linearizable.
 
 #include <algorithm>
 #include <array>
@@ -12,13 +13,15 @@
 #include <cstdint>
 #include <expected>
 #include <initializer_list>
-#include <map>
 #include <optional>
 #include <set>
+#include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <coterie/check/key_value_model.hpp>
+#include <coterie/check/linearizable.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
@@ -32,6 +35,7 @@
 
 #include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
+#include "support/fault_counts.hpp"
 
 namespace coterie::test {
 
@@ -39,25 +43,35 @@ inline constexpr std::array<const char*, 13> map_faults{
     "loss",      "duplication", "delay", "partition", "crash",     "lost disk",  "restore",
     "slow sync", "full disk",   "skew",  "drift",     "suspicion", "ring change"};
 
-/// How often each thing has happened, in all runs.
-using map_tally = std::map<std::string, std::uint64_t>;
+/// Thrown when a check fails, so that a test can also expect that.
+struct map_violation : std::runtime_error {
+    using std::runtime_error::runtime_error;
+};
 
-template <class Value>
+/// A `Disk` may have faults of its own: see replication/sqlite_map_disk.hpp.
+template <class Value, class Disk = memory_map_disk<Value>>
 class map_swarm {
-    using cluster = map_cluster<Value>;
+    using cluster = map_cluster<Value, Disk>;
     using milliseconds = std::chrono::milliseconds;
     static constexpr bool has_siblings = std::same_as<Value, texts>;
+    static constexpr bool has_disk_faults = requires { Disk::faults; };
+    static constexpr unsigned keys = 4;
+    static constexpr unsigned atomic_key = 3;
 
 public:
-    map_swarm(std::uint64_t seed, map_tally& counts)
-        : counts_(&counts), random_(seed, "map swarm") {
+    map_swarm(std::uint64_t seed, fault_counts& counts) : counts_(&counts), random_(seed, "map swarm") {
         for (const char* fault : map_faults)
             if (chance(0.45)) faults_.emplace_back(fault);
+        if constexpr (has_disk_faults)
+            for (const char* fault : Disk::faults)
+                if (chance(0.6)) faults_.emplace_back(fault);
         // A single replica cannot survive the loss of its disk.
-        least_ = has("lost disk") || has("restore") ? 2 : 1;
+        least_ = has("lost disk") || has("restore") || has("flipped bit") ? 2 : 1;
         copies_ = chance(0.5) ? 3 : between(least_, 5);
         for (unsigned n = between(least_, 6); n > 0; --n)
             nodes_.push_back({.name = "n" + std::to_string(n)});
+        if constexpr (has_disk_faults)
+            for (const node& n : nodes_) s_.device(n.name).set_up(random_(), counts);
         views_.emplace_back(any_ring());
         setup_ = "seed " + std::to_string(seed) + ": " + std::to_string(nodes_.size()) +
                  " nodes, " + std::to_string(copies_) + " replicas, boot " + std::to_string(boot_) +
@@ -65,6 +79,15 @@ public:
         for (const std::string& fault : faults_) setup_ += ", " + fault;
     }
 
+    /// Returns the disks of all nodes.
+    std::vector<Disk*> disks() {
+        std::vector<Disk*> all;
+        all.reserve(nodes_.size());
+        for (const node& n : nodes_) all.push_back(&s_.device(n.name));
+        return all;
+    }
+
+    /// Throws: map_violation.
     void run() {
         INFO(setup_);
         const bool is_new_cluster = chance(0.3);
@@ -72,7 +95,7 @@ public:
         s_.run(milliseconds(10));
         if (has("loss")) s_.lose_if([this](const auto&) { return counted("loss", chance(0.05)); });
         for (unsigned step = 0; step < 100; ++step) {
-            for (unsigned i = between(0, 2); i > 0; --i) begin_request(any_node(), between(0, 2));
+            for (unsigned i = between(0, 2); i > 0; --i) begin_request(any_node(), any_key());
             // A fault may strike between any two messages.
             for (unsigned i = between(0, 12); i > 0 && !s_.mail().empty(); --i) s_.deliver_next();
             if (check_responses() && strikes_at_events_) strike();
@@ -83,6 +106,8 @@ public:
         }
         heal();
         check_convergence();
+        const check::verdict verdict = check::linearizable(history_, check::key_value_model());
+        if (!verdict) violate("not linearizable: " + verdict.reason);
     }
 
 private:
@@ -91,7 +116,7 @@ private:
         std::size_t view = 0;  // It learns views in order, and remembers them.
         std::uint64_t starts = 0;
         unsigned drift = 0;  // in percent
-        std::optional<typename cluster::store> backup = std::nullopt;
+        std::optional<typename Disk::backup> backup = std::nullopt;
     };
     /// What a quorum read must return: all of `state`, and each of `values` that no client has replaced.
     struct expectation {
@@ -107,6 +132,7 @@ private:
         bool binds = false;  // If it succeeds, later reads must see its value.
         std::string written;
         expectation expected;
+        std::optional<check::operation_id> recorded;  // in the history
     };
 
     bool chance(double p) { return bernoulli(random_, p); }
@@ -115,6 +141,11 @@ private:
         return all.begin()[uniform_below(random_, all.size())];
     }
     node& any_node() { return nodes_[uniform_below(random_, nodes_.size())]; }
+    unsigned any_key() { return between(0, keys - 1); }
+    [[nodiscard]] static bool is_atomic(unsigned key) { return !has_siblings && key == atomic_key; }
+    [[noreturn]] void violate(const std::string& what) const {
+        throw map_violation(what + " (" + setup_ + ")");
+    }
     [[nodiscard]] bool has(const char* fault) const {
         return std::ranges::count(faults_, fault) > 0;
     }
@@ -179,6 +210,13 @@ private:
         ++n.starts;
         // The boot number is left out, the same for all starts of all nodes, or a count on each node.
         s_.start(n.name, boot_ == 2 ? n.starts : boot_, views_[n.view], options);
+        if (is_up(n)) return;
+        // The store has refused its file, so the operator gives the node a new disk.
+        if (flipped_ != &n) violate("a store without damage does not open");
+        counted("refused disks");
+        flipped_ = nullptr;
+        s_.wipe(n.name);
+        start(n, false, false);
     }
 
     void pass(unsigned ms) {
@@ -199,11 +237,18 @@ private:
         const auto id = q.is_read ? begin_read(q) : begin_write(q);
         if (!id.has_value()) return;
         q.id = *id;
+        if (!q.written.empty()) written_[key].insert(q.written);
+        if (is_atomic(key)) {
+            const auto kind = q.is_read ? check::key_value_call::get : check::key_value_call::put;
+            q.recorded = history_.invoke(q.id, {.kind = kind, .value = q.written}, next_instant());
+        }
         requests_.push_back(std::move(q));
     }
+    /// Many events share one simulated time, and the history must have their order.
+    steady_time next_instant() { return steady_time(std::chrono::nanoseconds(++instants_)); }
     auto begin_read(request& q) {
         q.expected = expected_[q.key];
-        q.binds = chance(0.3);
+        q.binds = is_atomic(q.key) || chance(0.3);
         return s_.begin_read(q.at->name, std::to_string(q.key),
                              {.repair = static_cast<replication::read_repair>(between(0, 2)),
                               .is_atomic = q.binds,
@@ -214,10 +259,10 @@ private:
         const std::size_t most =
             std::max(view.now().replicas(0).size(),
                      view.next() != nullptr ? view.next()->replicas(0).size() : 0);
-        const bool is_sloppy = chance(0.1);
+        const bool is_sloppy = !is_atomic(q.key) && chance(0.1);
         const replication::write_options how{
-            .dw = chance(0.7) ? static_cast<unsigned>(most / 2 + 1) : 0,
-            .is_atomic = !has_siblings && !is_sloppy && chance(0.3),
+            .dw = is_atomic(q.key) || chance(0.7) ? static_cast<unsigned>(most / 2 + 1) : 0,
+            .is_atomic = is_atomic(q.key) || (!has_siblings && !is_sloppy && chance(0.3)),
             .is_sloppy = is_sloppy};
         q.binds = !is_sloppy && (how.dw > 0 || !(has("crash") || least_ > 1));
         std::optional<std::string> value;
@@ -231,14 +276,22 @@ private:
         }
     }
 
-    void check_value(const Value& value, const expectation& expected) {
-        if (!(expected.state <= value)) FAIL("an acknowledged write is missing");
+    static std::vector<std::string> values_of(const Value& value) {
+        if constexpr (has_siblings)
+            return value.values();
+        else
+            return value.value() ? std::vector{*value.value()} : std::vector<std::string>();
+    }
+    void check_value(unsigned key, const Value& value, const expectation& expected) {
+        if (!(expected.state <= value)) violate("an acknowledged write is missing");
+        const std::vector<std::string> found = values_of(value);
+        for (const std::string& x : found)
+            if (!written_[key].contains(x)) violate("nobody has written the value " + x);
         if constexpr (has_siblings) {
             // Two writes with one dot would pass the comparison of states.
-            const std::vector<std::string> found = value.values();
             for (const std::string& x : expected.values)
                 if (!replaced_.contains(x) && std::ranges::count(found, x) == 0)
-                    FAIL("the value " << x << " is lost");
+                    violate("the value " + x + " is lost");
         }
     }
     /// Returns whether a write was just acknowledged.
@@ -248,11 +301,16 @@ private:
             const auto a = s_.answer_to(q.id);
             if (!a.has_value()) return q.starts != q.at->starts;
             if (has_siblings && a->result == replication::outcome::refused)
-                FAIL("a valid update is refused");
+                violate("a valid update is refused");
             if (a->result != replication::outcome::ok) return true;
             counted(q.is_read ? "reads" : "writes");
+            if (q.recorded.has_value()) {
+                counted("atomic requests");
+                const std::vector<std::string> found = values_of(a->value);
+                history_.complete(*q.recorded, found.empty() ? "" : found.front(), next_instant());
+            }
             if (q.is_read) {
-                check_value(a->value, q.expected);
+                check_value(q.key, a->value, q.expected);
                 last_read_[q.key] = a->value;
             }
             if (q.binds) expected_[q.key].state.merge(a->value);
@@ -268,7 +326,19 @@ private:
     void strike() {
         if (faults_.empty()) return;
         const std::string& fault = faults_[uniform_below(random_, faults_.size())];
+        if constexpr (has_disk_faults)
+            if (std::ranges::count(Disk::faults, fault) > 0) return strike_disk(fault, any_node());
         if (fault != "loss") counted(fault, inject(fault, any_node()));
+    }
+    /// The disk counts the faults that do occur.
+    void strike_disk(const std::string& fault, node& n) {
+        if (fault != "flipped bit") return s_.device(n.name).inject(fault);
+        // The damage may cost the disk at any later time, so the other replicas must have its keys until then.
+        if (can_lose_disk() && is_settled() && s_.device(n.name).flip_bit()) flipped_ = &n;
+    }
+    [[nodiscard]] bool can_lose_disk() const {
+        return flipped_ == nullptr &&
+               std::ranges::all_of(nodes_, [this](const node& m) { return is_complete(m); });
     }
     /// Returns whether the fault could occur.
     bool inject(const std::string& fault, node& n) {
@@ -307,18 +377,18 @@ private:
     /// Disks are replaced one after the other.
     bool replace_disk(node& n, bool from_backup) {
         if (from_backup && !n.backup.has_value()) {
-            n.backup = s_.disk(n.name);
+            if (flipped_ != &n) n.backup = s_.disk(n.name);
             return false;
         }
-        if (!std::ranges::all_of(nodes_, [this](const node& m) { return is_complete(m); }))
-            return false;
+        if (!can_lose_disk()) return false;
         s_.wipe(n.name);
-        if (from_backup) s_.disk(n.name) = n.backup.value_or(typename cluster::store());
+        if (from_backup) s_.device(n.name).restore(n.backup.value_or(typename Disk::backup()));
         s_.hold_syncs(n.name, false);
         start(n, false, from_backup);
         return true;
     }
     void mend(node& n) {
+        if constexpr (has_disk_faults) s_.device(n.name).mend();
         if (!is_up(n)) start(n, false, false);
         s_.hold_syncs(n.name, false);
         s_.finish_sync(n.name);
@@ -335,7 +405,7 @@ private:
     }
     [[nodiscard]] bool is_settled() const { return all_know() && views_.back().next() == nullptr; }
     bool begin_ring_change() {
-        if (!is_settled()) return false;
+        if (!is_settled() || flipped_ != nullptr) return false;
         views_.push_back(views_.back());
         views_.back().begin_change(any_ring());
         return true;
@@ -364,13 +434,15 @@ private:
         s_.lose_if({});
         s_.heal();
         s_.release();
+        // A store reads all of its file when it opens, so a restart shows whether the damage matters.
+        if (flipped_ != nullptr) s_.crash(flipped_->name);
         for (node& n : nodes_) {
             mend(n);
             s_.shift_clock(n.name, {});
         }
         s_.notice();
         pass(2000);
-        if (!requests_.empty()) FAIL("a request has no response");
+        if (!requests_.empty()) violate("a request has no response");
     }
     [[nodiscard]] bool do_replicas_agree() const {
         for (unsigned key = 0; key < expected_.size(); ++key) {
@@ -388,23 +460,23 @@ private:
         };
         for (unsigned seconds = 0; !is_quiet(); ++seconds) {
             if (seconds == 200)
-                FAIL("no convergence: ring " << is_settled() << ", replicas "
-                                             << do_replicas_agree());
+                violate("no convergence: ring " + std::to_string(is_settled()) + ", replicas " +
+                        std::to_string(do_replicas_agree()));
             step_ring(1);
             pass(1000);
         }
         for (const node& n : nodes_) {
-            const unsigned key = between(0, 2);
+            const unsigned key = any_key();
             const auto read = s_.read(n.name, std::to_string(key));
-            if (read.result != replication::outcome::ok) FAIL("a read fails after healing");
-            check_value(read.value, expected_[key]);
+            if (read.result != replication::outcome::ok) violate("a read fails after healing");
+            check_value(key, read.value, expected_[key]);
             if (s_.write(n.name, std::string("last"), {}).result != replication::outcome::ok)
-                FAIL("a write fails after healing");
-            if (s_[n.name].status().requests.under_way != 0) FAIL("a request never ends");
+                violate("a write fails after healing");
+            if (s_[n.name].status().requests.under_way != 0) violate("a request never ends");
         }
     }
 
-    map_tally* counts_;
+    fault_counts* counts_;
     rng random_;
     double variety_ = 0.25 * between(0, 3);
     unsigned boot_ = between(0, 2);
@@ -417,10 +489,23 @@ private:
     cluster s_{{"outside"}, 1};
     std::vector<typename cluster::letter> late_;
     std::vector<request> requests_;
-    std::array<expectation, 3> expected_{};
-    std::array<Value, 3> last_read_{};
+    std::array<expectation, keys> expected_{};
+    std::array<Value, keys> last_read_{};
+    std::array<std::set<std::string>, keys> written_{};
+    check::history_of<check::key_value_model> history_;
+    std::int64_t instants_ = 0;
+    const node* flipped_ = nullptr;  // Its disk may have a flipped bit.
     std::set<std::string> replaced_;
     std::uint64_t writes_ = 0;
 };
+
+/// Runs one seed, which also chooses the type of the values.
+template <template <class> class Disk>
+void run_map_swarm(std::uint64_t seed, fault_counts& counts) {
+    if (seed % 2 == 0)
+        map_swarm<text, Disk<text>>(seed, counts).run();
+    else
+        map_swarm<texts, Disk<texts>>(seed, counts).run();
+}
 
 }  // namespace coterie::test
