@@ -15,7 +15,10 @@ set(slow_files
     adapt/json
     adapt/print
     adapt/prometheus.*
+    adapt/sqlite_bit_flips
+    adapt/sqlite_failed_sync
     adapt/sqlite_state
+    adapt/sqlite_state_faults
     adapt/store_link
     adapt/zookeeper
     adapt/zookeeper_keys
@@ -36,6 +39,7 @@ set(slow_files
     consensus/raft_mistakes
     consensus/requests
     consensus/snapshot_flow
+    consensus/stored_faults
     consensus/stored_machine
     consensus/swarm
     consensus/verify

@@ -133,6 +133,7 @@ private:
     outcome configure();
     outcome identify(const sqlite_schema& schema);
     outcome verify_log();
+    int make_log_durable();
     outcome create(const sqlite_schema& schema);
     outcome verify_tables(const sqlite_schema& schema) const;
     static int wait_for_readers(void* unused, int attempts) noexcept;
@@ -256,7 +257,6 @@ inline auto sqlite_file::identify(const sqlite_schema& schema) -> outcome {
     return {};
 }
 
-// A process that was killed may have left a commit that only the kernel has, and the next one must follow a synced one.
 inline auto sqlite_file::verify_log() -> outcome {
     sqlite3_file* const file = had_log_ ? log() : nullptr;
     if (file == nullptr) return {};
@@ -264,12 +264,23 @@ inline auto sqlite_file::verify_log() -> outcome {
     sqlite3_file* const main = connection_.file();
     const bool is_padded =
         (main->pMethods->xDeviceCharacteristics(main) & SQLITE_IOCAP_POWERSAFE_OVERWRITE) == 0;
-    int result = is_padded ? SQLITE_OK : log_format(page_bytes_).find_damage(*file);
+    const int result = is_padded ? SQLITE_OK : log_format(page_bytes_).find_damage(*file);
     if (result == SQLITE_CORRUPT)
         return fail(sqlite_errc::damaged, "a commit in its write-ahead log is damaged");
-    if (result == SQLITE_OK) result = file->pMethods->xSync(file, SQLITE_SYNC_FULL);
     if (result != SQLITE_OK) return fail(result);
     return {};
+}
+
+// An earlier process may have left a commit that only the kernel has, and the next one must follow a synced one. If
+// the sync of that commit has failed, Linux takes its pages for clean. So only a new write gets them to the disk.
+inline int sqlite_file::make_log_durable() {
+    sqlite3_file* const file = had_log_ ? log() : nullptr;
+    if (file == nullptr) return SQLITE_OK;
+    errno = 0;  // `is_full` may read it.
+    const int result = log_format(page_bytes_).rewrite(*file);
+    // A file system that copies on write needs space for this, and a full disk must still serve reads.
+    if (result != SQLITE_OK && !is_full(result)) return result;
+    return file->pMethods->xSync(file, SQLITE_SYNC_FULL);
 }
 
 // The size of a page's reserve, and whether the file can shrink, are fixed by its first write.
@@ -316,6 +327,7 @@ inline auto sqlite_file::run_check(const char* pragma) const -> outcome {
 }
 
 inline auto sqlite_file::accept(int version) -> outcome {
+    if (const int result = make_log_durable(); result != SQLITE_OK) return fail(result);
     std::string sql;
     if (version_ == 0)
         sql = "PRAGMA application_id = " + std::to_string(application_) +

@@ -48,6 +48,8 @@ public:
 
     /// Returns SQLITE_CORRUPT if SQLite would drop a synced commit. Requires: each commit was synced.
     [[nodiscard]] int find_damage(sqlite3_file& log) const;
+    /// Writes each byte of a log again. Returns: SQLite's code.
+    [[nodiscard]] int rewrite(sqlite3_file& log) const;
 
 private:
     using header = std::array<std::byte, header_bytes>;
@@ -95,6 +97,19 @@ inline auto log_format::add(checksum sum, std::span<const std::byte> bytes,
         sum[1] += word(at + 4) + sum[0];
     }
     return sum;
+}
+
+// Each call has whole frames, so that `page_checksums` takes none of them for a page.
+inline int log_format::rewrite(sqlite3_file& log) const {
+    sqlite3_int64 size = 0;
+    int result = log.pMethods->xFileSize(&log, &size);
+    std::vector<std::byte> buffer(static_cast<std::size_t>(frame_bytes_));
+    for (std::int64_t at = 0, frames = 0; at < size && result == SQLITE_OK; at = end_of(frames++)) {
+        const auto bytes = static_cast<int>(std::min<std::int64_t>(end_of(frames), size) - at);
+        result = log.pMethods->xRead(&log, buffer.data(), bytes, at);
+        if (result == SQLITE_OK) result = log.pMethods->xWrite(&log, buffer.data(), bytes, at);
+    }
+    return result;
 }
 
 inline int log_format::find_damage(sqlite3_file& log) const {
