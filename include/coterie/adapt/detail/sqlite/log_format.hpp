@@ -48,6 +48,10 @@ public:
 
     /// Returns SQLITE_CORRUPT if SQLite would drop a synced commit. Requires: each commit was synced.
     [[nodiscard]] int find_damage(sqlite3_file& log) const;
+    /// Keeps the first frame of a transaction valid when its page, at `offset`, has been overwritten. That frame has taken
+    /// the place of the seal, and SQLite corrects its checksum only at the commit. A failure does no harm.
+    void renew_checksum(sqlite3_file& log, std::span<const std::byte> page,
+                        std::int64_t offset) const noexcept;
     /// Writes each byte of a log again. Returns: SQLite's code.
     [[nodiscard]] int rewrite(sqlite3_file& log) const;
 
@@ -97,6 +101,25 @@ inline auto log_format::add(checksum sum, std::span<const std::byte> bytes,
         sum[1] += word(at + 4) + sum[0];
     }
     return sum;
+}
+
+inline void log_format::renew_checksum(sqlite3_file& log, std::span<const std::byte> page,
+                                       std::int64_t offset) const noexcept {
+    const auto read = [&log](auto& into, std::int64_t from) {
+        return log.pMethods->xRead(&log, into.data(), static_cast<int>(into.size()), from) ==
+               SQLITE_OK;
+    };
+    const std::int64_t at = offset - frame_header_bytes;
+    frame_header before{};
+    const bool follows_commit =
+        at > header_bytes && read(before, at - frame_bytes_) && word_at(before, 4) != 0;
+    header h{};
+    frame_header own{};
+    if (!follows_commit || !read(h, 0) || !read(own, at)) return;
+    const checksum sum = add(add(checksum_at(before, 16), std::span(own).first(8), h), page, h);
+    coterie::detail::store<std::endian::big>(sum[0], own.data() + 16);
+    coterie::detail::store<std::endian::big>(sum[1], own.data() + 20);
+    log.pMethods->xWrite(&log, own.data(), frame_header_bytes, at);
 }
 
 // Each call has whole frames, so that `page_checksums` takes none of them for a page.

@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <iterator>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include <coterie/adapt/detail/sqlite/log_format.hpp>
@@ -72,6 +73,7 @@ private:
     int page_bytes_ = 0;
     bool are_stamped_ = false;
     bool has_mismatch_ = false;
+    std::int64_t end_of_log_write_ = 0;
     std::vector<std::uint32_t> of_file_;  // 0 stands for a page that was not seen.
     std::vector<std::uint32_t> of_log_;
     std::vector<std::byte> page_;
@@ -149,9 +151,16 @@ inline int page_checksums::write_page(sqlite3_file& file, bool is_log,
 inline int page_checksums::write(sqlite3_file& file, bool is_log, std::span<const std::byte> bytes,
                                  std::int64_t offset) {
     const std::int64_t end = offset + std::ssize(bytes);
+    const bool follows_last_write = is_log && std::exchange(end_of_log_write_, end) == offset;
     if (bytes.size() > page_.size() || !is_end_of_page(is_log, end))
         return write_bytes(file, bytes, offset);
-    if (bytes.size() == page_.size()) return write_page(file, is_log, bytes, offset);
+    if (bytes.size() == page_.size()) {
+        const int result = write_page(file, is_log, bytes, offset);
+        // The page of a new frame follows its header. Any other replaces one that the transaction has written before.
+        if (result == SQLITE_OK && is_log && !follows_last_write)
+            log_format(page_bytes_).renew_checksum(file, bytes, offset);
+        return result;
+    }
     // Without powersafe overwrite, SQLite writes a frame in two parts around a sync.
     int result = write_bytes(file, bytes, offset);
     if (result == SQLITE_OK) result = read_bytes(file, page_, end - page_bytes_);
