@@ -3,6 +3,7 @@
 
 // A state machine on any `state_store`, whose rows prove that each command was applied once and in one order.
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -10,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -91,15 +93,16 @@ struct stored_ledger {
     ledger_faults faults{};
 };
 
-/// Three nodes "a", "b" and "c". Each keeps its state in the store that `open` returns, or in memory without one.
+/// Three nodes "a", "b" and "c". Each keeps its state in the store that `open` returns, or in memory without one. After
+/// an error of `open` the node does not start.
 template <class Store>
 class ledger_cluster {
 public:
     using on_disk = consensus::replicated<stored_ledger<Store>>;
     using in_memory = consensus::replicated<memory_ledger>;
+    using opener = std::function<std::expected<std::optional<Store>, std::string>(host&)>;
 
-    ledger_cluster(std::uint64_t seed, const consensus::replicated_options& options,
-                   std::function<std::optional<Store>(host&)> open)
+    ledger_cluster(std::uint64_t seed, const consensus::replicated_options& options, opener open)
         : world(seed), options_(options), open_(std::move(open)) {
         for (const char* name : {"a", "b", "c"}) net_.add(name, [this](host& node) { run(node); });
     }
@@ -119,21 +122,24 @@ public:
                errors[world.at(id).name()].empty();
     }
     /// Waits for a leader.
-    trace::node_id leader() {
+    trace::node_id leader(std::chrono::seconds limit = std::chrono::seconds(60)) {
         trace::node_id found = 0;
         REQUIRE(world.run_until(
             [&] {
                 found = (found + 1) % 3;
                 return runs(found) && status(found).role == consensus::raft_role::leader;
             },
-            std::chrono::seconds(60)));
+            limit));
         return found;
     }
-    /// Submits a command, and remembers it if it is acknowledged.
-    void submit(trace::node_id id, const memory_ledger::command& c) {
+    /// Submits a command, and remembers it if it is acknowledged. Then it calls `done`.
+    void submit(trace::node_id id, const memory_ledger::command& c,
+                const std::function<void()>& done = {}) {
         with(id, [&](auto& h) {
-            h.submit(c, [this, c](auto number) {
-                if (number.has_value()) CHECK(acknowledged.emplace(*number, c).second);
+            h.submit(c, [this, c, done](auto number) {
+                if (!number.has_value()) return;
+                CHECK(acknowledged.emplace(*number, c).second);
+                if (done) done();
             });
         });
     }
@@ -167,23 +173,11 @@ public:
         });
     }
 
-    /// Waits until all nodes have applied a new command. Then each must have the rows that the commands lead to.
-    void check_converges(std::chrono::seconds limit = std::chrono::seconds(120)) {
-        for (const auto& [name, error] : errors)
-            if (!error.empty()) FAIL(name << ": " << error);
-        write(leader(), 1, 1, 1);
-        const std::uint64_t last = acknowledged.rbegin()->first;
-        const auto count = [](auto& h) { return h.protocol().machine().count; };
-        REQUIRE(world.run_until(
-            [&] {
-                return with(0, count) >= last && with(1, count) == with(0, count) &&
-                       with(2, count) == with(0, count);
-            },
-            limit));
-        const ledger_rows found = rows(0);
+    /// Replays the commands that some rows record. Returns: the rows that they lead to.
+    ledger_rows replay(const ledger_rows& found, std::uint64_t count) const {
         memory_ledger model;
         std::map<std::string, int> times;
-        while (model.count < with(0, count)) {
+        while (model.count < count) {
             const std::string& text = found.at('#' + std::to_string(model.count + 1));
             const memory_ledger::command c(text.substr(0, text.find('=')),
                                            text.substr(text.find('=') + 1));
@@ -191,13 +185,32 @@ public:
             if (known != acknowledged.end() && known->second != c) FAIL("lost: " << known->first);
             if (!c.second.empty() && ++times[c.second] > 1) FAIL("applied twice: " << text);
         }
-        for (trace::node_id id = 0; id < 3; ++id) REQUIRE((rows(id) == model.rows));
+        return model.rows;
+    }
+
+    /// Waits until all members have applied a new command. Then each must have the rows that the commands lead to.
+    void check_converges(std::chrono::seconds limit = std::chrono::seconds(120)) {
+        for (const auto& [name, error] : errors)
+            if (!error.empty()) FAIL(name << ": " << error);
+        write(leader(std::max(limit, std::chrono::seconds(60))), 1, 1, 1);
+        const std::uint64_t last = acknowledged.rbegin()->first;
+        const auto count = [](auto& h) { return h.protocol().machine().count; };
+        const trace::node_id first = *members.begin();
+        const auto is_level = [&](trace::node_id id) {
+            return with(id, count) == with(first, count);
+        };
+        REQUIRE(world.run_until(
+            [&] { return with(first, count) >= last && std::ranges::all_of(members, is_level); },
+            limit));
+        const ledger_rows expected = replay(rows(first), with(first, count));
+        for (const trace::node_id id : members) REQUIRE((rows(id) == expected));
     }
 
     std::map<std::uint64_t, memory_ledger::command> acknowledged;
     std::map<std::string, std::string> errors;  ///< of `host::add`, at the last start of each node
     std::map<consensus::replicated_event_kind, int> events;
-    ledger_faults faults;  ///< of the nodes that start from now on
+    std::set<trace::node_id> members{0, 1, 2};  ///< the nodes that must converge
+    ledger_faults faults;                       ///< of the nodes that start from now on
     sim::world world;
 
 private:
@@ -208,7 +221,12 @@ private:
             errors[node.name()] = added.has_value() ? "" : to_string(added.error());
             if (added.has_value()) (*added)->on_event([this](const auto& e) { ++events[e.what]; });
         };
-        std::optional<Store> store = open_(node);
+        auto opened = open_(node);
+        if (!opened.has_value()) {
+            errors[node.name()] = opened.error();
+            return;
+        }
+        std::optional<Store>& store = *opened;
         is_on_disk_[node.name()] = store.has_value();
         if (store.has_value())
             watch(node.add("ledger", on_disk(identity, options_, {*std::move(store), 0, faults})));
@@ -217,7 +235,7 @@ private:
     }
 
     consensus::replicated_options options_;
-    std::function<std::optional<Store>(host&)> open_;
+    opener open_;
     std::map<std::string, bool> is_on_disk_;
     std::size_t commands_ = 0;
     sim::host_network net_{world};
