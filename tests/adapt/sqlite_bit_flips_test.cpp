@@ -31,9 +31,9 @@
 #include "adapt/sqlite_disk.hpp"
 #include "adapt/sqlite_subjects.hpp"
 #include "support/catch.hpp"
+#include "support/fault_counts.hpp"
 #include "support/scenarios/seeds.hpp"
 #include "support/seed.hpp"
-#include "support/fault_counts.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;

@@ -23,9 +23,9 @@
 #include "adapt/sqlite_disk.hpp"
 #include "consensus/stored_scenarios.hpp"
 #include "support/catch.hpp"
+#include "support/fault_counts.hpp"
 #include "support/scenarios/seeds.hpp"
 #include "support/seed.hpp"
-#include "support/fault_counts.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;
@@ -147,6 +147,6 @@ TEST_CASE("a state in SQLite survives 1,000 seeds of faults", "[.sweep]") {
         if (i % 20 == 0) crash_throughout_transfer(test::seed() + i, 20, counts);
     }
     test::print_counts(std::to_string(seeds) + " seeds from " + std::to_string(test::seed()),
-                      counts);
+                       counts);
     CHECK(counts["writes"] >= seeds);
 }

@@ -10,8 +10,8 @@
 
 #include "consensus/stored_scenarios.hpp"
 #include "support/catch.hpp"
-#include "support/seed.hpp"
 #include "support/fault_counts.hpp"
+#include "support/seed.hpp"
 
 using namespace coterie;
 

@@ -15,9 +15,7 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <stdexcept>
@@ -25,10 +23,12 @@
 #include <thread>
 #include <utility>
 
+#include <coterie/check/history.hpp>
 #include <coterie/check/key_value_model.hpp>
 #include <coterie/check/linearizable.hpp>
+#include <coterie/check/verdict.hpp>
+#include <coterie/consensus/basic_replicated.hpp>
 #include <coterie/consensus/peer_progress.hpp>
-#include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
@@ -73,7 +73,8 @@ public:
     /// A store with threads may get no processor for a long simulated time.
     static constexpr std::chrono::seconds patience{Disk::has_threads ? 3'600 : 120};
 
-    faulty_ledger(std::uint64_t seed, const consensus::replicated_options& options, fault_counts& counts)
+    faulty_ledger(std::uint64_t seed, const consensus::replicated_options& options,
+                  fault_counts& counts)
         : ledger_disks<Disk>(seed, counts),
           base(seed, options,
                [this](host& node) { return this->disks.at(node.name()).open(node); }),

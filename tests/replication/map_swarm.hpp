@@ -59,7 +59,8 @@ class map_swarm {
     static constexpr unsigned atomic_key = 3;
 
 public:
-    map_swarm(std::uint64_t seed, fault_counts& counts) : counts_(&counts), random_(seed, "map swarm") {
+    map_swarm(std::uint64_t seed, fault_counts& counts)
+        : counts_(&counts), random_(seed, "map swarm") {
         for (const char* fault : map_faults)
             if (chance(0.45)) faults_.emplace_back(fault);
         if constexpr (has_disk_faults)

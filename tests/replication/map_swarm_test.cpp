@@ -9,9 +9,9 @@
 
 #include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
+#include "support/fault_counts.hpp"
 #include "support/scenarios/seeds.hpp"
 #include "support/seed.hpp"
-#include "support/fault_counts.hpp"
 
 using namespace coterie;
 
@@ -42,6 +42,6 @@ TEST_CASE("a replicated map survives a swarm of 10,000 seeds", "[.swarm][.sweep]
     const std::uint64_t seeds = test::seeds_or(10'000);
     test::fault_counts counts = run_map_swarm(seeds);
     test::print_counts(std::to_string(seeds) + " seeds from " + std::to_string(test::seed()),
-                      counts);
+                       counts);
     CHECK(counts["writes"] >= seeds);
 }

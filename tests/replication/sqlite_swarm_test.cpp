@@ -9,15 +9,16 @@
 #include "replication/map_swarm.hpp"
 #include "replication/sqlite_map_disk.hpp"
 #include "support/catch.hpp"
+#include "support/fault_counts.hpp"
 #include "support/sanitized.hpp"
 #include "support/scenarios/seeds.hpp"
 #include "support/seed.hpp"
-#include "support/fault_counts.hpp"
 
 using namespace coterie;
 
 TEST_CASE("a replicated map on SQLite survives the faults of its disks") {
-    // Some seeds draw no fault of a kind, so the runs go on until each kind has occurred.
+    // Some seeds draw no fault of a kind, so the runs go on until each kind has occurred. That would take
+    // too long under a sanitizer.
     test::fault_counts counts;
     const auto has_all = [&counts] {
         for (const char* fault : test::sqlite_map_disk<test::text>::faults)
@@ -26,7 +27,7 @@ TEST_CASE("a replicated map on SQLite survives the faults of its disks") {
                counts["atomic requests"] > 0;
     };
     const std::uint64_t least = test::is_sanitized ? 4 : 30;
-    for (std::uint64_t i = 0; i < least || !has_all(); ++i) {
+    for (std::uint64_t i = 0; i < least || (!test::is_sanitized && !has_all()); ++i) {
         REQUIRE(i < 500);
         test::run_map_swarm<test::sqlite_map_disk>(test::seed() + i, counts);
     }
@@ -54,6 +55,6 @@ TEST_CASE("a replicated map on SQLite survives a swarm of 10,000 seeds", "[.swee
     for (std::uint64_t i = 0; i < seeds; ++i)
         test::run_map_swarm<test::sqlite_map_disk>(test::seed() + i, counts);
     test::print_counts(std::to_string(seeds) + " seeds from " + std::to_string(test::seed()),
-                      counts);
+                       counts);
     CHECK(counts["writes"] >= seeds);
 }
