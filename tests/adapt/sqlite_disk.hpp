@@ -44,7 +44,7 @@ namespace coterie::test {
 /// What goes wrong on an `sqlite_disk`.
 enum class disk_fault : std::uint8_t {
     failed_write,  ///< It changes nothing.
-    torn_write,    ///< It fails after some of its bytes.
+    torn_write,    ///< It fails after some of its sectors.
     failed_sync,   ///< Some of its data never reaches the disk, although a later sync succeeds.
     full_disk,     ///< A file cannot grow.
     delay,         ///< A read, a write or a sync waits, while other threads go on.
@@ -302,8 +302,13 @@ inline int sqlite_disk::write(file& f, std::size_t offset, std::span<const std::
     if (end > f.now.size() && (!has_room(end - f.now.size()) || strikes(disk_fault::full_disk)))
         return SQLITE_FULL;
     if (strikes(disk_fault::failed_write)) return SQLITE_IOERR_WRITE;
-    const bool is_torn = data.size() > 1 && strikes(disk_fault::torn_write);
-    f.write(offset, is_torn ? data.first(1 + uniform_below(random_, data.size() - 1)) : data);
+    // The kernel copies at least a sector at once, so a write tears only where a sector ends.
+    const std::size_t first = offset / file::sector;
+    const std::size_t ends = data.empty() ? 0 : (end - 1) / file::sector - first;
+    const bool is_torn = ends > 0 && strikes(disk_fault::torn_write);
+    if (is_torn)
+        data = data.first((first + 1 + uniform_below(random_, ends)) * file::sector - offset);
+    f.write(offset, data);
     return is_torn ? SQLITE_IOERR_WRITE : SQLITE_OK;
 }
 
