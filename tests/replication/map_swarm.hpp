@@ -455,9 +455,12 @@ private:
         return true;
     }
     void check_convergence() {
-        const auto is_quiet = [this] {
-            return is_settled() && do_replicas_agree() &&
-                   std::ranges::all_of(nodes_, [this](const node& n) { return is_complete(n); });
+        // After a failure of its store, a replica refuses reads of some keys until it has fetched them again.
+        const auto serves_all = [this](const node& n) {
+            return is_complete(n) && s_[n.name].status().copies.blocked == 0;
+        };
+        const auto is_quiet = [&] {
+            return is_settled() && do_replicas_agree() && std::ranges::all_of(nodes_, serves_all);
         };
         for (unsigned seconds = 0; !is_quiet(); ++seconds) {
             if (seconds == 200)
