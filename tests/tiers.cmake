@@ -19,6 +19,7 @@ set(slow_files
     adapt/sqlite_failed_sync
     adapt/sqlite_state
     adapt/sqlite_state_faults
+    adapt/sqlite_state_rows
     adapt/store_link
     adapt/zookeeper
     adapt/zookeeper_keys
@@ -38,7 +39,9 @@ set(slow_files
     consensus/raft_hostile
     consensus/raft_mistakes
     consensus/requests
+    consensus/slow_state
     consensus/snapshot_flow
+    consensus/snapshot_transfer
     consensus/stored_faults
     consensus/stored_machine
     consensus/swarm
