@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// A state machine on disk, in the simulation: checkpoints, transfers, crashes at each of their steps, and restored backups.
+// A state machine on disk, in the simulation: checkpoints, transfers, imports, and restored backups.
 
 #include <algorithm>
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -12,10 +11,8 @@
 #include <string>
 #include <system_error>
 
-#include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/simulated_state.hpp>
 #include <coterie/core/host.hpp>
-#include <coterie/core/random.hpp>
 #include <coterie/sim/latency.hpp>
 #include <coterie/sim/links.hpp>
 #include <coterie/sim/node.hpp>
@@ -23,14 +20,12 @@
 
 #include "consensus/stored_ledger.hpp"
 #include "support/catch.hpp"
-#include "support/seed.hpp"
 
 namespace {
 
 using namespace coterie;
 using consensus::replicated_options;
 using consensus::simulated_state;
-using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 using std::chrono::seconds;
