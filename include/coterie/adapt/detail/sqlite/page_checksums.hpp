@@ -15,6 +15,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <iterator>
 #include <span>
 #include <utility>
@@ -143,7 +144,7 @@ inline int page_checksums::write_page(sqlite3_file& file, bool is_log,
         remembered(is_log, offset) = crc32c(page);
         return write_bytes(file, page, offset);
     }
-    if (page.data() != page_.data()) std::ranges::copy(page, page_.begin());
+    std::memmove(page_.data(), page.data(), page.size());  // It may be that buffer itself.
     std::ranges::copy(stamp_of(page), page_.end() - stamp_bytes);
     return write_bytes(file, page_, offset);
 }
