@@ -62,8 +62,8 @@ using namespace coterie;
 using text_node = consensus::replicated<long_text>;
 
 /// Its first snapshot is due after four commands, and has 1.2 MB.
-struct text_cluster : test::raft_cluster<text_node, consensus::replicated_options> {
-    explicit text_cluster(const names& voters, bool verifies_in_background = true)
+struct long_text_cluster : test::raft_cluster<text_node, consensus::replicated_options> {
+    explicit long_text_cluster(const names& voters, bool verifies_in_background = true)
         : raft_cluster(voters, {.raft = {.kept_entries = 0},
                                 .snapshot_after_bytes = 1'100'000,
                                 .verifies_in_background = verifies_in_background}) {
@@ -100,7 +100,7 @@ struct hanging_cluster : hanging_disks, test::ledger_cluster<consensus::simulate
 
 TEST_CASE("a large snapshot is verified on another thread, before it replaces entries",
           "[concurrent]") {
-    text_cluster c({"a"});
+    long_text_cluster c({"a"});
     c.append(4, 'x');
     CHECK(c["a"].status().state_bytes > 1'200'000);
     CHECK(c["a"].status().raft.first == 1);
@@ -118,7 +118,7 @@ TEST_CASE("a large snapshot is verified on another thread, before it replaces en
 
 TEST_CASE("a large state that its codec does not decode replaces no entries", "[concurrent]") {
     const bool in_background = GENERATE(true, false);
-    text_cluster c({"a"}, in_background);
+    long_text_cluster c({"a"}, in_background);
     c.append(4, '?');
     c.run(seconds(1));
     CHECK(c["a"].status().unreadable_snapshots == 1);
@@ -127,7 +127,7 @@ TEST_CASE("a large state that its codec does not decode replaces no entries", "[
 }
 
 TEST_CASE("a follower that cannot load a large state gets a later one", "[concurrent]") {
-    text_cluster c({"a", "b", "c"});
+    long_text_cluster c({"a", "b", "c"});
     const std::string leader = c.leader();
     const std::string late = leader == "a" ? "b" : "a";
     c.crash(late);
@@ -143,7 +143,7 @@ TEST_CASE("a follower that cannot load a large state gets a later one", "[concur
 }
 
 TEST_CASE("a node may end, or be copied, while its snapshot is verified", "[concurrent]") {
-    text_cluster c({"a"});
+    long_text_cluster c({"a"});
     c.append(4, 'x');
     const text_node copy = c["a"];
     c.restart("a");

@@ -54,8 +54,8 @@ struct unexplained_failure : std::runtime_error {
 
 /// A base class, so that the disks outlive the nodes.
 template <class Disk>
-struct ledger_disks {
-    ledger_disks(std::uint64_t seed, fault_counts& counts) {
+struct faulty_disks {
+    faulty_disks(std::uint64_t seed, fault_counts& counts) {
         for (const char* name : {"a", "b", "c"})
             disks.try_emplace(name, 3 * seed + disks.size(), counts);
     }
@@ -65,7 +65,7 @@ struct ledger_disks {
 
 /// A `ledger_cluster` on disks with faults. It records the history of its clients.
 template <class Disk>
-class faulty_ledger : ledger_disks<Disk>, public ledger_cluster<typename Disk::store> {
+class faulty_ledger : faulty_disks<Disk>, public ledger_cluster<typename Disk::store> {
     using base = ledger_cluster<typename Disk::store>;
 
 public:
@@ -75,7 +75,7 @@ public:
 
     faulty_ledger(std::uint64_t seed, const consensus::replicated_options& options,
                   fault_counts& counts)
-        : ledger_disks<Disk>(seed, counts),
+        : faulty_disks<Disk>(seed, counts),
           base(seed, options,
                [this](host& node) { return this->disks.at(node.name()).open(node); }),
           counts_(&counts) {
