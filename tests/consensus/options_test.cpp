@@ -137,6 +137,7 @@ TEST_CASE("options of a replicated state machine") {
     SET_ALONE(good, snapshot_after_bytes) = test::no_size_limit;
     SET_ALONE(good, max_state_bytes) = test::no_size_limit;
     SET_ALONE(good, tells_applied) = true;
+    SET_ALONE(good, verifies_in_background) = false;
     test::check_good(good, [](const replicated_options& o) {
         test::raft_cluster<node, replicated_options> c({"a", "b", "c"}, o);
         c.run(seconds(5));

@@ -117,6 +117,8 @@ TEST_CASE("a snapshot fills a slow link once, however many reads the leader serv
     text_cluster c;
     c.world.crash(c.late);
     c.grow(16);
+    // The log is compacted only when the snapshot has been verified.
+    c.world.run_for(seconds(1));
     c.set_link({.bytes_per_second = rate});
     c.world.restart(c.late);
     const auto most = seconds(1) + milliseconds(1'200 * 16 * mebibyte / rate);
