@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import tempfile
 import threading
+import time
 import unittest
 from collections.abc import Iterator
 from typing import Any
@@ -37,8 +38,11 @@ class BackupTest(unittest.TestCase):
         return ",".join(f"{name}=127.0.0.1:{self.peers[name]}" for name in names)
 
     def start(self, name: str, cluster: str, *flags: str) -> None:
+        """A node that `cluster` does not name joins it."""
+        peers = ["--nodes", self.nodes_of(cluster)] if name in cluster else [
+            "--join", f"127.0.0.1:{self.peers[cluster[0]]}", "--listen", f"127.0.0.1:{self.peers[name]}"]
         self.running[name] = subprocess.Popen(
-            [PROGRAM, "--name", name, "--engine", "raft", "--nodes", self.nodes_of(cluster),
+            [PROGRAM, "--name", name, "--engine", "raft", *peers,
              "--clients", f"127.0.0.1:{self.clients[name]}", *flags],
             cwd=self.folder, env=nodes.ENVIRONMENT, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
@@ -142,6 +146,76 @@ class BackupTest(unittest.TestCase):
         self.insist("a", OK, "SET", "whose", "new")
         self.insist("b", bulk(b"old"), "GET", "whose")
         self.assertEqual(len({old_id, self.field("a", "cluster_id"), self.field("x", "cluster_id"), b"0"}), 4)
+
+    def wait_until_foreign(self, name: str, at: str) -> None:
+        lines = [f"{name} belongs to another cluster: keep that folder", "2 of 3 voters respond"]
+
+        def is_shown() -> bool:
+            said = self.kv(0, "status", at=at)
+            return all(line in said for line in lines)
+
+        self.insist(at, b":0\r\n", "DEL", "nothing")
+        wait_until(is_shown, f"kv status said {lines}")
+
+    def test_old_and_restored_nodes_refuse_each_other_and_work_in_their_own_cluster(self) -> None:
+        def start_restored(names: str) -> None:
+            for name in names:
+                self.start(name, "abc", "--store", f"{name}.new")
+
+        for name in "abc":
+            self.start(name, "abc")
+        self.wait_for_cluster("abc")
+        self.kv(0, "backup", "file", at="a")
+        self.insist("c", OK, "SET", "later", "kept")
+        for name in "abc":
+            self.kv(0, "restore", "file", "--name", name, "--nodes", "a,b,c", "--store", f"{name}.new")
+
+        self.kill("a")
+        start_restored("a")
+        self.wait_until_foreign("a", at="b")
+
+        # The restored cluster has no id yet, because its c has never run.
+        self.kill("b")
+        start_restored("b")
+        self.wait_until_foreign("c", at="b")
+
+        # Now it counts on another disk of c.
+        self.kill("c")
+        start_restored("c")
+        wait_until(lambda: self.field("c", "cluster_id") not in (b"", b"0"), "the restored cluster had an id")
+        self.kill("c")
+        self.start("c", "abc")
+        self.wait_until_foreign("c", at="b")
+        self.assertRegex(self.ask("c", "GET", "later"), b"^-CLUSTERDOWN .*this node is of another cluster")
+
+        for name in "abc":
+            self.kill(name)
+        for name in "bc":
+            self.start(name, "abc")
+        self.insist("c", bulk(b"kept"), "GET", "later")
+
+    def test_members_that_were_added_to_a_restored_cluster_do_not_stop_the_old_founder(self) -> None:
+        self.start("a", "a")
+        self.insist("a", OK, "SET", "key", "early")
+        self.kv(0, "backup", "file", at="a")
+        self.insist("a", OK, "SET", "key", "late")
+        origin = self.field("a", "cluster_id") + b"\n"
+        self.kill("a")
+        self.kv(0, "restore", "file", "--name", "a", "--store", "a.new")
+        self.start("a", "a", "--store", "a.new")
+        for name in "xy":
+            self.start(name, "a")
+            wait_until(lambda: self.ask("a", "KV", "NODES").count(b"alive") == len(self.running), "the nodes met")
+            self.kv(0, "members", "add", name, at="a")
+            file = self.folder / f"{name}.data/restored-from"
+            wait_until(lambda: file.exists() and file.read_bytes() == origin, f"{name} knew the origin")
+
+        self.kill("a")
+        self.start("a", "a")
+        self.insist("x", bulk(b"early"), "GET", "key")
+        wait_until(lambda: self.field("a", "other_clusters") != b"", "the restored cluster reached the old node")
+        time.sleep(0.5)  # Claims come four times a second.
+        self.insist("a", bulk(b"late"), "GET", "key")
 
     def test_verify_names_the_member_that_differs_and_the_one_that_is_silent(self) -> None:
         self.start("a", "a")

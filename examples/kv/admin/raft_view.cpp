@@ -17,6 +17,15 @@
 
 namespace kv {
 
+namespace {
+
+/// Returns whether a node has lately refused another one for its cluster.
+bool refuses(const node_view& node, const std::string& other) {
+    return has_name(split_names(node.text("other_clusters")), other);
+}
+
+}  // namespace
+
 raft_view::raft_view(std::vector<node_view> nodes) : nodes_(std::move(nodes)) {
     std::vector<const node_view*> members;
     for (const node_view& n : nodes_)
@@ -56,11 +65,14 @@ bool raft_view::is_member(const std::string& name) const {
 
 bool raft_view::is_foreign(const std::string& name) const {
     const node_view* const node = find(name);
-    if (node == nullptr || !node->silence.empty())
-        return has_name(split_names(known_.text("other_clusters")), name);
+    if (node == nullptr || !node->silence.empty()) return refuses(known_, name);
     const std::uint64_t id = node->number("cluster_id");
     const std::uint64_t own = known_.number("cluster_id");
-    return node->text("role") == "stopped" || (id != 0 && own != 0 && id != own);
+    if (node->text("role") == "stopped") return true;
+    if (id != 0 && own != 0) return id != own;
+    if (id == own || node->number("last") == 0) return false;
+    // A restored cluster has no id until all of its first voters have met. Its nodes report the others that they refuse.
+    return refuses(*node, known_.name) || refuses(known_, name);
 }
 
 bool raft_view::has_vote(const std::string& name) const {
@@ -92,6 +104,10 @@ std::string raft_view::find_obstacle(const std::string& name) const {
     if (is_foreign(name)) {
         // A cluster with a leader takes writes, and only the operator knows which ones matter.
         const std::string leader = node == nullptr ? "" : node->text("leader");
+        // The folder may be the only one with the latest writes of its cluster, so replacing it comes last.
+        if (leader.empty() && is_member(name))
+            return name + " belongs to another cluster: keep that folder, and start " + name +
+                   " with its folder of this cluster; if there is none, " + replace;
         return name + " belongs to another cluster" +
                (leader.empty() ? ": "
                                : ", which " + leader + " leads; if that is the wrong one, ") +

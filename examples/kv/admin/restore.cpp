@@ -94,6 +94,8 @@ restore_result fill_folder(const backup_layout& layout, std::uint64_t size, node
     if (!store.has_value() && store.error().code == backup_errc::not_a_backup)
         store.error() = {backup_errc::truncated, "expected the coordination store after the keys"};
     if (!store.has_value()) return store;
+    if (const auto saved = save_origin(node.store, keys->cluster_id); !saved.has_value())
+        return folder_error(saved.error());
     // Its log names its members. As a founder it would stop serving when a node of the old cluster claims it.
     if (const auto saved = save_founding(node.store, founding_state::joins); !saved.has_value())
         return folder_error(saved.error());

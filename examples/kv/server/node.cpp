@@ -124,15 +124,22 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
         const auto save = [folder = options.store](founding_state state) {
             return save_founding(folder, state).has_value();
         };
+        const auto origin = load_origin(options.store);
+        if (!origin.has_value()) return std::unexpected(origin.error());
+        const auto keep_origin = [folder = options.store](std::uint64_t id) {
+            return save_origin(folder, id).has_value();
+        };
         // The engine with the coordination port owns this one, and is set before the host runs.
         const auto outer = std::make_shared<engine*>();
-        const auto rows = open_state(options);
+        const auto rows = open_state_aloud(options);
         if (!rows.has_value()) return std::unexpected(rows.error());
         auto made = start_raft_engine(
             node, {.first_voters = names,
                    .reads = options.reads_by_lease ? read_mode::by_lease : read_mode::by_index,
                    .founding = *founding,
                    .save_founding = save,
+                   .origin = *origin,
+                   .save_origin = keep_origin,
                    .tell = tell,
                    .before_stop = [outer] { (*outer)->stop(); },
                    .rows = *rows,

@@ -9,7 +9,9 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <charconv>
 #include <cstddef>
+#include <cstdint>
 #include <cstdio>
 #include <cstring>
 #include <expected>
@@ -104,6 +106,21 @@ std::expected<founding_state, std::string> load_founding(const node_options& opt
 
 std::expected<void, std::string> save_founding(const std::string& folder, founding_state state) {
     return replace_file(folder + "/founding", founding_words.at(static_cast<std::size_t>(state)));
+}
+
+std::expected<std::uint64_t, std::string> load_origin(const std::string& folder) {
+    const std::string path = folder + "/restored-from";
+    const auto line = read_or(path, "0\n");
+    if (!line.has_value()) return std::unexpected(line.error());
+    std::uint64_t origin = 0;
+    std::from_chars(line->data(), line->data() + line->size(), origin);
+    if (*line != std::to_string(origin) + '\n')
+        return std::unexpected(path + ": expected the id of a cluster");
+    return origin;
+}
+
+std::expected<void, std::string> save_origin(const std::string& folder, std::uint64_t origin) {
+    return replace_file(folder + "/restored-from", std::to_string(origin) + '\n');
 }
 
 std::string common_settings(const node_options& options) {

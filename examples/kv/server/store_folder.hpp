@@ -3,6 +3,7 @@
 
 // The folder of a node's data. It remembers whose data these are, so that no other node, engine or cluster takes them.
 
+#include <cstdint>
 #include <expected>
 #include <string>
 
@@ -25,6 +26,12 @@ namespace kv {
 /// Saves the founding state of a folder. Errors: those of replace_file.
 [[nodiscard]] std::expected<void, std::string> save_founding(const std::string& folder,
                                                              founding_state state);
+
+/// Returns the id of the cluster from whose backup that of a folder was restored, or 0. Errors: a line for the operator.
+[[nodiscard]] std::expected<std::uint64_t, std::string> load_origin(const std::string& folder);
+/// Saves that id durably. Errors: a line for the operator.
+[[nodiscard]] std::expected<void, std::string> save_origin(const std::string& folder,
+                                                           std::uint64_t origin);
 
 /// A folder that this process has to itself.
 class store_folder {

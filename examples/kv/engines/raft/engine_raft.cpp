@@ -24,6 +24,7 @@
 #include <coterie/core/hosted.hpp>
 
 #include "kv/engines/engine.hpp"
+#include "kv/engines/name_list.hpp"
 #include "kv/engines/operation.hpp"
 #include "kv/engines/raft/founding_guard.hpp"
 #include "kv/engines/raft/founding_state.hpp"
@@ -423,11 +424,18 @@ private:
             if (is_over) std::ranges::move(at->second, std::back_inserter(sent));
             at = is_over ? submitted_.erase(at) : std::next(at);
         }
-        const std::string_view why = has_entries(log())       ? no_leader
-                                     : log().leader().empty() ? no_first_leader
-                                                              : no_data;
-        for (request& r : unsent) fail(r, refusal.has_value() ? *refusal : why);
+        for (request& r : unsent) fail(r, refusal.has_value() ? *refusal : explain_wait());
         for (request& r : sent) fail(r, unknown_outcome);
+    }
+
+    /// Returns the error for a command that no leader has taken in time.
+    [[nodiscard]] std::string explain_wait() const {
+        if (!has_entries(log()))
+            return std::string(log().leader().empty() ? no_first_leader : no_data);
+        const name_list others = orders_.other_clusters();
+        if (others.empty()) return std::string(no_leader);
+        return std::string(no_leader) + "; this node is of another cluster than " +
+               join_names(others);
     }
 
     static void take_late(queue& all, steady_time now, std::vector<request>& late) {

@@ -38,6 +38,9 @@ struct raft_engine_options {
     founding_state founding = founding_state::settled;  ///< as it was saved last
     /// Saves a new state durably, and returns whether it could.
     std::function<bool(founding_state)> save_founding = [](founding_state) { return true; };
+    std::uint64_t origin = 0;  ///< the id of the cluster from whose backup this one was restored
+    /// Saves an origin durably, and returns whether it could.
+    std::function<bool(std::uint64_t)> save_origin = [](std::uint64_t) { return true; };
     /// Writes a line to the log of the node.
     std::function<void(const std::string&)> tell = [](const std::string&) {};
     /// Called when the node finds that it has founded a second cluster, before it tells anybody.

@@ -34,6 +34,7 @@ founding_guard::founding_guard(coterie::host& node, coterie::hosted<shared_keys>
       options_(&options),
       state_(options.founding),
       saved_(state_),
+      origin_(options.origin),
       founds_at_(node.now() + founding_delay) {
     if (state_ == founding_state::mistaken) options.tell(describe_mistake(node.name()));
 }
@@ -65,11 +66,16 @@ void founding_guard::claim(const std::string& to) {
     send_note(*notes_, to,
               {.cluster = log().cluster_id(),
                .disk = disk == nullptr ? 0 : disk->number,
-               .has_majority = log().read_by_lease(node_->now()).has_value()});
+               .has_majority = log().read_by_lease(node_->now()).has_value(),
+               .origin = origin_});
 }
 
 void founding_guard::hear(const std::string& from, const cluster_claim& c) {
     if (c.disk != 0) counted_until_ = node_->now() + 4 * claim_interval;
+    // A member that was added to a restored cluster learns the origin from the others.
+    const bool is_own = c.cluster != 0 && c.cluster == log().cluster_id();
+    if (is_own && origin_ == 0 && c.origin != 0 && options_->save_origin(c.origin))
+        origin_ = c.origin;
     if (state_ == founding_state::undecided && !has_entries(log()))
         become(founding_state::joins);
     else if (proves_mistake(from, c))
@@ -83,9 +89,11 @@ bool founding_guard::proves_mistake(const std::string& from, const cluster_claim
     const coterie::consensus::configuration& members = log().members();
     const coterie::consensus::member_disk* const own = members.disk_of(node_->name());
     if (own == nullptr || c.disk == 0 || c.disk == own->number) return false;
-    const bool is_same = c.cluster == log().cluster_id() ||
-                         ((c.cluster == 0 || log().cluster_id() == 0) && members.contains(from));
-    if (is_same || state_ == founding_state::joins || options_->first_voters.empty()) return false;
+    // This cluster is the older one if the other was restored from it.
+    if (c.origin != 0 && c.origin == log().cluster_id()) return false;
+    // If the sender has the name of a member, it may just as well be the one with the wrong folder. Raft refuses it either way.
+    if (c.cluster == log().cluster_id() || members.contains(from)) return false;
+    if (state_ == founding_state::joins || options_->first_voters.empty()) return false;
     return c.has_majority ||
            (options_->first_voters.size() == 1 && is_only_member(members, node_->name()));
 }

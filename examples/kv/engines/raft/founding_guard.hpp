@@ -7,6 +7,9 @@
 // disk. Only the other members can tell which. So each node with entries sends claims to its members and to each node that
 // it meets, and a lone founder listens for one before it founds. If the others were away meanwhile, their claim arrives
 // later and names another disk than the founder has. The founder then stops serving.
+//
+// A cluster that was restored from a backup makes the same claim to the nodes of the old one, which have founded nothing. So its
+// claims name the cluster of the backup.
 
 #include <cstdint>
 #include <expected>
@@ -33,6 +36,7 @@ struct cluster_claim {
     std::uint64_t cluster = 0;  ///< its id; 0 until all members run a release that has ids
     std::uint64_t disk = 0;     ///< with which the receiver votes there; 0: it does not
     bool has_majority = false;  ///< the sender leads, and holds its lease
+    std::uint64_t origin = 0;  ///< the id of the cluster from whose backup it was restored; 0: none
 
     friend bool operator==(const cluster_claim&, const cluster_claim&) = default;
 };
@@ -45,10 +49,12 @@ struct coterie::codec<kv::cluster_claim> {
         w.varint(c.cluster);
         w.varint(c.disk);
         w.boolean(c.has_majority);
+        // Other claims keep their bytes, since b52dca7c drops a longer one.
+        if (c.origin != 0) w.varint(c.origin);
     }
     static std::expected<kv::cluster_claim, decode_error> decode(reader& r) {
-        const kv::cluster_claim c{
-            .cluster = r.varint(), .disk = r.varint(), .has_majority = r.boolean()};
+        kv::cluster_claim c{.cluster = r.varint(), .disk = r.varint(), .has_majority = r.boolean()};
+        if (r.remaining() > 0) c.origin = r.varint();
         return r.result(c);
     }
 };
@@ -88,6 +94,7 @@ private:
     const raft_engine_options* options_;
     founding_state state_;
     founding_state saved_;
+    std::uint64_t origin_;
     coterie::steady_time founds_at_;
     coterie::steady_time claims_at_ = coterie::steady_time::min();
     coterie::steady_time counted_until_ = coterie::steady_time::min();  // by another node

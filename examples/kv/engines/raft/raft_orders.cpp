@@ -195,6 +195,12 @@ void raft_orders::look_after() {
     for (order& o : late) o.done("-TIMEOUT it may still be done: see KV STATUS\r\n");
 }
 
+name_list raft_orders::other_clusters() const {
+    name_list others;
+    for (const auto& [name, until] : other_clusters_) others.push_back(name);
+    return others;
+}
+
 status_fields raft_orders::status() const {
     const coterie::consensus::raft_status s = log().status();
     const coterie::consensus::configuration& members = log().members();
@@ -218,8 +224,6 @@ status_fields raft_orders::status() const {
     const auto add = [&](const char* field, const std::string& names) {
         if (!names.empty()) fields.emplace_back(field, names);
     };
-    name_list others;
-    for (const auto& [name, until] : other_clusters_) others.push_back(name);
     const auto add_bytes = [&](const std::string& field, std::uint64_t bytes) {
         if (bytes != 0) fields.emplace_back(field, std::to_string(bytes));
     };
@@ -231,7 +235,7 @@ status_fields raft_orders::status() const {
     add("lost_disks", join_names(lost_disks_));
     add("reverted_logs", join_names(reverted_logs_));
     add("refused_leader", refused_leader_);
-    add("other_clusters", join_names(others));
+    add("other_clusters", join_names(other_clusters()));
     return fields;
 }
 

@@ -15,6 +15,7 @@
 #include <coterie/core/hosted.hpp>
 
 #include "kv/engines/engine.hpp"
+#include "kv/engines/name_list.hpp"
 #include "kv/engines/operation.hpp"
 #include "kv/engines/raft/backup_orders.hpp"
 #include "kv/engines/raft/engine_raft.hpp"
@@ -39,6 +40,9 @@ public:
     void administer(const words& command, reply_handler done);
     void set_reachable(const std::string& node, bool is_reachable);  ///< \copydoc administer
     [[nodiscard]] status_fields status() const;                      ///< \copydoc administer
+
+    /// Returns the nodes of other clusters that have sent messages lately.
+    [[nodiscard]] name_list other_clusters() const;
 
     /// Takes each event of the log.
     void hear(const shared_keys::event& e);
