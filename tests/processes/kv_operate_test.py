@@ -183,7 +183,7 @@ class Operators(OperatorTest):
         await self.until(lambda: self.ask(again[0], "EXISTS", "colour"), ["^:1"])
         await self.shows(["--at", again[0].clients], "^coordination: [bc] leads")
 
-    async def test_members_add_shows_the_bytes_of_a_snapshot(self) -> None:
+    async def test_members_add_shows_the_bytes_of_a_snapshot_and_outlasts_a_pause(self) -> None:
         network = PublicNetwork("ab", seed=1)
         await network.open()
         self.addAsyncCleanup(network.close)
@@ -211,8 +211,15 @@ class Operators(OperatorTest):
         link.delay, link.most_bytes = 0.02, 8192
         adding = asyncio.create_task(run("members", "add", "b", *at))
         await self.shows(at, r"^b gets a snapshot: 0\.[5-9] MB so far|^b gets a snapshot: [1-9]")
+        b.send_signal(signal.SIGSTOP)
+        await self.shows(at, r"^b +dead ")
+        # A look at the cluster takes a second now, so the command has seen the same after two more.
+        for _ in range(2):
+            await run("status", *at)
+        b.send_signal(signal.SIGCONT)
         link.mend()
         status, said = await adding
+        self.assertIn("waits: b does not respond\n", said)
         self.assertEqual((status, said.splitlines()[-1]), (0, "b is a member; the voters are a b"))
         shown = [float(x) for x in re.findall(r"waits: b gets a snapshot: ([\d.]+) MB so far", said)]
         self.assertGreater(len(set(shown)), 1, said)

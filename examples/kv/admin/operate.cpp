@@ -169,7 +169,11 @@ int change_members(const cluster_address& cluster, member_order order, const std
     waiter waits;
     while (waits.goes_on()) {
         const auto view = look_at_raft(cluster);
-        if (!view.has_value()) return fail(view.error());
+        if (!view.has_value() && !is_done) return fail(view.error());
+        if (!view.has_value()) {
+            waits.wait_for(view.error());
+            continue;
+        }
         const node_view* const leader = view->leader();
         if (leader == nullptr) {
             waits.wait_for(is_asked ? "the members elect a leader"
@@ -196,8 +200,10 @@ int change_members(const cluster_address& cluster, member_order order, const std
             return 0;
         }
         if (lacks_node) {
-            // A node that installs a large snapshot is silent meanwhile.
-            if (is_done && node != nullptr && node->state == "alive") {
+            // The change goes on when the node responds again, even if the others take it for dead meanwhile.
+            const bool is_joining = order == member_order::add && view->is_member(name) &&
+                                    !has_name(view->counted(), name);
+            if (is_done || is_joining) {
                 waits.wait_for(name + " does not respond");
                 continue;
             }
