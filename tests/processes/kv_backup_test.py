@@ -235,7 +235,7 @@ class BackupTest(unittest.TestCase):
         self.insist("x", OK, "SET", "alive", 1)
         said = self.kv(3, "verify", at="x")
         self.assertRegex(said, r"(?m)^y +- +did not respond$")
-        self.assertIn("not compared: y", said)
+        self.assertIn("not compared: y; y does not respond", said)
 
     def test_bad_files_and_used_folders_change_nothing(self) -> None:
         self.start("a", "a", "--state-on-disk")
@@ -243,6 +243,13 @@ class BackupTest(unittest.TestCase):
         self.kv(0, "backup", "good", at="a")
         good = (self.folder / "good").read_bytes()
         self.assertEqual((self.folder / "good").stat().st_mode & 0o077, 0)
+
+        for older in b"", good[:-3], good:
+            (self.folder / "bad").write_bytes(older)
+            self.kv(0, "backup", "bad", at="a")
+        (self.folder / "bad").write_text("notes")
+        self.assertIn("no other file is replaced", self.kv(2, "backup", "bad", at="a"))
+        self.assertEqual((self.folder / "bad").read_text(), "notes")
 
         self.insist("a", OK, "SET", "large", value_of(0))
         self.assertIn("the disk is full", self.kv(
@@ -266,6 +273,13 @@ class BackupTest(unittest.TestCase):
             (self.folder / "bad").write_bytes(content)
             self.assertRegex(self.kv(2, "restore", "bad", "--name", "a"), "not a backup|damaged", content.hex())
             self.assertEqual({path.name for path in self.folder.iterdir()}, {"good", "bad"})
+        for cut in range(1, 13):
+            (self.folder / "bad").write_bytes(good[:-cut])
+            self.assertIn("truncated or damaged", self.kv(2, "restore", "bad", "--name", "a"))
+        (self.folder / "target").mkdir()
+        (self.folder / "link").symlink_to("target")
+        self.kv(0, "restore", "good", "--name", "a", "--store", "link")
+        self.assertTrue((self.folder / "link").is_symlink() and (self.folder / "target/keys").exists())
         (self.folder / "a.data").mkdir()
         self.kv(0, "restore", "good", "--name", "a")
         self.start("a", "a")

@@ -22,6 +22,7 @@
 #include <CLI/CLI.hpp>
 
 #include <coterie/adapt/posix_files.hpp>
+#include <coterie/consensus/backup_error.hpp>
 #include <coterie/consensus/backup_file.hpp>
 #include <coterie/consensus/restore.hpp>
 #include <coterie/coordination/keyspace.hpp>
@@ -136,6 +137,18 @@ std::expected<coterie::consensus::backup_summary, coterie::consensus::backup_err
     return store.has_value() ? keys : store;
 }
 
+/// Returns whether a file begins as one of `kv backup` does. It may be damaged further on, or of a later release.
+bool begins_as_backup(const std::string& path) {
+    using coterie::consensus::backup_errc;
+    constexpr std::uint64_t head_bytes = 32;
+    coterie::adapt::posix_files files;
+    const auto head = coterie::consensus::check_backup<keyspace>(
+        coterie::consensus::read_backup_file(files, path, 0, head_bytes));
+    return head.has_value() || head.error().code == backup_errc::truncated ||
+           head.error().code == backup_errc::damaged ||
+           head.error().code == backup_errc::unsupported_version;
+}
+
 int back_up(const backup_arguments& a) {
     const auto cluster = read_cluster_arguments(a.cluster);
     if (!cluster.has_value()) return fail(cluster.error(), examples::bad_input);
@@ -144,6 +157,11 @@ int back_up(const backup_arguments& a) {
     const auto status = std::filesystem::symlink_status(a.file, ignored);
     if (std::filesystem::exists(status) && !std::filesystem::is_regular_file(status))
         return fail(a.file + ": expected a new name or a regular file", examples::bad_input);
+    // An empty file, as mktemp makes it, has nothing to lose.
+    if (std::filesystem::exists(status) && !std::filesystem::is_empty(a.file, ignored) &&
+        !begins_as_backup(a.file))
+        return fail(a.file + ": expected a new name or an older backup; no other file is replaced",
+                    examples::bad_input);
     ::umask(077);  // The file has all data.
     coterie::adapt::posix_files files;
     backup_target file(files, a.file, std::random_device()());

@@ -37,6 +37,8 @@ public:
         coordination_bytes_ = size - last.size() - stated;
     }
 
+    /// Returns whether the file ends with a plausible trailer.
+    [[nodiscard]] bool has_trailer() const { return coordination_bytes_ != 0; }
     [[nodiscard]] coterie::consensus::backup_source keys() const {
         return coterie::consensus::read_backup_file(*files_, path_, 0, keys_bytes_);
     }

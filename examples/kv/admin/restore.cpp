@@ -84,6 +84,9 @@ restore_result fill_folder(const backup_layout& layout, std::uint64_t size, node
         progress = byte_progress("restored", size);
         keys = restore_keys(layout, node, progress);
     }
+    // Without the trailer, the reader of the keys takes the coordination store for bytes after the end.
+    if (!keys.has_value() && keys.error().code == backup_errc::damaged && !layout.has_trailer())
+        keys.error() = {backup_errc::truncated, "its last bytes are missing or wrong"};
     if (!keys.has_value()) return keys;
     coterie::adapt::posix_files files;
     coterie::coordination::keyspace locks;
@@ -104,13 +107,20 @@ restore_result fill_folder(const backup_layout& layout, std::uint64_t size, node
 
 /// Builds the folder beside its place, and moves it there. A rename replaces nothing but an empty folder.
 restore_result make_folder(const backup_layout& layout, std::uint64_t size, node_options node) {
+    std::error_code error;
+    // A rename does not follow a link, and the folder behind it may be on another file system.
+    if (std::filesystem::is_symlink(node.store, error)) {
+        const std::filesystem::path target = std::filesystem::canonical(node.store, error);
+        if (error) return folder_error(node.store + ": " + error.message());
+        node.store = target;
+    }
+    error.clear();
     const std::string place = node.store;
     node.store += ".restoring-XXXXXX";
     if (::mkdtemp(node.store.data()) == nullptr)
         return folder_error(place +
                             ": expected a folder that can be made: " + std::strerror(errno));
     restore_result done = fill_folder(layout, size, node);
-    std::error_code error;
     if (done.has_value()) std::filesystem::rename(node.store, place, error);
     if (error) done = folder_error(place + ": " + error.message());
     if (!done.has_value()) {
@@ -130,7 +140,7 @@ int restore_node(const std::string& file, node_arguments arguments) {
     while (node->store.size() > 1 && node->store.ends_with('/')) node->store.pop_back();
     std::error_code error;
     if (std::filesystem::exists(std::filesystem::symlink_status(node->store, error)) &&
-        !(std::filesystem::is_directory(std::filesystem::symlink_status(node->store, error)) &&
+        !(std::filesystem::is_directory(node->store, error) &&
           std::filesystem::is_empty(node->store, error)))
         return fail("--store " + node->store +
                         ": expected a new or empty folder; restore overwrites nothing",

@@ -19,6 +19,7 @@
 #include "kv/admin/client.hpp"
 #include "kv/admin/cluster_view.hpp"
 #include "kv/admin/raft_members.hpp"
+#include "kv/admin/raft_view.hpp"
 #include "kv/admin/say.hpp"
 #include "kv/admin/tools.hpp"
 #include "kv/engines/name_list.hpp"
@@ -46,7 +47,23 @@ std::expected<answer, std::string> await_comparison(const node_view& node,
     }
 }
 
-int report_comparison(const std::vector<answer>& found) {
+/// Says for each of these members why it has sent no digest, as far as the cluster knows.
+std::string explain_missing(const name_list& missing, const cluster_address& cluster) {
+    const raft_view view(look_at(cluster).value_or(std::vector<node_view>()));
+    std::string text;
+    for (const std::string& name : missing) {
+        const node_view* const node = view.find(name);
+        if (const std::string obstacle = view.find_obstacle(name); !obstacle.empty())
+            text += "; " + obstacle;
+        else if (node == nullptr || !node->silence.empty())
+            text += "; " + name + " does not respond: see kv status and its log";
+        else
+            text += "; " + name + " runs, but is behind or of a release without kv verify";
+    }
+    return text;
+}
+
+int report_comparison(const std::vector<answer>& found, const cluster_address& cluster) {
     using coterie::consensus::replica_verdict;
     if (found.size() % 3 != 1) return fail("a response in another protocol", not_all_compared);
     name_list different, missing;
@@ -66,8 +83,7 @@ int report_comparison(const std::vector<answer>& found) {
         return fail(fmt::format("{} the keys differ on {}", entry, join_names(different)),
                     replicas_differ);
     if (!missing.empty())
-        return fail(fmt::format("not compared: {}; expected every member to run this release",
-                                join_names(missing)),
+        return fail("not compared: " + join_names(missing) + explain_missing(missing, cluster),
                     not_all_compared);
     say(entry + " all members have the same keys");
     return 0;
@@ -89,7 +105,7 @@ int verify_replicas(const cluster_arguments& arguments) {
         }
         const auto found =
             await_comparison(*node, cluster->password, std::to_string(begun->number));
-        if (found.has_value()) return report_comparison(found->list);
+        if (found.has_value()) return report_comparison(found->list, *cluster);
         return fail(explain_refusal(*node, found.error()), not_all_compared);
     }
     return fail(refusals, not_all_compared);

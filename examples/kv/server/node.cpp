@@ -12,9 +12,11 @@
 #include <cstdlib>
 #include <expected>
 #include <filesystem>
+#include <future>
 #include <memory>
 #include <string>
 #include <system_error>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -65,6 +67,7 @@ constexpr rlim_t files_of_node = 640;
 constexpr std::uint64_t packets_of_stranger = 2;
 // A founder with an empty disk must be reached before it founds again: see founding_guard.hpp.
 constexpr auto longest_reconnect = 500ms;
+constexpr auto quiet_opening = 2s;  // Opening the keys is logged after this time.
 
 /// Tells whoever runs the node. A log that is full, or that nobody reads any more, ends no node.
 void tell(const std::string& what) {
@@ -106,6 +109,19 @@ std::string field_of(const engine& commands, const std::string& name) {
     for (const auto& [field, value] : commands.status())
         if (field == name) return value;
     return {};
+}
+
+/// Opens the keys, and says so if that takes long, as the migration of an older state does.
+auto open_state_aloud(const node_options& options) {
+    std::promise<void> opened;
+    const std::jthread notice([&options, done = opened.get_future()] {
+        if (done.wait_for(quiet_opening) == std::future_status::timeout)
+            tell("opens the keys in " + options.store +
+                 "; those of an earlier release are migrated once, which can take minutes");
+    });
+    auto rows = open_state(options);
+    opened.set_value();
+    return rows;
 }
 
 using started_engine = std::expected<std::unique_ptr<engine>, std::string>;

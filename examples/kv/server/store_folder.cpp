@@ -151,9 +151,11 @@ std::expected<store_folder, std::string> store_folder::take(const node_options& 
     const auto size = ::pread(taken.file_, there.data(), there.size(), 0);
     if (size < 0) return fail(path + ": " + std::strerror(errno));
     const std::string before(there.data(), static_cast<std::size_t>(size));
+    const bool lacks_flag = before == "name=" + options.name + " engine=raft\n";
     if (before != own && before.ends_with('\n'))
         return fail("expected data of " + own.substr(0, own.size() - 1) + ", found those of " +
-                    before.substr(0, before.size() - 1) + "; name another folder");
+                    before.substr(0, before.size() - 1) +
+                    (lacks_flag ? "; start it with --engine raft" : "; name another folder"));
     if (const auto named = check_cluster(options); !named.has_value()) return fail(named.error());
     if (before == own) return taken;
     // Nobody has begun here, or its machine failed before this line was on disk.
