@@ -35,7 +35,8 @@ namespace coterie::inline v0::adapt {
 
 /// Options of `sqlite_state`.
 struct sqlite_state_options {
-    /// Bytes of the file that are kept in memory for reads. Writes take up to three quarters as much again.
+    /// Bytes in memory: half for the pages of reads, a quarter for those of writes, and a quarter for writes that wait.
+    /// The batch in flight may take another quarter.
     std::size_t cache_bytes = std::size_t{32} << 20;
     /// A checkpoint begins when SQLite's write-ahead log has this size in bytes.
     std::size_t log_bytes = std::size_t{64} << 20;
@@ -70,7 +71,7 @@ private:
         parts(const std::string& directory, const sqlite_state_options& o)
             : worker(directory, {.vfs = o.vfs,
                                  .write_cache_bytes = o.cache_bytes / 4,
-                                 .read_cache_bytes = o.cache_bytes,
+                                 .read_cache_bytes = o.cache_bytes / 2,
                                  .log_bytes = o.log_bytes}),
               most_recent_bytes(
                   std::max(std::min(o.cache_bytes / 4, o.log_bytes), std::size_t{1})) {}
