@@ -27,7 +27,7 @@
 #include <coterie/adapt/detail/posix/descriptor.hpp>
 #endif
 
-#include <optional>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -70,7 +70,8 @@ public:
     }
     /// Opens a file that another connection of this process has locked, with the `vfs()` of that one.
     int join(const std::string& name, const char* vfs) {
-        return connect(name, vfs_.emplace(*::sqlite3_vfs_find(vfs)).name());
+        vfs_ = std::make_unique<checked_vfs>(*::sqlite3_vfs_find(vfs));
+        return connect(name, vfs_->name());
     }
 
     /// Says whether closing leaves the write-ahead log, which SQLite would copy into the file and delete.
@@ -103,7 +104,7 @@ private:
                                  vfs);
     }
 
-    std::optional<checked_vfs> vfs_;
+    std::unique_ptr<checked_vfs> vfs_;
     sqlite3* db_ = nullptr;
 
 #ifdef __linux__
