@@ -23,18 +23,18 @@ TEST_CASE("one needless retransmission does not set off others") {
     const auto part_time = GENERATE(milliseconds(40), milliseconds(300), milliseconds(1'300));
     CAPTURE(part_time.count());
     constexpr std::uint64_t size = 200'000;
-    const detail::transfer_limits limits{.part_bytes = 1'000,
-                                         .max_in_flight_bytes = 100'000,
-                                         .max_in_flight_parts = 256,
-                                         .heartbeat_interval = milliseconds(100),
-                                         .timeout = std::chrono::seconds(1)};
+    const coterie::detail::transfer_limits limits{.part_bytes = 1'000,
+                                                  .max_in_flight_bytes = 100'000,
+                                                  .max_in_flight_parts = 256,
+                                                  .heartbeat_interval = milliseconds(100),
+                                                  .timeout = std::chrono::seconds(1)};
     struct part {
         steady_time arrives_at;
         std::uint64_t offset;
         std::size_t size;
     };
     std::deque<part> link;
-    detail::transfer_window window;
+    coterie::detail::transfer_window window;
     steady_time now;
     std::uint64_t sent = 0;
     std::uint64_t received = 0;
@@ -77,7 +77,8 @@ TEST_CASE("a part adds exactly the bytes that follow those that have arrived") {
         for (std::size_t begin = 0; begin <= whole.size(); ++begin)
             for (std::size_t end = begin; end <= whole.size(); ++end) {
                 std::vector<std::byte> state = first(arrived);
-                detail::add_part(state, std::span(whole).subspan(begin, end - begin), begin);
+                coterie::detail::add_part(state, std::span(whole).subspan(begin, end - begin),
+                                          begin);
                 REQUIRE(state == first(begin > arrived ? arrived : std::max(arrived, end)));
             }
 }
