@@ -17,6 +17,7 @@
 #include <vector>
 
 #include <coterie/consensus/detail/state_hash.hpp>
+#include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/session_table.hpp>
 #include <coterie/core/fields.hpp>
 #include <coterie/core/host.hpp>

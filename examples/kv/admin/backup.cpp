@@ -19,7 +19,8 @@
 #include <vector>
 
 #include <fmt/format.h>
-#include <CLI/CLI.hpp>
+#include <CLI/App.hpp>
+#include <CLI/CLI.hpp>  // IWYU pragma: keep
 
 #include <coterie/adapt/posix_files.hpp>
 #include <coterie/consensus/backup_error.hpp>

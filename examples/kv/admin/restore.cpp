@@ -18,13 +18,15 @@
 #include <vector>
 
 #include <fmt/format.h>
-#include <CLI/CLI.hpp>
+#include <CLI/App.hpp>
+#include <CLI/CLI.hpp>  // IWYU pragma: keep
 
 #include <coterie/adapt/posix_files.hpp>
 #include <coterie/consensus/backup_error.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/restore.hpp>
 #include <coterie/coordination/keyspace.hpp>
+#include <coterie/core/file_system.hpp>
 #include <coterie/core/text.hpp>
 
 #include "common/arguments.hpp"
