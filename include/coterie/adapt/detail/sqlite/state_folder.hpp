@@ -27,7 +27,7 @@
 
 namespace coterie::inline v0::adapt::detail {
 
-/// The first error is sticky, and no file changes after it. Thread safety: one thread after another may use it.
+/// The first error is sticky, and no state changes after it. Thread safety: one thread after another may use it.
 class state_folder {
 public:
     /// The cache of a connection that uses few pages twice.
@@ -134,7 +134,7 @@ inline state_folder::state_folder(std::string directory, const char* vfs, std::s
     if (generation_ == 0)
         install_copy(std::nullopt);
     else if (state_->is_stamped())
-        checkpoint();  // After a failed sync, the log may have commits that only the kernel has.
+        checkpoint();  // Otherwise each restart would verify and write the same log again.
     else
         migrate();
 }
