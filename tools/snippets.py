@@ -46,6 +46,10 @@ class Snippet:
         self.expected = None
 
 
+def all_pages() -> list[pathlib.Path]:
+    return [page for page in (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))) if page.exists()]
+
+
 def read_page(page):
     """The C++ snippets of a page, each with the output that follows it."""
     text = page.read_text()
@@ -114,12 +118,13 @@ def main():
     parser.add_argument("--compiler", default="g++")
     parser.add_argument("--link", action="append", default=[], help="a library that the programs may use")
     parser.add_argument("--alone", action="store_true", help="compile each program alone, which finds a missing include")
+    parser.add_argument("--page", action="append", default=[], type=pathlib.Path, help="check this page only")
     parser.add_argument("--max-fragments", type=int, default=20)
     parser.add_argument("flags", nargs="*", help="flags for the compiler, after --")
     arguments = parser.parse_args()
     command = [arguments.compiler, *(arguments.flags or ["-std=c++23", f"-I{ROOT / 'include'}"])]
 
-    pages = [page for page in (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))) if page.exists()]
+    pages = [page.resolve() for page in arguments.page] or all_pages()
     snippets = [snippet for page in pages for snippet in read_page(page)]
     programs = [snippet for snippet in snippets if snippet.kind == "cpp"]
     fragments = [snippet for snippet in snippets if snippet.kind == "cpp fragment"]
