@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSL-1.0
 
-# One program <room>_bench from every <room>/*_bench.cpp. The target `bench` runs them all and prints one
-# table; each leaves its numbers in <room>.bench.json in the build folder, and a drawing of them beside it.
+# One program <module>_bench from every <module>/*_bench.cpp, which tools/bench_run.py runs. The target `bench` runs those
+# of all modules.
 
 if(NOT benchmark_FOUND)
     return()
@@ -9,9 +9,22 @@ endif()
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-set(runs)
-set(results)
+# The head of each table names the compiler and its flags.
+string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
+string(REPLACE GNU g++ compiler "${CMAKE_CXX_COMPILER_ID}")
+string(JOIN " " flags -std=c++23 ${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}})
+file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/compiler.txt "${compiler} ${CMAKE_CXX_COMPILER_VERSION}, ${flags}\n")
+
+# The table of the overview has the order in which its files are linked.
+add_executable(
+    overview_bench overview/ids_bench.cpp overview/crdts_bench.cpp overview/clocks_bench.cpp
+                   overview/retry_and_quorum_bench.cpp
+)
+target_include_directories(overview_bench PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(overview_bench PRIVATE coterie::coterie coterie_warnings benchmark::benchmark_main)
+
 coterie_list_rooms(rooms *_bench.cpp)
+list(REMOVE_ITEM rooms overview)
 foreach(room IN LISTS rooms)
     file(GLOB sources CONFIGURE_DEPENDS ${room}/*_bench.cpp)
     if(NOT TARGET coterie::asio AND sources MATCHES "/asio_")
@@ -28,14 +41,6 @@ foreach(room IN LISTS rooms)
         ${room}_bench PRIVATE coterie::coterie coterie::fmt coterie::xxhash coterie_warnings
                               benchmark::benchmark_main
     )
-    set(result ${PROJECT_BINARY_DIR}/${room}.bench.json)
-    list(
-        APPEND runs
-        COMMAND ${room}_bench --benchmark_repetitions=5 --benchmark_min_time=0.1
-                --benchmark_enable_random_interleaving=true --benchmark_report_aggregates_only=true
-                --benchmark_out=${result} --benchmark_out_format=json
-    )
-    list(APPEND results ${result})
 endforeach()
 
 if(TARGET coterie::asio)
@@ -61,14 +66,15 @@ set_source_files_properties(${tests}/support/data.cpp PROPERTIES COMPILE_DEFINIT
 # The cluster that it measures is that of the tests.
 target_include_directories(consensus_bench PRIVATE ${tests})
 
+list(TRANSFORM rooms APPEND _bench OUTPUT_VARIABLE programs)
+list(TRANSFORM rooms PREPEND --module= OUTPUT_VARIABLE modules)
 add_custom_target(
-    bench ${runs}
-    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/bench_table.py --svg --compiler
-            "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" ${results}
+    bench ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/bench_run.py --build ${PROJECT_BINARY_DIR} ${modules}
     VERBATIM
     USES_TERMINAL
     COMMENT "Running the benchmarks"
 )
+add_dependencies(bench ${programs})
 
 # What a client of coordination/ costs; coordination/compare.py starts the servers and runs it.
 coterie_find_missing(missing coterie::etcd coterie::zookeeper)

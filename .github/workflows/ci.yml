@@ -24,6 +24,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: ./dev demo
+      - run: ./dev bench
       - run: ./dev test
 
   checks:

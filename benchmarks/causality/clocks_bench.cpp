@@ -13,6 +13,7 @@
 #include <coterie/causality/lamport_clock.hpp>
 #include <coterie/core/clock.hpp>
 
+#include "support/clock_reads.hpp"
 #include "support/measure.hpp"
 
 namespace {
@@ -21,17 +22,12 @@ using namespace coterie::causality;
 using bench::at_most;
 using bench::measure;
 using bench::measure_call;
+using bench::read_clock;
 
 constexpr const char* precise = "clock_gettime_realtime";
 constexpr const char* both = "clock_gettime_realtime_and_monotonic";
 constexpr const char* precise_cas = "clock_gettime_realtime_cas";
 constexpr const char* exchange = "compare_exchange";
-
-timespec read_clock(clockid_t which) {
-    timespec t{};
-    ::clock_gettime(which, &t);
-    return t;
-}
 
 /// The machine's clock, running 2^21 times as fast: each reading is of another millisecond.
 struct hasty_clock {
@@ -79,21 +75,11 @@ void measure_tick(const char* name, const bench::beside& floor) {
 }
 
 [[maybe_unused]] const bool registered = [] {
-    measure_call(precise, {}, [] { return read_clock(CLOCK_REALTIME); });
+    measure_call(precise, {}, [] { return read_clock<CLOCK_REALTIME>(); });
     measure_call(both, {}, [] {
-        return read_clock(CLOCK_REALTIME).tv_nsec + read_clock(CLOCK_MONOTONIC).tv_nsec;
+        return read_clock<CLOCK_REALTIME>().tv_nsec + read_clock<CLOCK_MONOTONIC>().tv_nsec;
     });
-    // What no clock that threads share can do without.
-    measure(precise_cas, {}, [](benchmark::State& state) {
-        std::atomic<std::uint64_t> word = 0;
-        for (auto _ : state) {
-            std::uint64_t last = word.load(std::memory_order_relaxed);
-            const auto now = static_cast<std::uint64_t>(read_clock(CLOCK_REALTIME).tv_nsec);
-            while (!word.compare_exchange_weak(last, last + (now | 1), std::memory_order_relaxed)) {
-            }
-            benchmark::DoNotOptimize(last);
-        }
-    });
+    bench::measure_clock_and_cas<CLOCK_REALTIME>(precise_cas);
     measure(exchange, {}, [](benchmark::State& state) {
         std::atomic<std::uint64_t> word = 0;
         for (auto _ : state) {

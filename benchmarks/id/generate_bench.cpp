@@ -6,14 +6,12 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <ctime>
 #include <limits>
 #include <string>
-#include <string_view>
 #include <thread>
 #include <unordered_map>
 #include <vector>
@@ -28,41 +26,23 @@
 #include <coterie/id/ulid_generator.hpp>
 #include <coterie/id/uuid_v7_generator.hpp>
 
+#include "support/burst_layout.hpp"
+#include "support/clock_reads.hpp"
 #include "support/measure.hpp"
 
 namespace {
 
 namespace id = coterie::id;
 using bench::at_most;
+using bench::burst_layout;
 using bench::measure;
 using bench::measure_call;
+using bench::read_clock;
 
 constexpr const char* precise = "clock_gettime_realtime";
 constexpr const char* coarse = "clock_gettime_realtime_coarse";
 constexpr const char* precise_cas = "clock_gettime_realtime_cas";
 constexpr const char* coarse_cas = "clock_gettime_realtime_coarse_cas";
-
-template <clockid_t Which>
-timespec read_clock() {
-    timespec t{};
-    ::clock_gettime(Which, &t);
-    return t;
-}
-
-/// What no Snowflake generator that is shared can do without.
-template <clockid_t Which>
-void measure_clock_and_cas(const char* name) {
-    measure(name, {}, [](benchmark::State& state) {
-        std::atomic<std::uint64_t> word = 0;
-        for (auto _ : state) {
-            const auto now = static_cast<std::uint64_t>(read_clock<Which>().tv_nsec);
-            std::uint64_t last = word.load(std::memory_order_relaxed);
-            while (!word.compare_exchange_weak(last, last + (now | 1), std::memory_order_relaxed)) {
-            }
-            benchmark::DoNotOptimize(last);
-        }
-    });
-}
 
 template <class Generator, class... Arguments>
 void measure_next(const char* name, bench::beside floor, Arguments... arguments) {
@@ -108,16 +88,6 @@ void measure_next_n(const char* name, bench::beside floor, Arguments... argument
         }
     });
 }
-
-/// As Twitter's, but with so many ids in a millisecond that a burst never ends.
-struct burst_layout {
-    static constexpr std::string_view name = "burst";
-    using unit = std::chrono::milliseconds;
-    static constexpr id::sys_milliseconds epoch{
-        std::chrono::sys_days{std::chrono::year{2025} / 1 / 1}};
-    static constexpr std::array fields{id::field::timestamp(39), id::field::node("worker", 1),
-                                       id::field::sequence(24)};
-};
 
 /// Time an id that a thread takes from its block of a shared generator.
 template <class Clock>
@@ -186,8 +156,8 @@ void measure_sustained(const char* name, std::size_t threads) {
 [[maybe_unused]] const bool registered = [] {
     measure_call(precise, {}, [] { return read_clock<CLOCK_REALTIME>(); });
     measure_call(coarse, {}, [] { return read_clock<CLOCK_REALTIME_COARSE>(); });
-    measure_clock_and_cas<CLOCK_REALTIME>(precise_cas);
-    measure_clock_and_cas<CLOCK_REALTIME_COARSE>(coarse_cas);
+    bench::measure_clock_and_cas<CLOCK_REALTIME>(precise_cas);
+    bench::measure_clock_and_cas<CLOCK_REALTIME_COARSE>(coarse_cas);
 
     using coterie::coarse_clock;
     const id::ulid_options random_steps;

@@ -35,7 +35,7 @@ from typing import Any, TypeVar
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 from benchmarks.kv import compare  # noqa: E402
-from tools.bench_table import MISSED, NANOSECONDS, machine  # noqa: E402
+from tools.bench_results import MISSED, NANOSECONDS, machine  # noqa: E402
 
 T = TypeVar("T")
 

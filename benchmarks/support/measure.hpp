@@ -32,7 +32,7 @@ inline void keep_memory() {
 }
 
 /// What a benchmark is measured against: another one of the same program, and how many times that it is to
-/// cost at most. tools/bench_table.py reads it from the label.
+/// cost at most. tools/bench_results.py reads it from the label.
 struct beside {
     beside() = default;
     beside(const char*
@@ -73,6 +73,17 @@ auto* measure(const char* name, const beside& floor, Run run, int iterations = 0
 template <class Run>
 void measure_waiting(const char* name, const beside& floor, Run run) {
     measure(name, floor, run)->UseRealTime();
+}
+
+/// Registers `run(counters)`, which counts what is the same in each run, such as bytes. Its time is not printed.
+template <class Run>
+void count(const std::string& name, Run run) {
+    beside label;
+    label.label = "counted=yes";
+    const auto once = [run](benchmark::State& state) {
+        while (state.KeepRunning()) run(state.counters);
+    };
+    measure(name.c_str(), label, once, 1)->Repetitions(1);
 }
 
 /// Times `call()` again and again, and keeps what it returns from being optimised away.
