@@ -17,6 +17,7 @@
 #include <coterie/sim/world.hpp>
 
 #include "support/measure.hpp"
+#include "support/sweep.hpp"
 
 namespace {
 
@@ -82,6 +83,18 @@ void measure_rounds(benchmark::State& state, std::size_t others) {
     for (auto _ : state) m.round();
 }
 
+void count_memory(benchmark::UserCounters& counters) {
+    constexpr std::size_t others = 10'000;
+    const swim_message everyone = news_of(swim_kind::state_answer, others);
+    member node(0);
+    const double bytes = bench::heap_bytes_of([&] {
+        swim::output out;
+        return node.protocol.receive(name_of(0), everyone, node.now, out).has_value();
+    });
+    bench::require(node.protocol.members().size() == others + 1, "the node knows all members");
+    counters["bytes a member"] = bytes / others;
+}
+
 /// A node that keeps some of the messages that it receives.
 struct sampled : swim {
     using swim::swim;
@@ -140,6 +153,8 @@ const bool registered = [] {
     // That the instructions stay the same is held by tests/membership/swim_cost_test.cpp. What is more is the cache's.
     bench::measure("a round, 10,000 members", "a round, 100 members",
                    [](auto& state) { measure_rounds(state, 10'000); });
+
+    bench::count("memory of 10,000 members", count_memory);
 
     const swim_message ten = news_of(swim_kind::gossip, 10);
     bench::measure_call("decode news of 10", "",

@@ -19,6 +19,7 @@
 #include <coterie/replication/reconcile_message.hpp>
 
 #include "support/measure.hpp"
+#include "support/sweep.hpp"
 
 namespace {
 
@@ -104,6 +105,25 @@ void measure_reconciliation(std::size_t differences) {
         runs);
 }
 
+/// The leaves of the tree are fuller in some orders of insertion than in others.
+template <std::size_t IdSize>
+void count_memory(benchmark::UserCounters& counters) {
+    for (const bool is_ascending : {false, true}) {
+        const double bytes = bench::heap_bytes_of([is_ascending] {
+            replication::fingerprint_tree<IdSize> items(secret);
+            rng random(5);
+            for (std::size_t i = 0; i < million; ++i) {
+                auto item = random_item<IdSize>(random);
+                if (is_ascending) item.token = i;
+                items.insert(item);
+            }
+            return items;
+        });
+        counters[is_ascending ? "bytes an item, ascending" : "bytes an item, random"] =
+            bytes / million;
+    }
+}
+
 /// Reads of an array of as many bytes as the tree has for its items.
 template <bool IsChain>
 void read_at_random(benchmark::State& state) {
@@ -130,6 +150,8 @@ void read_at_random(benchmark::State& state) {
     for (const std::size_t differences : {0U, 1U, 10U, 100U, 1000U})
         measure_reconciliation<32>(differences);
     measure_reconciliation<8>(100);
+    bench::count("memory_of_1e6_items_of_32_bytes", count_memory<32>);
+    bench::count("memory_of_1e6_items_of_8_bytes", count_memory<8>);
 
     bench::measure("fingerprint_tree_insert_and_erase_of_1e6", {}, [](benchmark::State& state) {
         replication::fingerprint_tree<32> items(secret);
