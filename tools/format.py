@@ -1,16 +1,54 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSL-1.0
-"""Formats the C++ files of the project with clang-format 19, or with --check only judges them."""
+"""Formats the C++ files of the project and the programs in its pages with clang-format 19. --check changes nothing."""
 
 import argparse
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
 
 from headers import ROOT
+from snippets import FENCE, all_pages
 
 FOLDERS = ("include", "tests", "examples", "benchmarks")
+PAGE_STYLE = ROOT / "docs/.clang-format"
+
+
+def formatted_page(program: str, text: str) -> str:
+    def formatted_block(block: re.Match[str]) -> str:
+        if block[1].strip() != "cpp":
+            return block[0]
+        code = subprocess.run([program, f"--assume-filename={PAGE_STYLE.with_name('program.cpp')}"], input=block[2],
+                              stdout=subprocess.PIPE, text=True, check=True).stdout
+        return block[0].replace(block[2], code)
+
+    return FENCE.sub(formatted_block, text)
+
+
+def long_lines(text: str) -> list[int]:
+    """The numbers of the lines of C++ that the site would scroll. clang-format leaves comments and strings too long."""
+    limit = int(re.findall(r"ColumnLimit: (\d+)", PAGE_STYLE.read_text())[0])
+    return [number for block in FENCE.finditer(text) if block[1].startswith("cpp")
+            for number, line in enumerate(block[2].splitlines(), text.count("\n", 0, block.start(2)) + 1)
+            if len(line) > limit]
+
+
+def format_pages(program: str, pages: list[pathlib.Path], changes: bool) -> list[str]:
+    """Returns the problems that remain."""
+    problems = []
+    for page in pages:
+        text = page.read_text()
+        formatted = formatted_page(program, text)
+        if formatted != text and changes:
+            text = formatted
+            page.write_text(text)
+        elif formatted != text:
+            problems.append(f"./dev format would change a program of {page.name}")
+        problems += [f"{page.name}:{number}: the line is too long for the site; break it"
+                     for number in long_lines(text)]
+    return problems
 
 
 def main():
@@ -23,8 +61,11 @@ def main():
     if program is None:
         sys.exit("clang-format-19 was not found (other versions format differently)")
     files = [path for folder in FOLDERS for path in sorted((ROOT / folder).rglob("*.[ch]pp"))]
+    problems = format_pages(program, all_pages(), changes=not arguments.check)
+    for problem in problems:
+        print(problem)
     if not arguments.check:
-        return subprocess.run([program, "-i", *files]).returncode
+        return subprocess.run([program, "-i", *files]).returncode or bool(problems)
 
     run = subprocess.run([program, "--dry-run", "--Werror", *files], stderr=subprocess.PIPE, text=True)
     wrong = {pathlib.Path(line.split(":")[0])
@@ -34,7 +75,7 @@ def main():
     for path in sorted(wrong):
         print(f"./dev format would change {path.relative_to(ROOT)}")
     print(f"{len(files)} files, {len(wrong)} to change")
-    return 1 if wrong or not files else 0
+    return 1 if wrong or problems or not files else 0
 
 
 if __name__ == "__main__":
