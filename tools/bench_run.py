@@ -34,11 +34,16 @@ class Program:
     build: pathlib.Path
     module: str
 
+    @property
+    def folder(self) -> pathlib.Path:
+        """It runs here, because some benchmarks write files into the current folder."""
+        return self.build / "benchmarks"
+
     def command(self, *flags: str) -> list[str]:
-        return [str(self.build / "benchmarks" / f"{self.module}_bench"), *flags]
+        return [str(self.folder / f"{self.module}_bench"), *flags]
 
     def output(self, *flags: str) -> str:
-        done = subprocess.run(self.command(*flags), capture_output=True, text=True)
+        done = subprocess.run(self.command(*flags), cwd=self.folder, capture_output=True, text=True)
         if done.returncode != 0:
             raise Failure(f"the benchmarks of {self.module} failed:\n{done.stdout}{done.stderr}")
         if "Could not compile" in done.stderr:  # Google Benchmark exits with 0 after a bad filter.
@@ -74,8 +79,8 @@ class Program:
 
     def run(self, flags: list[str], progress: "Progress") -> None:
         messages = []
-        with subprocess.Popen(self.command("--v=2", *flags), stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True) as process:
+        with subprocess.Popen(self.command("--v=2", *flags), cwd=self.folder, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True) as process:
             for line in process.stdout or []:
                 if started := RUN_STARTS.search(line):
                     progress.count_run(started[1], int(started[2]))
@@ -182,7 +187,7 @@ def parse_arguments() -> tuple[argparse.Namespace, list[str]]:
 
 def main() -> int:
     arguments, flags = parse_arguments()
-    programs = [Program(arguments.build, module) for module in arguments.module]
+    programs = [Program(arguments.build.resolve(), module) for module in arguments.module]
     if arguments.benchmark_list_tests == "true":
         for program in programs:
             sys.stdout.writelines(f"{name}\n" for name in program.names(arguments.benchmark_filter or "all"))

@@ -32,7 +32,7 @@ namespace coterie::inline v0::replication {
 
 /// An ordered set of items that knows the fingerprint of any range. A regular type, but without ==.
 ///
-/// Complexity: logarithmic, if nothing else is said. Memory: 1.4 to 1.7 times that of the items and of 8 bytes for
+/// Complexity: logarithmic, if nothing else is said. Memory: 1.4 to 2.1 times that of the items and of 8 bytes for
 /// each. Thread safety: as of a vector.
 template <std::size_t IdSize = 32>
 class fingerprint_tree {
