@@ -216,6 +216,16 @@ public:
         return std::move(report_);
     }
 
+    /// Requires: run() has returned.
+    [[nodiscard]] partition_totals totals() const {
+        partition_totals sum{.writes = added_.size(), .acknowledged = acknowledged_writes_};
+        for (const std::string& item : added_) {
+            const auto has_item = [&item](const kept& node) { return node.items.contains(item); };
+            if (std::ranges::all_of(kept_, has_item)) ++sum.items_kept;
+        }
+        return sum;
+    }
+
 private:
     void tell(std::string_view what) {
         report_ += fmt::format(
@@ -255,6 +265,7 @@ private:
             fmt::format("{} adds item {}; register := {}", names_[at], value, value);
         if (o.done) {
             acknowledged_ = value;
+            ++acknowledged_writes_;
             return tell(fmt::format("{}, a majority has it", who));
         }
         tell(fmt::format("{}, {} of {} answer: {}", who, o.answers, options_.nodes,
@@ -293,6 +304,7 @@ private:
     std::uint64_t writes_ = 0;
     std::vector<std::string> added_;
     std::string acknowledged_;
+    std::size_t acknowledged_writes_ = 0;
 };
 
 }  // namespace
@@ -328,6 +340,12 @@ std::string draw_faults(const partition_options& options, const trace::trace& re
 
 std::string play_partition(const partition_options& options, trace::trace* recorder) {
     return partition_run(options, recorder).run();
+}
+
+partition_totals count_partition(const partition_options& options, trace::trace* recorder) {
+    partition_run played(options, recorder);
+    played.run();
+    return played.totals();
 }
 
 }  // namespace examples

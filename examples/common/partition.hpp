@@ -6,6 +6,7 @@
 // and on the last.
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
@@ -44,5 +45,16 @@ struct partition_options {
 /// Plays it. Returns: the report. Requires: at least two nodes.
 [[nodiscard]] std::string play_partition(const partition_options& options,
                                          coterie::trace::trace* recorder = nullptr);
+
+/// The totals of a run. Each write adds one item to the set, and stores one value in the register.
+struct partition_totals {
+    std::size_t writes = 0;        ///< the writes that a running node received
+    std::size_t items_kept = 0;    ///< the items that every node's set holds at the end
+    std::size_t acknowledged = 0;  ///< the values that a majority acknowledged
+};
+
+/// Plays it as play_partition() does. Returns: the totals in place of the report.
+[[nodiscard]] partition_totals count_partition(const partition_options& options,
+                                               coterie::trace::trace* recorder);
 
 }  // namespace examples
