@@ -1,47 +1,53 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The chapters of the tour, in the order in which they are told. Each prints itself to standard output
-// and, unless it is told live, prints the same every time.
+// The chapters of the tour. Each runs a part of the library and returns a report, which main.cpp prints.
 
 #include <string>
 
 namespace tour {
 
-/// How a chapter is told.
-struct telling {
-    bool live = false;    // with the machine's clock and entropy, where the chapter uses any
-    std::string diagram;  // where a chapter draws; empty: in a file of its own
+/// What a chapter did and found. main.cpp wraps the two paragraphs, and indents the table by two columns.
+struct report {
+    std::string setup;   ///< A paragraph that says what was run.
+    std::string table;   ///< Lines of at most 78 columns.
+    std::string result;  ///< A paragraph whose claims are computed from the run.
+    std::string svg{};   ///< A space-time diagram, if the chapter draws one.
 };
 
-/// Chapter 1: ids that the world knows, field by field.
-void ids_explained(const telling& how);
+/// The source of time and randomness. Only monotonic_ids() has a use for the real one.
+struct run_options {
+    bool live = false;  ///< Selects the system's clock and entropy in place of fixed ones.
+};
 
-/// Chapter 2: ids are made, while the clock steps back, stands still and jumps, and the process forks.
-void ids_minted(const telling& how);
+/// Decodes a Snowflake, a ULID and a UUIDv7.
+report id_layouts(const run_options& options);
 
-/// Chapter 3: a shopping cart on three replicas, through a partition.
-void a_shared_cart(const telling& how);
+/// Generates ids while the clock steps back and the process restarts.
+report monotonic_ids(const run_options& options);
 
-/// Chapter 4: how many replicas there are to be, and how many must answer.
-void how_many_must_answer(const telling& how);
+/// Merges concurrent edits of a shopping cart in three ways.
+report crdts(const run_options& options);
 
-/// Chapter 5: a thousand clients retry.
-void a_herd(const telling& how);
+/// Simulates stale reads and write latency for several N, R and W.
+report quorums(const run_options& options);
 
-/// Chapter 6: a cluster is split, and each side finds out whether it survives.
-void a_split_cluster(const telling& how);
+/// Compares retry policies after the outage of a server.
+report retries(const run_options& options);
 
-/// Chapter 7: a store without a leader is split; who sees which writes, and when.
-void which_writes_are_seen(const telling& how);
+/// Partitions SWIM clusters, and applies split-brain resolvers to each node's view.
+report split_brain(const run_options& options);
 
-/// Chapter 8: machines that share one number lose their leader, then a part of the network.
-void a_lost_leader(const telling& how);
+/// Writes to a partitioned leaderless store with strict and sloppy quorums.
+report sloppy_quorums(const run_options& options);
 
-/// Chapter 9: a machine has a lock, stands still, and goes on when another has it.
-void a_late_holder(const telling& how);
+/// Runs a Raft cluster through a crash of its leader and a partition.
+report raft(const run_options& options);
 
-/// Chapter 10: five nodes, a partition down the middle, both sides writing, healing.
-void a_partition(const telling& how);
+/// Pauses the holder of a lock beyond its lease.
+report fencing_tokens(const run_options& options);
+
+/// Runs one fault script twice with the same seed, and once with another.
+report simulation(const run_options& options);
 
 }  // namespace tour

@@ -68,7 +68,7 @@ class Tour(ScriptTest):
 
     def test_chapter_6_with_a_diagram_is_the_partition(self):
         told = self.run_tool("tour --chapter 6 --diagram drawn.svg")
-        self.assertIn("A partition down the middle", told.stdout.splitlines()[0])
+        self.assertIn("Deterministic simulation: a network partition", told.stdout.splitlines()[0])
         self.assertIn("use --chapter 10", told.stderr)
         self.assert_partition_is_drawn()
 
