@@ -1,37 +1,66 @@
 // SPDX-License-Identifier: BSL-1.0
-// Two replicas change a shopping cart at the same time, and converge. docs/crdt.md has the rest.
+// Two replicas change a shopping cart at the same time, and converge. The cart is a
+// CRDT: an OR-Map of PN-Counters. docs/crdt.md has the rest.
+#include <cstdlib>
 #include <iostream>
 #include <string>
 
 #include <coterie/adapt/print.hpp>  // IWYU pragma: keep
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/error.hpp>
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/pn_counter.hpp>
 
 using namespace coterie;
-using cart = crdt::or_map<std::string, crdt::pn_counter<>>;
+using shopping_cart = crdt::or_map<std::string, crdt::pn_counter<>>;
 
-bool add(cart& c, const causality::replica_id& me, const std::string& item, int amount) {
-    return c.update(me, item, [&](auto& n) { return n.increment(me, amount); }).has_value();
+void add(shopping_cart& cart, const causality::replica_id& replica,
+         const std::string& item, int amount) {
+    const auto increment = [&](auto& quantity) {
+        return quantity.increment(replica, amount);
+    };
+    const auto delta = cart.update(replica, item, increment);
+    if (!delta) {
+        std::cerr << "cannot add " << item << ": " << describe(delta.error()) << '\n';
+        std::exit(1);
+    }
 }
 
 // Put your network between encode and decode. Messages may be repeated and reordered.
-bool send(const cart& from, cart& to) {
-    const auto received = decode<cart>(encode(from));
-    if (received) to.merge(*received);
-    return received.has_value();
+void send(const shopping_cart& sender, shopping_cart& receiver) {
+    const auto bytes = encode(sender);
+
+    const auto received = decode<shopping_cart>(bytes);
+    if (!received) {
+        std::cerr << "bad message: " << received.error() << '\n';
+        return;
+    }
+    receiver.merge(*received);
 }
 
 int main() {
     // A replica needs a new incarnation each time it starts without its latest state.
-    const causality::replica_id ann{.id = 1, .incarnation = 1}, bob{.id = 2, .incarnation = 1};
-    cart a, b;
-    if (!add(a, ann, "apples", 3) || !add(b, bob, "apples", 1) || !add(b, bob, "pears", 2))
-        return 1;
-    std::cout << "before: " << a << " and " << b << '\n';
+    const causality::replica_id ann{.id = 1, .incarnation = 1};
+    const causality::replica_id bob{.id = 2, .incarnation = 1};
+    shopping_cart anns_cart;
+    shopping_cart bobs_cart;
 
-    if (!send(a, b) || !send(b, a)) return 1;
-    for (const auto& [item, amount] : a) std::cout << item << ": " << amount << '\n';
-    return a == b ? 0 : 1;
+    // Each replica changes its own cart, without coordination.
+    add(anns_cart, ann, "apples", 3);
+    add(bobs_cart, bob, "apples", 1);
+    add(bobs_cart, bob, "pears", 2);
+    std::cout << "before: " << anns_cart << " and " << bobs_cart << '\n';
+
+    // Each replica merges the state of the other.
+    send(anns_cart, bobs_cart);
+    send(bobs_cart, anns_cart);
+    if (anns_cart != bobs_cart) {
+        std::cerr << "the replicas have not converged\n";
+        return 1;
+    }
+
+    for (const auto& [item, quantity] : anns_cart) {
+        std::cout << item << ": " << quantity << '\n';
+    }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
-// Makes a ULID, a name-based UUID, and a Snowflake that no restart repeats. See docs/id.md, docs/snowflake.md.
+// Makes a ULID, a name-based UUID, and a Snowflake that no restart repeats.
+// docs/id.md and docs/snowflake.md have the rest.
 #include <cstdio>
 
 #include <coterie/adapt/file_mark.hpp>
@@ -12,27 +13,38 @@
 
 using namespace coterie;
 
-int fail(const auto& error) {
-    std::fprintf(stderr, "%s\n", to_string(error).c_str());
-    return 1;
-}
-
 int main() {
-    const auto request = id::generate_ulid();  // ULIDs sort by time and need no setup.
-    if (!request) return fail(request.error());
+    // ULIDs sort by time and need no setup.
+    const auto request = id::generate_ulid();
+    if (!request) {
+        std::fprintf(stderr, "no ULID: %s\n", to_string(request.error()).c_str());
+        return 1;
+    }
     std::printf("request %s\n", to_string(*request).c_str());
 
+    // The same name always gives the same UUID.
     const auto site = id::uuid_v5(id::uuid_namespace_dns, "www.example.com");
     std::printf("site    %s\n", to_string(site).c_str());
 
-    // In a service, create the file once, when worker 3 is set up, and never remove it.
+    // This file holds the high-water mark, which keeps ids unique across restarts.
+    // In a service, create it once, when worker 3 is set up, and never remove it.
     const char* const path = "worker-3.mark";
-    if (const auto made = adapt::file_mark::create(path); !made) return fail(made.error());
+    const auto created = adapt::file_mark::create(path);
+    if (!created) {
+        std::fprintf(stderr, "%s: %s\n", path, to_string(created.error()).c_str());
+        return 1;
+    }
 
     id::snowflake_generator ids(id::layouts::twitter{}, id::static_lease(3),
                                 adapt::file_mark(path));
     const auto order = ids.next();
-    std::remove(path);  // This line only lets the example run again.
-    if (!order) return fail(order.error());
+
+    // This line only lets the example run again.
+    std::remove(path);
+
+    if (!order) {
+        std::fprintf(stderr, "no Snowflake: %s\n", to_string(order.error()).c_str());
+        return 1;
+    }
     std::printf("order   %s\n", to_string(*order).c_str());
 }

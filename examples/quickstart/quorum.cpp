@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
-// Checks a choice of N, R and W, and counts the responses to a write. docs/quorum.md has the rest.
+// Checks a choice of N, R and W, and counts the responses to a write.
+// docs/quorum.md has the rest.
 #include <iostream>
 
 #include <coterie/adapt/print.hpp>  // IWYU pragma: keep
@@ -10,18 +11,31 @@
 using namespace coterie;
 
 // Put your request here. In this one, replica 1 is down.
-bool write_to(unsigned replica) { return replica != 1; }
+bool write_to(unsigned replica) {
+    return replica != 1;
+}
 
 int main() {
+    // The compiler checks that each write quorum intersects every other quorum.
     constexpr quorum::nrw sizes{.n = 3, .r = 2, .w = 2};
-    static_assert(sizes.reads_meet_writes() && sizes.writes_meet_writes());
+    static_assert(sizes.reads_meet_writes());
+    static_assert(sizes.writes_meet_writes());
     std::cout << sizes << " tolerates " << sizes.failures_tolerated() << " failure\n";
 
+    // After each response, the tally says whether the write has its quorum.
     const auto replicas = quorum::node_set::all(sizes.n);
-    quorum::tally write(sizes.write_rule(), replicas);
+    quorum::tally responses(sizes.write_rule(), replicas);
     for (const unsigned replica : replicas) {
-        write_to(replica) ? write.answered(replica) : write.failed(replica);
-        std::cout << write << '\n';
+        if (write_to(replica)) {
+            responses.answered(replica);
+        } else {
+            responses.failed(replica);
+        }
+        std::cout << responses << '\n';
     }
-    return write.state() == quorum::verdict::reached ? 0 : 1;
+
+    if (responses.state() != quorum::verdict::reached) {
+        std::cerr << "the write has no quorum\n";
+        return 1;
+    }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
-// Retries a function that throws, with exponential backoff and jitter. docs/retry.md has the rest.
+// Retries a function that throws, with exponential backoff and jitter.
+// docs/retry.md has the rest.
 #include <cstdio>
 #include <exception>
 #include <stdexcept>
@@ -16,18 +17,24 @@ struct unavailable : std::runtime_error {
 // Put your request here. This one succeeds at the third call.
 std::string fetch() {
     static int calls = 0;
-    std::printf("call %d\n", ++calls);
-    if (calls < 3) throw unavailable("503");
+    ++calls;
+    std::printf("call %d\n", calls);
+
+    if (calls < 3) {
+        throw unavailable("503");
+    }
     return "hello";
 }
 
 int main() {
     try {
+        // Only the exception `unavailable` causes a retry.
         const retry::retry_policy policy{.max_attempts = 5};
         const std::string page = adapt::retry_on<unavailable>(policy, fetch);
         std::puts(page.c_str());
-    } catch (const std::exception& e) {  // This is the exception of the last attempt.
-        std::printf("gave up: %s\n", e.what());
+    } catch (const std::exception& error) {
+        // This is the exception of the last attempt.
+        std::fprintf(stderr, "gave up: %s\n", error.what());
         return 1;
     }
 }
