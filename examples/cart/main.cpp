@@ -13,6 +13,7 @@
 
 #include "common/arguments.hpp"
 #include "common/cart.hpp"
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "common/text_input.hpp"
 
@@ -30,14 +31,20 @@ int play(const std::string& name, const std::string& text) {
 }
 
 int run(int argc, char** argv) {
-    CLI::App app{"Plays an edit script on a shopping cart that is replicated in three ways.",
-                 "cart"};
+    CLI::App app{"", "cart"};
+    examples::set_help_text(
+        app, {.summary = "Replays concurrent edits to a replicated shopping cart, and shows which "
+                         "updates are lost.",
+              .details = "It compares three designs: an LWW-Register (last writer wins), siblings "
+                         "under vector clocks, and a CRDT (an OR-Map of PN-Counters).",
+              .example = "cart --example | cart"});
     std::string path = "-";
     bool wants_example = false;
     auto* const script =
-        app.add_option("script", path, "the script; default standard input")
+        app.add_option("script", path, "file with the edit script")
+            ->default_str("standard input")
             ->check(examples::not_empty("the name of a script, or none for standard input"));
-    app.add_flag("--example", wants_example, "print a script to begin with")->excludes(script);
+    app.add_flag("--example", wants_example, "print a sample script")->excludes(script);
     if (const auto status = examples::parse(app, argc, argv)) return *status;
     if (wants_example) {
         fmt::print("{}", examples::example_cart_script);

@@ -156,11 +156,7 @@ void set_common_rules(CLI::App& app) {
 }  // namespace
 
 std::optional<int> parse(CLI::App& app, int argc, char** argv) {
-    // An installed program has a prefix, and without it the usage of `id` would name a command of the system.
-    if (const std::string installed = "coterie-" + app.get_name();
-        argc > 0 && std::string_view(argv[0]).ends_with(installed))
-        app.name(installed);
-    set_help(app);
+    set_help(app, argc > 0 ? argv[0] : "");
     set_common_rules(app);
     try {
         app.parse(argc, argv);

@@ -27,6 +27,7 @@
 #include <coterie/coordination/transaction.hpp>
 
 #include "common/arguments.hpp"
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "common/text_input.hpp"
 #include "coordinate/connection.hpp"
@@ -151,13 +152,46 @@ int watch(const config_request& asked, const store_address& store) {
                : fail(asked.key + ": the store tells no more of it" + why_ended(watched));
 }
 
+constexpr examples::help_text get_help{
+    .summary = "Prints the value of a key, or all keys under a prefix.",
+    .details =
+        "For a prefix it prints the revision, key and value of each. The exit status is 3 if no "
+        "key exists. The example uses the server from the example of coordinate --help.",
+    .example =
+        "coordinate config set settings/limit 7 --raft 127.0.0.1:7201\n"
+        "coordinate config get settings/limit --raft 127.0.0.1:7201"};
+
+constexpr examples::help_text put_help{
+    .summary = "Writes a key, and prints its new revision.",
+    .details =
+        "With --if the write is a compare-and-swap, which exits with status 75 on a conflict. The "
+        "example uses the server from the example of coordinate --help.",
+    .example = "coordinate config set settings/limit 7 --raft 127.0.0.1:7201"};
+
+constexpr examples::help_text remove_help{
+    .summary = "Deletes a key.",
+    .details =
+        "The exit status is 3 if the key does not exist, and 75 on a conflict with --if. The "
+        "example uses the server from the example of coordinate --help.",
+    .example =
+        "coordinate config set settings/limit 7 --raft 127.0.0.1:7201\n"
+        "coordinate config remove settings/limit --raft 127.0.0.1:7201"};
+
+constexpr examples::help_text watch_help{
+    .summary = "Prints keys, and then each change to them until Ctrl-C.",
+    .details = "The example uses the server from the example of coordinate --help.",
+    .example = "coordinate config watch settings/ --raft 127.0.0.1:7201"};
+
 using action = std::function<int(const config_request&, const store_address&)>;
 
-CLI::App* add_command(CLI::App& config, const char* name, const char* what, const char* key,
-                      const common_arguments& common, tool& chosen,
+CLI::App* add_command(CLI::App& config, const char* name, const examples::help_text& help,
+                      const char* key, const common_arguments& common, tool& chosen,
                       const std::shared_ptr<config_request>& asked, action carry_out) {
-    CLI::App* const command = config.add_subcommand(name, what);
-    command->add_option(key, asked->key, "a name that ends in / is a folder")->required();
+    CLI::App* const command = examples::add_subcommand(config, name, help);
+    command
+        ->add_option(key, asked->key,
+                     "name of the key; get and watch take a name that ends in / as a prefix")
+        ->required();
     command->callback([&chosen, &common, asked, carry_out = std::move(carry_out)] {
         chosen = [&common, asked, carry_out] {
             if (common.has_command) return fail("--: expected no program with config", bad_input);
@@ -173,7 +207,11 @@ CLI::App* add_command(CLI::App& config, const char* name, const char* what, cons
 }  // namespace
 
 void add_config(CLI::App& app, const common_arguments& common, tool& chosen) {
-    CLI::App* const config = app.add_subcommand("config", "read, change and watch keys");
+    CLI::App* const config = examples::add_subcommand(
+        app, "config",
+        {.summary = "Reads, writes and watches configuration keys.",
+         .details = "The example uses the server from the example of coordinate --help.",
+         .example = "coordinate config set settings/limit 7 --raft 127.0.0.1:7201"});
     config->callback([&chosen] {
         if (chosen) return;
         chosen = [] {
@@ -181,29 +219,31 @@ void add_config(CLI::App& app, const common_arguments& common, tool& chosen) {
         };
     });
     const auto asked = std::make_shared<config_request>();
-    const auto add = [&](const char* name, const char* what, const char* key, action carry_out) {
-        return add_command(*config, name, what, key, common, chosen, asked, std::move(carry_out));
+    const auto add = [&](const char* name, const examples::help_text& help, const char* key,
+                         action carry_out) {
+        return add_command(*config, name, help, key, common, chosen, asked, std::move(carry_out));
     };
     const auto add_json = [&](CLI::App* to) {
-        to->add_flag("--json", asked->json, "an object in each line");
+        to->add_flag("--json", asked->json, "print one JSON object per line");
     };
     const auto add_revision = [&](CLI::App* to) {
         to->add_option("--if", asked->revision,
-                       "only if the key has this revision still; 0: if there is\nnone")
+                       "change the key only if it still has this revision, where 0 means that it "
+                       "does not exist")
+            ->default_str("no condition")
             ->type_name("REVISION")
             ->check(examples::whole_number());
     };
-    add_json(add("get", "print the value of a key, or revisions, keys and values of a folder",
-                 "KEY", get));
-    CLI::App* const set =
-        add("set", "change a key; prints its revision", "KEY",
-            [](const auto& q, const auto& store) { return change_key(q, q.value, store); });
-    set->add_option("VALUE", asked->value, "what it has from now on")->required();
+    add_json(add("get", get_help, "KEY", get));
+    CLI::App* const set = add("set", put_help, "KEY", [](const auto& q, const auto& store) {
+        return change_key(q, q.value, store);
+    });
+    set->add_option("VALUE", asked->value, "new value")->required();
     add_revision(set);
-    add_revision(add("remove", "remove a key", "KEY", [](const auto& q, const auto& store) {
+    add_revision(add("remove", remove_help, "KEY", [](const auto& q, const auto& store) {
         return change_key(q, std::nullopt, store);
     }));
-    add_json(add("watch", "print keys, and then each change", "KEY", watch));
+    add_json(add("watch", watch_help, "KEY", watch));
 }
 
 }  // namespace coordinate

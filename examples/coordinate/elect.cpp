@@ -19,6 +19,7 @@
 #include <coterie/coordination/lock.hpp>
 #include <coterie/coordination/transaction.hpp>
 
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "common/text_input.hpp"
 #include "coordinate/acquire.hpp"
@@ -132,23 +133,27 @@ int elect(const election_request& asked, const common_arguments& common) {
 }  // namespace
 
 void add_elect(CLI::App& app, const common_arguments& common, tool& chosen) {
-    CLI::App* const command =
-        app.add_subcommand("elect", "lead, and run a program as long as no other does");
+    CLI::App* const command = examples::add_subcommand(
+        app, "elect",
+        {.summary = "Joins a leader election, and runs a program while it leads.",
+         .details =
+             "The program follows --, and finds the term in COORDINATE_TOKEN, for use as a fencing "
+             "token. It is stopped before another candidate can lead, and started again in this "
+             "candidate's next term. The command ends when the program exits by itself.\n"
+             "The example uses the server from the example of coordinate --help.",
+         .example =
+             "coordinate elect jobs/leader --raft 127.0.0.1:7201 -- printenv COORDINATE_TOKEN"});
     const auto asked = std::make_shared<election_request>();
-    command->add_option("NAME", asked->name, "the election, as jobs/leader")->required();
+    command->add_option("NAME", asked->name, "name of the election, as jobs/leader")->required();
     command->add_option("STRAY", asked->stray)->group("");
-    command->add_flag("--watch", asked->watches, "only print who leads, and each change");
+    command->add_flag("--watch", asked->watches,
+                      "only print the leader, and each change of leader");
     command
         ->add_option("--value", asked->value,
-                     "what others read of this one, as its address;\ndefault HOST:PROCESS")
+                     "value that this candidate publishes, such as its address")
+        ->default_str("HOST:PID")
         ->type_name("TEXT");
     add_lease_arguments(*command, asked->lease);
-    command->footer(
-        "  coordinate elect jobs/leader -- ./scheduler\n"
-        "The program has the number of the term in its environment, COORDINATE_TOKEN. It is "
-        "stopped when\n"
-        "another may lead, and started again in the next term. When it ends by itself, that is "
-        "all.\n");
     command->callback(
         [&chosen, &common, asked] { chosen = [&common, asked] { return elect(*asked, common); }; });
 }

@@ -12,6 +12,7 @@
 #include <coterie/coordination/lock.hpp>
 
 #include "common/arguments.hpp"
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "coordinate/acquire.hpp"
 #include "coordinate/connection.hpp"
@@ -70,38 +71,44 @@ int lock(const lock_request& asked, const common_arguments& common) {
 }  // namespace
 
 void add_lease_arguments(CLI::App& command, lease_arguments& into) {
-    command.add_option("--wait", into.wait, "give up after this time; default never")
+    command
+        .add_option("--wait", into.wait, "longest wait, as a duration such as 500ms, 10s or 1min")
+        ->default_str("no limit")
         ->type_name("TIME")
         ->check(examples::not_empty());
-    command.add_flag("--try", into.tries, "do not wait");
+    command.add_flag("--try", into.tries, "give up at once instead of waiting");
     command
-        .add_option("--grace", into.grace,
-                    "if the lock is lost, the program has so long to\n"
-                    "end; default 2s")
+        .add_option(
+            "--grace", into.grace,
+            "time between SIGTERM and SIGKILL when the lease is lost, as a duration such as 500ms")
+        ->capture_default_str()
         ->type_name("TIME")
         ->check(examples::not_empty());
     command
-        .add_option("--ttl", into.ttl,
-                    "if this machine is lost, others get the lock after\n"
-                    "this time; default 10s, or what --grace needs")
+        .add_option(
+            "--ttl", into.ttl,
+            "lease duration, such as 30s, after which others take over from a failed holder")
+        ->default_str("10s, or more if --grace needs it")
         ->type_name("TIME")
         ->check(examples::not_empty());
 }
 
 void add_lock(CLI::App& app, const common_arguments& common, tool& chosen) {
-    CLI::App* const command =
-        app.add_subcommand("lock", "run a program while no other machine has the lock");
+    CLI::App* const command = examples::add_subcommand(
+        app, "lock",
+        {.summary = "Runs a program under a distributed lock.",
+         .details =
+             "The program follows --, and finds the fencing token in COORDINATE_TOKEN and the "
+             "lock's name in COORDINATE_LOCK. It is stopped if the lock is lost.\n"
+             "The exit status is that of the program. It is 75 if another process holds the lock, "
+             "76 if the lock was lost, and 1 if the store refuses or does not respond.\n"
+             "The example uses the server from the example of coordinate --help.",
+         .example =
+             "coordinate lock jobs/nightly --raft 127.0.0.1:7201 -- printenv COORDINATE_TOKEN"});
     const auto asked = std::make_shared<lock_request>();
-    command->add_option("NAME", asked->name, "the lock, as jobs/nightly")->required();
+    command->add_option("NAME", asked->name, "name of the lock, as jobs/nightly")->required();
     command->add_option("STRAY", asked->stray)->group("");
     add_lease_arguments(*command, asked->lease);
-    command->footer(
-        "  coordinate lock jobs/nightly -- ./backup.sh --all\n"
-        "The program has the fencing token of the lock in its environment, COORDINATE_TOKEN, and "
-        "the\n"
-        "name in COORDINATE_LOCK. The exit status is that of the program, or 75: another has the "
-        "lock;\n"
-        "76: the lock was lost, and the program was stopped; 1: the store refuses or is silent.\n");
     command->callback(
         [&chosen, &common, asked] { chosen = [&common, asked] { return lock(*asked, common); }; });
 }

@@ -17,19 +17,12 @@
 #include <CLI/CLI.hpp>
 
 #include "common/arguments.hpp"
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "coordinate/connection.hpp"
 #include "coordinate/tools.hpp"
 
 namespace {
-
-constexpr const char* examples_text =
-    "One machine at a time, which is not the one that runs the others:\n"
-    "  coordinate lock nightly --etcd 127.0.0.1:2379 -- ./backup.sh\n"
-    "Instead of --etcd, --zookeeper or --raft, the environment can have COORDINATE_ETCD,\n"
-    "COORDINATE_ZOOKEEPER or COORDINATE_RAFT. For etcd it can also have ETCDCTL_ENDPOINTS,\n"
-    "ETCDCTL_CACERT, ETCDCTL_CERT, ETCDCTL_KEY, ETCDCTL_USER and ETCDCTL_PASSWORD.\n"
-    "`coordinate lock --help` shows what a command takes.\n";
 
 void add_store_arguments(CLI::App& app, coordinate::store_arguments& into) {
     const auto add = [&](const char* name, auto& value, const char* type, const char* what) {
@@ -39,23 +32,37 @@ void add_store_arguments(CLI::App& app, coordinate::store_arguments& into) {
             ->check(examples::not_empty());
     };
     const auto add_servers = [&](const char* name, auto& value, const char* what) {
-        add(name, value, "HOST:PORT", what)->allow_extra_args(false);
+        return add(name, value, "HOST:PORT", what)->allow_extra_args(false);
     };
-    add_servers("--etcd,--endpoints", into.etcd, "servers of etcd, also with http:// or https://");
-    add_servers("--zookeeper", into.zookeeper, "servers of ZooKeeper, and a chroot: a:2181,b/app");
-    add_servers("--raft", into.raft, "nodes of kv --engine raft --coordination");
-    add("--user", into.user, "NAME", "who asks, where the store has users;\nalso NAME:PASSWORD");
-    add("--password", into.password_file, "FILE", "the password of --user");
-    add("--cacert", into.cacert_file, "FILE", "the CA that has signed the certificates of etcd");
-    add("--cert", into.cert_file, "FILE", "the certificate of this client, with --etcd");
-    add("--key", into.key_file, "FILE", "the key of --cert; with --raft, that of the cluster");
-    add("--marks", into.marks, "PREFIX",
-        "where this client writes its own keys; default\nCOORDINATE_MARKS, or coterie/clients/");
+    add_servers("--etcd,--endpoints", into.etcd,
+                "etcd servers, optionally with http:// or https://")
+        ->default_str("$COORDINATE_ETCD, then $ETCDCTL_ENDPOINTS");
+    add_servers("--zookeeper", into.zookeeper,
+                "ZooKeeper servers and an optional chroot, as a:2181,b/app")
+        ->default_str("$COORDINATE_ZOOKEEPER");
+    add_servers("--raft", into.raft, "--coordination addresses of the nodes of kv --engine raft")
+        ->default_str("$COORDINATE_RAFT");
+    add("--user", into.user, "NAME", "user name, or NAME:PASSWORD")
+        ->default_str("none, or $ETCDCTL_USER for etcd");
+    add("--password", into.password_file, "FILE", "file with the password of --user")
+        ->default_str("none, or the password in $ETCDCTL_PASSWORD for etcd");
+    add("--cacert", into.cacert_file, "FILE",
+        "PEM file of the CA that signed the certificates of etcd")
+        ->default_str("$ETCDCTL_CACERT");
+    add("--cert", into.cert_file, "FILE", "PEM file of the client certificate for etcd")
+        ->default_str("$ETCDCTL_CERT");
+    add("--key", into.key_file, "FILE",
+        "PEM file of the private key of --cert; with --raft, the file with the cluster key")
+        ->default_str("none, or $ETCDCTL_KEY for etcd");
+    add("--marks", into.marks, "PREFIX", "prefix of this client's deduplication keys")
+        ->default_str("$COORDINATE_MARKS, then coterie/clients/");
     add("--locks", into.locks, "RECIPE",
-        "curator or kazoo: also exclude its locks, with\n--zookeeper")
+        "lock recipe for --zookeeper, where curator and kazoo also exclude the locks of that "
+        "library")
+        ->default_str("own")
         ->check(examples::one_of({"own", "curator", "kazoo"}));
     app.add_flag("--natural-names", into.has_natural_names,
-                 "name new nodes as zkCli does, with --zookeeper")
+                 "with --zookeeper, name new znodes as zkCli does")
         ->group("The store");
     app.add_flag("--insecure-skip-tls-verify", into.skips_verification)->group("");
     app.add_flag("--memory", into.in_memory)->group("");  // for tests
@@ -70,8 +77,18 @@ void read_environment(coordinate::store_arguments& into) {
 }
 
 int run(int argc, char** argv) {
-    CLI::App app{"Locks, leaders, configuration and worker ids for commands and scripts.",
-                 "coordinate"};
+    CLI::App app{"", "coordinate"};
+    examples::set_help_text(
+        app,
+        {.summary = "Gives shell scripts distributed locks, leader election, configuration and "
+                    "unique worker ids.",
+         .details = "It keeps them in etcd, in ZooKeeper or in a Raft cluster of kv. One of "
+                    "--etcd, --zookeeper and --raft is required, or its environment variable. The "
+                    "example starts kv in the background, and prints the fencing token of a lock.",
+         .example =
+             "kv --name locks --engine raft --coordination 127.0.0.1:7201 &\n"
+             "sleep 2\n"
+             "coordinate lock jobs/nightly --raft 127.0.0.1:7201 -- printenv COORDINATE_TOKEN"});
     app.get_formatter()->column_width(30);
     app.fallthrough();  // the store may be named before the command or after it
     coordinate::common_arguments common;
@@ -87,7 +104,6 @@ int run(int argc, char** argv) {
     coordinate::add_elect(app, common, chosen);
     coordinate::add_config(app, common, chosen);
     coordinate::add_worker_id(app, common, chosen);
-    app.footer(examples_text);  // after the commands, which would have it too
     if (const auto status = examples::parse(app, static_cast<int>(dashes - argv), argv))
         return *status;
     if (!chosen)

@@ -24,6 +24,7 @@
 #include <coterie/coordination/worker_ids.hpp>
 
 #include "common/arguments.hpp"
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "coordinate/acquire.hpp"
 #include "coordinate/connection.hpp"
@@ -157,24 +158,23 @@ int claim(const worker_request& asked, const common_arguments& common) {
 }  // namespace
 
 void add_worker_id(CLI::App& app, const common_arguments& common, tool& chosen) {
-    CLI::App* const command =
-        app.add_subcommand("worker-id", "have a number that no other process has");
+    CLI::App* const command = examples::add_subcommand(
+        app, "worker-id",
+        {.summary = "Leases a unique worker id, as a Snowflake generator needs.",
+         .details = "The program follows --, and finds the id in COORDINATE_WORKER. Without a "
+                    "program, the command prints the id and holds it until Ctrl-C.\n"
+                    "The example uses the server from the example of coordinate --help.",
+         .example = "coordinate worker-id --raft 127.0.0.1:7201 -- printenv COORDINATE_WORKER"});
     const auto asked = std::make_shared<worker_request>();
     command->add_option("STRAY", asked->stray)->group("");
-    command->add_option("--count", asked->count, "ids are below this number; default 1024")
+    command->add_option("--count", asked->count, "number of ids, which start at 0")
+        ->capture_default_str()
         ->type_name("NUMBER")
-        ->check(examples::between(std::uint64_t{1}, std::uint64_t{1} << 32).description(""));
-    command
-        ->add_option("--of", asked->folder,
-                     "processes with the same name get different ids;\n"
-                     "default workers")
+        ->check(examples::between(std::uint64_t{1}, std::uint64_t{1} << 32));
+    command->add_option("--of", asked->folder, "name of the pool in which the ids are unique")
+        ->capture_default_str()
         ->type_name("NAME");
     add_lease_arguments(*command, asked->lease);
-    command->footer(
-        "  coordinate worker-id -- ./server\n"
-        "The program has the number in its environment, COORDINATE_WORKER. Without a program the "
-        "number is\n"
-        "printed, and kept until Ctrl-C.\n");
     command->callback(
         [&chosen, &common, asked] { chosen = [&common, asked] { return claim(*asked, common); }; });
 }

@@ -19,6 +19,7 @@
 
 #include "common/arguments.hpp"
 #include "common/file.hpp"
+#include "common/help.hpp"
 #include "common/herd.hpp"
 #include "common/overload.hpp"
 #include "common/program.hpp"
@@ -47,42 +48,58 @@ std::vector<std::string> strings(std::span<const std::string> names) {
 }
 
 int run(int argc, char** argv) {
-    CLI::App app{"What reaches a server after an outage, by how a thousand clients retry.", "herd"};
+    CLI::App app{"", "herd"};
+    examples::set_help_text(
+        app,
+        {.summary =
+             "Simulates a thundering herd: many clients retry against one server after an outage.",
+         .details = "It compares retry policies: exponential backoff with jitter, retry budgets, "
+                    "circuit breakers, throttling and hedged requests. It shows the request rate "
+                    "over time, and how long the server takes to recover.",
+         .example = "herd --policy full --budget ratio --gate breaker"});
     examples::overload_options options;
     examples::herd_policy policy;
     std::int64_t outage = options.stands_still.count();
     std::string svg;
     auto* const named =
         app.add_option("--policy", policy.backoff,
-                       "how clients wait before they ask again; default several, side by side")
+                       "backoff policy, where at-once has no backoff, constant has a fixed delay, "
+                       "and the others name the jitter of an exponential backoff")
+            ->default_str("a comparison of several")
             ->check(examples::one_of(strings(examples::backoff_names())));
     const auto own = [named](CLI::Option* option) { option->needs(named); };
-    own(app.add_option("--base", policy.base_ms, "the first ceiling of a wait, in ms")
+    own(app.add_option("--base", policy.base_ms, "base delay of the backoff, in ms")
             ->check(examples::between(0.001, 1e6))
             ->capture_default_str());
-    own(app.add_option("--cap", policy.cap_ms, "the highest ceiling of a wait, in ms")
+    own(app.add_option("--cap", policy.cap_ms, "cap on the delay of the backoff, in ms")
             ->check(examples::between(0.001, 1e7))
             ->capture_default_str());
-    own(app.add_option("--attempts", policy.attempts, "attempts for each call")
+    own(app.add_option("--attempts", policy.attempts,
+                       "number of attempts for each call, including the first")
             ->check(examples::between(1U, 1000U))
             ->capture_default_str());
-    own(app.add_option("--budget", policy.budget, "what all may retry together")
+    own(app.add_option("--budget", policy.budget, "retry budget that all clients share")
             ->check(examples::one_of(strings(examples::budget_names())))
             ->capture_default_str());
-    own(app.add_option("--gate", policy.gate, "what all pass before they ask")
+    own(app.add_option("--gate", policy.gate,
+                       "admission control that all clients share: a circuit breaker, an adaptive "
+                       "throttle, a rate limit or a concurrency limit")
             ->check(examples::one_of(strings(examples::gate_names())))
             ->capture_default_str());
-    own(app.add_flag("--hedges", policy.hedges, "ask again after 50 ms without an answer"));
+    own(app.add_flag("--hedges", policy.hedges,
+                     "send a hedged request after 50 ms without a response"));
     app.add_option("--clients", options.clients, "number of clients")
         ->check(examples::between(1U, 100'000U))
         ->capture_default_str();
-    app.add_option("--outage", outage, "how long the server stands still, in seconds")
+    app.add_option("--outage", outage, "duration of the outage, in seconds")
         ->check(examples::between(0, 60))
         ->capture_default_str();
-    app.add_option("--seed", options.seed, "the same seed gives the same result")
+    app.add_option("--seed", options.seed,
+                   "seed of the simulation; the same seed gives the same result")
         ->check(examples::whole_number())
         ->capture_default_str();
-    app.add_option("--svg", svg, "draw it into this file")
+    app.add_option("--svg", svg, "draw the request rates into this SVG file")
+        ->default_str("none")
         ->type_name("FILE")
         ->check(examples::writable_file());
     if (const auto status = examples::parse(app, argc, argv)) return *status;

@@ -29,6 +29,7 @@
 
 #include "common/arguments.hpp"
 #include "common/explain.hpp"
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "common/text_input.hpp"
 #include "common/time_text.hpp"
@@ -198,10 +199,12 @@ void print_layouts() {
 /// `id mint`, with a command for each kind, so that each takes its own options and no others.
 CLI::App* add_mint(CLI::App& app, id_tool::mint_request& request) {
     constexpr std::size_t most = 1'000'000'000;
-    auto* const mint = app.add_subcommand("mint", "makes new ids, one a line");
+    auto* const mint = examples::add_subcommand(
+        app, "mint",
+        {.summary = "Generates new ids, one per line.", .example = "id mint uuid-v7 --count 3"});
     mint->require_subcommand(1);
-    const auto add = [&](const char* kind, const char* what) {
-        auto* const command = mint->add_subcommand(kind, what);
+    const auto add = [&](const char* kind, const examples::help_text& help) {
+        auto* const command = examples::add_subcommand(*mint, kind, help);
         command->add_option("-n,--count", request.count, "number of ids")
             ->check(examples::between(std::size_t{1}, most))
             ->capture_default_str();
@@ -211,73 +214,99 @@ CLI::App* add_mint(CLI::App& app, id_tool::mint_request& request) {
     const auto add_increment = [&](CLI::App* command) {
         command
             ->add_option("--increment", request.increment,
-                         "how ids of one millisecond are told apart")
+                         "step between ids of the same millisecond")
             ->check(examples::one_of({"random", "one"}))
             ->default_str("random");
     };
-    add_increment(add("ulid", "ULIDs"));
-    auto* const v7 = add("uuid-v7", "UUIDs of version 7");
+    auto* const ulid = add("ulid", {.summary = "Generates monotonic ULIDs, which sort by time.",
+                                    .example = "id mint ulid --count 3"});
+    add_increment(ulid);
+    auto* const v7 =
+        add("uuid-v7", {.summary = "Generates UUIDs of version 7 (RFC 9562), which sort by time.",
+                        .example = "id mint uuid-v7 --count 3 --method counter"});
     add_increment(v7);
     request.method = "random";
-    v7->add_option("--method", request.method, "a method of RFC 9562, section 6.2")
+    v7->add_option(
+          "--method", request.method,
+          "monotonicity method of RFC 9562, section 6.2, where a counter always steps by one")
         ->check(examples::one_of(id_tool::v7_methods()))
         ->capture_default_str();
-    add("uuid-v4", "UUIDs of version 4: random");
+    add("uuid-v4", {.summary = "Generates random UUIDs of version 4 (RFC 9562).",
+                    .example = "id mint uuid-v4 --count 3"});
 
-    auto* const snowflake = add("snowflake", "Snowflakes of one worker");
+    auto* const snowflake = add(
+        "snowflake",
+        {.summary = "Generates Snowflake ids for one worker.",
+         .details =
+             "A Snowflake packs a timestamp, a worker id and a sequence number into one integer.",
+         .example = "id mint snowflake --layout twitter --worker 3 --count 3"});
     request.start = "zero";
-    snowflake->add_option("--layout", request.layout, "whose Snowflakes")
+    snowflake->add_option("--layout", request.layout, "bit layout and epoch")
         ->check(examples::one_of(examples::layout_names()))
         ->required();
     snowflake
         ->add_option("--worker", request.worker,
-                     "the worker; where the layout has none, its only node field; default 0")
+                     "worker id; in a layout without that field, the value of its only node field")
+        ->default_str("0")
         ->check(examples::whole_number());
-    snowflake->add_option("--field", request.fields, "another node field: process=1");
-    snowflake->add_option("--start", request.start, "where the sequence of a unit of time starts")
+    snowflake->add_option("--field", request.fields, "another node field, as process=1")
+        ->default_str("0 for each field");
+    snowflake
+        ->add_option("--start", request.start,
+                     "first sequence number in each tick of the timestamp")
         ->check(examples::one_of(id_tool::sequence_starts()))
         ->capture_default_str();
     snowflake
         ->add_option("--mark", request.mark,
-                     "a file that keeps a later run from repeating ids when the clock went back")
+                     "file with a high-water mark, which keeps a later run from repeating ids "
+                     "after the clock goes back")
+        ->default_str("none")
         ->check(examples::not_empty());
     snowflake
         ->add_flag("--new-mark", request.is_new_mark,
-                   "make that file first: only for a worker that has made no ids yet")
+                   "create the file of --mark, for a worker that has generated no ids yet")
         ->needs("--mark");
     return mint;
 }
 
 int run(int argc, char** argv) {
-    CLI::App app{
-        "Explains ids: what kind they are, when they were made, what their bits say. And makes "
-        "new ones.",
-        "id"};
+    CLI::App app{"", "id"};
+    examples::set_help_text(
+        app, {.summary = "Decodes and generates unique ids: Snowflake, ULID and UUID.",
+              .details = "It also decodes KSUID, ObjectId, TSID, TypeID and other formats.",
+              .example = "id explain 01ARZ3NDEKTSV4RRFFQ69G5FAV"});
     app.require_subcommand(1);
-    auto* const explain_command = app.add_subcommand(
-        "explain", "takes ids apart; several, or those of standard input, get a line each");
+    auto* const explain_command = examples::add_subcommand(
+        app, "explain",
+        {.summary = "Decodes ids into their format, timestamp and bit fields.",
+         .details = "One id is drawn bit by bit. Several ids, or those from standard input, get "
+                    "one line each.",
+         .example = "id explain 1541815603606036480 --kind twitter"});
     std::vector<std::string> texts;
     question q;
     std::string now;
     bool json = false, draw = false;
-    explain_command->add_option("ids", texts,
-                                "the ids; default standard input: one a line, CSV or JSON");
-    explain_command
-        ->add_option("-k,--kind,--layout", q.kind, "read them as this kind only; default any")
+    explain_command->add_option("ids", texts, "ids to decode")
+        ->default_str("standard input, as lines, CSV or JSON");
+    explain_command->add_option("-k,--kind,--layout", q.kind, "decode the ids as this format only")
+        ->default_str("any")
         ->check(examples::one_of(id_tool::kinds()));
     explain_command
         ->add_option("--now", now,
-                     "the day after which times are in the future, as 2026-01-31; "
-                     "default today")
+                     "date after which a timestamp counts as in the future, as 2026-01-31")
+        ->default_str("the current time")
         ->check([&q](const std::string& text) {
             q.now = read_day(text);
             return q.now ? std::string()
                          : examples::shown(text) + ": expected a day, as 2026-01-31";
         });
-    explain_command->add_flag("--json", json, "one JSON object a line");
-    explain_command->add_flag("--draw", draw, "draw the bits of each, however many there are")
+    explain_command->add_flag("--json", json, "print one JSON object per line");
+    explain_command->add_flag("--draw", draw, "draw the bits of each id, even if there are several")
         ->excludes("--json");
-    auto* const layouts_command = app.add_subcommand("layouts", "lists the Snowflake layouts");
+    auto* const layouts_command = examples::add_subcommand(
+        app, "layouts",
+        {.summary = "Lists the Snowflake layouts, with their time ranges and bit fields.",
+         .example = "id layouts"});
     id_tool::mint_request request;
     const auto* const mint_command = add_mint(app, request);
 

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
 
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "kv/admin/tools.hpp"
 #include "kv/server/command_line.hpp"
@@ -15,16 +16,21 @@
 
 namespace {
 
-constexpr const char* three_nodes =
-    "Three nodes on this machine, each in a terminal of its own, and a client:\n"
-    "  kv --name a --nodes a,b,c\n"
-    "  kv --name b --nodes a,b,c\n"
-    "  kv --name c --nodes a,b,c\n"
-    "  redis-cli set colour red\n"
-    "On three machines: --nodes a=10.0.0.1:7101,b=10.0.0.2:7101,c=10.0.0.3:7101 --key FILE\n";
-
 int run(int argc, char** argv) {
-    CLI::App app{"A store on several machines that speaks the Redis protocol.", "kv"};
+    CLI::App app{"", "kv"};
+    examples::set_help_text(
+        app,
+        {.summary = "Runs a node of a replicated key-value store that speaks the Redis protocol.",
+         .details = "The dynamo engine uses leaderless replication with read and write quorums. "
+                    "The raft engine uses Raft consensus, and is linearizable. The subcommands "
+                    "operate a running cluster.\n"
+                    "The example starts three Raft nodes in the background; then try: redis-cli "
+                    "set colour red\n"
+                    "On three machines, use: --nodes "
+                    "a=10.0.0.1:7101,b=10.0.0.2:7101,c=10.0.0.3:7101 --key FILE",
+         .example = "kv --name a --nodes a,b,c --engine raft &\n"
+                    "kv --name b --nodes a,b,c --engine raft &\n"
+                    "kv --name c --nodes a,b,c --engine raft &"});
     app.get_formatter()->column_width(24);
     kv::tool chosen;
     kv::add_status(app, chosen);
@@ -34,7 +40,6 @@ int run(int argc, char** argv) {
     kv::add_verify(app, chosen);
     kv::add_repair(app, chosen);
     kv::add_load(app, chosen);
-    app.footer(three_nodes);  // after the commands, which would have it too
     kv::node_arguments arguments;
     kv::add_node_arguments(app, arguments);
     if (const auto status = examples::parse(app, argc, argv)) return *status;

@@ -47,6 +47,7 @@
 
 #include "common/arguments.hpp"
 #include "common/file.hpp"
+#include "common/help.hpp"
 #include "common/intervals.hpp"
 #include "common/program.hpp"
 #include "common/text_input.hpp"
@@ -292,9 +293,18 @@ std::string contradiction_in(const options& given) {
 
 int run(int argc, char** argv) {
     options given;
-    CLI::App app{"Judges whether recorded histories are linearizable.", "linearizable"};
+    CLI::App app{"", "linearizable"};
+    examples::set_help_text(
+        app, {.summary = "Checks recorded histories for linearizability, and shows the operations "
+                         "that violate it.",
+              .details =
+                  "The exit status is 0 if all histories are linearizable, and 3 if one is not. "
+                  "Otherwise it is 4 if a verdict is unknown. An unreadable file gives status 2.\n"
+                  "The example has a stale read, so it exits with status 3.",
+              .example = "linearizable tests/data/histories/generated-register-stale.log"});
     app.add_option("files", given.files,
-                   "history.edn, history.txt or a log of Jepsen or Maelstrom; or the same as JSON")
+                   "history.edn, history.txt or a log of Jepsen or Maelstrom, or the same as JSON; "
+                   "- is standard input")
         ->required()
         ->check(examples::not_empty("the name of a file"));
     using enum check::recorded_object;
@@ -305,27 +315,28 @@ int run(int argc, char** argv) {
     std::vector<std::string> names;
     for (const auto& [name, _] : objects) names.push_back(name);
     std::string object;
-    app.add_option("--object", object, "what the calls are of; default found by their names")
+    app.add_option("--object", object, "model to check against")
+        ->default_str("inferred from the names of the operations")
         ->check(examples::one_of(names));
-    app.add_option("--initial", given.initial, "what registers hold at first; default nil");
-    app.add_flag(
-        "--refusals", given.has_refusals,
-        "a failed cas has found another value, a failed dequeue an empty queue; otherwise they "
-        "just did not happen");
+    app.add_option("--initial", given.initial, "initial value of each register")
+        ->capture_default_str();
+    app.add_flag("--refusals", given.has_refusals,
+                 "treat a failed cas as a read of another value, and a failed dequeue as a read of "
+                 "an empty queue; otherwise failed operations did not happen");
     app.add_option("--ignore-field", given.ignored_fields,
-                   "skip this field of the events, whatever it holds; can be repeated")
+                   "skip this field of the events; can be repeated")
+        ->default_str("none")
         ->allow_extra_args(false)
         ->check(examples::not_empty("the name of a field"));
-    app.add_option("--svg", given.svg, "draw what is wrong into this file")
+    app.add_option("--svg", given.svg, "draw the violations into this SVG file")
+        ->default_str("none")
         ->check(examples::writable_file());
-    app.add_flag("--quiet", given.is_quiet, "verdicts alone");
-    app.add_flag("--summary", given.wants_times, "say on stderr how long it took");
+    app.add_flag("--quiet", given.is_quiet, "print only the verdicts");
+    app.add_flag("--summary", given.wants_times, "print the time of the check to standard error");
     app.add_option("--steps", given.limits.steps,
-                   "give up after so many steps for a file; default 100000000")
+                   "number of search steps for one file, after which the verdict is unknown")
+        ->capture_default_str()
         ->check(examples::whole_number());
-    app.footer(
-        "Status: 0 all linearizable, 3 one is not, 4 else if one is unknown; 2 if a file is not "
-        "understood. The file - is standard input.");
     if (const auto status = examples::parse(app, argc, argv)) return *status;
     if (!object.empty()) given.object = objects.at(object);
     if (const std::string wrong = contradiction_in(given); !wrong.empty()) {

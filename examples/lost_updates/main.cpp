@@ -28,6 +28,7 @@
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
+#include "common/help.hpp"
 #include "common/program.hpp"
 
 namespace {
@@ -204,7 +205,14 @@ void print(const std::string& title, const std::vector<line>& lines) {
 }
 
 int run(int argc, char** argv) {
-    CLI::App app{"Writes that a replicated store has accepted and then loses.", "lost_updates"};
+    CLI::App app{"", "lost_updates"};
+    examples::set_help_text(
+        app, {.summary =
+                  "Shows which settings of a leaderless replicated store lose acknowledged writes.",
+              .details = "It simulates five cases: R + W <= N, a sloppy quorum, a lost disk, last "
+                         "writer wins with clock skew, and expired hinted handoff. Each case also "
+                         "runs with settings that keep the write.",
+              .example = "lost_updates"});
     if (const auto status = examples::parse(app, argc, argv)) return *status;
     fmt::print("Three of five nodes have a key, and it is red. A client makes it blue.\n\n");
     fmt::print("  {:<34}  {:<16}  {:<10}  {}\n", "settings", "client was told", "read later",

@@ -38,32 +38,42 @@ CLI::Validator bytes_up_to(std::size_t most) {
 }
 
 int run(int argc, char** argv) {
-    CLI::App app{"Shows who is in a cluster.", "members"};
+    CLI::App app{"", "members"};
+    examples::set_help_text(app,
+                            {.summary = "Shows cluster membership with the SWIM gossip protocol "
+                                        "and a phi accrual failure detector.",
+                             .details = "Without --name it simulates five nodes and their "
+                                        "failures. With --name it runs one real node until Ctrl-C.",
+                             .example = "members --seed 7"});
     examples::process_options options;
     std::uint64_t seed = 1;
     double interval = 1;
-    auto* const name = app.add_option("--name", options.name,
-                                      "run as one real node of that name; default a world of five")
+    auto* const name = app.add_option("--name", options.name, "run one real node with this name")
+                           ->default_str("a simulation")
                            ->check(examples::not_empty());
     const auto add = [&](const char* option, auto& value, const char* what) {
-        return app.add_option(option, value, what)->capture_default_str()->needs(name);
+        return app.add_option(option, value, what)->needs(name);
     };
-    add("--listen", options.listen, "where it listens, host:port");
-    add("--advertise", options.advertise,
-        "where others reach it, host:port; default where it listens")
+    add("--listen", options.listen, "address to listen on, as HOST:PORT")->capture_default_str();
+    add("--advertise", options.advertise, "address that other nodes use for this one, as HOST:PORT")
+        ->default_str("that of --listen")
         ->check(bytes_up_to(coterie::membership::max_member_address))
         ->check(examples::no_octal_address());
-    add("--join", options.seeds, "where another node is, host:port; repeat for more")
+    add("--join", options.seeds, "address of a seed node, as HOST:PORT; can be repeated")
+        ->default_str("none")
         ->check(examples::no_octal_address());
-    add("--key", options.key_file, "a file with the key of the cluster; needed beyond loopback");
-    add("--metadata", options.member.metadata, "a text that all others are told")
+    add("--key", options.key_file, "file with the cluster key, which is required beyond loopback")
+        ->default_str("none");
+    add("--metadata", options.member.metadata, "string that gossip spreads to all members")
+        ->default_str("empty")
         ->check(bytes_up_to(coterie::membership::swim_options().max_metadata));
-    add("--interval", interval, "seconds between questions to others; all other times follow it")
+    add("--interval", interval, "probe interval, in seconds; all other times scale with it")
+        ->capture_default_str()
         ->check(examples::between(0.01, 3600.0));
     app.add_flag("--json", options.wants_json,
                  "print a line of JSON for each event, and for the table")
         ->needs(name);
-    app.add_option("--seed", seed, "the seed of the world")
+    app.add_option("--seed", seed, "seed of the simulation")
         ->check(examples::whole_number())
         ->capture_default_str()
         ->excludes(name);

@@ -20,6 +20,7 @@
 
 #include "common/arguments.hpp"
 #include "common/file.hpp"
+#include "common/help.hpp"
 #include "common/partition.hpp"
 #include "common/program.hpp"
 #include "common/text_input.hpp"
@@ -55,21 +56,31 @@ int play(const examples::partition_options& options, const std::string& svg) {
 }
 
 int run(int argc, char** argv) {
-    CLI::App app{"Plays a script of faults on the nodes of a replicated store.", "partition"};
+    CLI::App app{"", "partition"};
+    examples::set_help_text(
+        app, {.summary = "Simulates network partitions, crashes and message loss in a replicated "
+                         "store, from a fault script.",
+              .details = "Each node has a CRDT (an OR-Set) that accepts writes on both sides of a "
+                         "partition, and a register that needs a majority quorum. The output shows "
+                         "which writes succeed, and whether the replicas converge.",
+              .example = "partition --nodes 3 --svg partition.svg"});
     examples::partition_options options;
     std::string script;
     std::string svg;
     bool wants_script = false;
-    app.add_option("--seed", options.seed, "the seed of the run")
+    app.add_option("--seed", options.seed,
+                   "seed of the simulation; the same seed gives the same result")
         ->check(examples::whole_number())
         ->capture_default_str();
     app.add_option("--nodes", options.nodes, "number of nodes")
         ->capture_default_str()
         ->check(examples::between(2, 20));
-    app.add_option("--script", script, "a file with the faults; default the built-in script")
+    app.add_option("--script", script, "file with the fault script")
+        ->default_str("the built-in script")
         ->type_name("FILE")
         ->check(examples::not_empty("the name of a file, or no option"));
-    app.add_option("--svg", svg, "draw the second around each fault into this file")
+    app.add_option("--svg", svg, "draw the second around each fault into this SVG file")
+        ->default_str("none")
         ->type_name("FILE")
         ->check(examples::writable_file());
     app.add_flag("--print-script", wants_script, "print the built-in script")

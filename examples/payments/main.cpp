@@ -24,6 +24,7 @@
 #include <coterie/adapt/sqlite_idempotency_table.hpp>
 #include <coterie/core/text.hpp>
 
+#include "common/help.hpp"
 #include "common/program.hpp"
 
 namespace {
@@ -80,13 +81,24 @@ void handle(adapt::sqlite_idempotency_table<std::string>& calls, const std::stri
 }
 
 int run(int argc, char** argv) {
-    CLI::App app{"An HTTP service that books each payment once.", "payments"};
+    CLI::App app{"", "payments"};
+    examples::set_help_text(
+        app,
+        {.summary = "Runs an HTTP service that uses idempotency keys to book each payment once.",
+         .details =
+             "A retry with the same Idempotency-Key header gets the stored response, also after a "
+             "crash of the server. The example leaves the server running in the background.",
+         .example =
+             "payments --folder payments.data --port 8080 &\n"
+             "sleep 1\n"
+             "curl -H 'Idempotency-Key: order-17' -d '25 EUR' http://127.0.0.1:8080/payments"});
     std::string folder;
     int port = 8080;
-    app.add_option("--folder", folder, "where it keeps the keys and the ledger")->required();
-    app.add_option("--port", port, "the port on 127.0.0.1; 0 takes a free one")
+    app.add_option("--folder", folder, "directory for the idempotency keys and the ledger")
+        ->required();
+    app.add_option("--port", port, "TCP port on 127.0.0.1, where 0 picks a free one")
         ->capture_default_str()
-        ->check(CLI::Range(0, 65535));
+        ->check(CLI::Range(0, 65535).description(examples::in_help("0 to 65535")));
     if (const auto status = examples::parse(app, argc, argv)) return *status;
 
     std::filesystem::create_directories(folder);

@@ -20,6 +20,7 @@
 #include <coterie/sim/world.hpp>
 
 #include "common/arguments.hpp"
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "pingpong/node.hpp"
 #include "pingpong/on_sockets.hpp"
@@ -48,23 +49,32 @@ void run_in_world(std::uint64_t seed) {
 }
 
 int run(int argc, char** argv) {
-    CLI::App app{"Nodes that count for each other and never forget a count.", "pingpong"};
+    CLI::App app{"", "pingpong"};
+    examples::set_help_text(
+        app,
+        {.summary = "Runs the same node code in a deterministic simulation or as real processes.",
+         .details = "Once a second, each node asks its peers to increment a durable counter, which "
+                    "survives a crash. Without --name it simulates three nodes, of which one "
+                    "crashes and restarts. With --name it runs one real node until Ctrl-C.",
+         .example = "pingpong --seed 7"});
     examples::node_options options;
     std::uint64_t seed = 1;
     std::vector<std::string> peers;
-    auto* const name = app.add_option("--name", options.name,
-                                      "run as one real node of that name; default a world of three")
+    auto* const name = app.add_option("--name", options.name, "run one real node with this name")
+                           ->default_str("a simulation")
                            ->check(examples::not_empty());
-    app.add_option("--listen", options.listen, "where it listens, host:port")
+    app.add_option("--listen", options.listen, "address to listen on, as HOST:PORT")
         ->capture_default_str()
         ->needs(name);
-    app.add_option("--peer", peers, "another node, name=host:port; repeat for more")
+    app.add_option("--peer", peers, "another node, as NAME=HOST:PORT; can be repeated")
+        ->default_str("none")
         ->check(examples::no_octal_address())
         ->needs(name);
-    app.add_option("--store", options.store, "the folder of its records; default NAME.records")
+    app.add_option("--store", options.store, "data directory")
+        ->default_str("NAME.records")
         ->check(examples::not_empty())
         ->needs(name);
-    app.add_option("--seed", seed, "the seed of the world")
+    app.add_option("--seed", seed, "seed of the simulation")
         ->check(examples::whole_number())
         ->capture_default_str()
         ->excludes(name);

@@ -137,26 +137,37 @@ std::vector<std::string> split_read_shares(const std::string& text) {
 
 void cluster_options::add_to(CLI::App& app) {
     app.add_option("--capacity", capacities,
-                   "requests a second that each node takes: a=2000, or a=4000/2000 for reads and "
-                   "writes; default 1")
+                   "capacity of each node, in requests per second: a=2000, or a=4000/2000 for "
+                   "reads and writes")
+        ->default_str("1 for each node")
         ->delimiter(',');
     app.add_option("--latency", latencies,
-                   "how long each node takes to answer: a=20ms; default not looked at")
+                   "latency of each node, as a duration with its unit: a=20ms")
+        ->default_str("none")
         ->delimiter(',');
     app.add_option("--reads", reads,
-                   "fraction of reads, 0 to 1: 0.5, or several with how often it is so: "
-                   "0.9:1,0.1:3; default 0.5");
-    app.add_option("--objective", objective, "what is to be least")
+                   "fraction of requests that are reads, from 0 to 1; or several with weights, as "
+                   "0.9:1,0.1:3")
+        ->default_str("0.5");
+    app.add_option("--objective", objective, "measure to minimize")
         ->check(examples::one_of({"load", "network", "latency"}))
         ->capture_default_str();
-    app.add_option("--max-load", max_load, "limit: of the load")->check(examples::above_zero());
-    app.add_option("--max-network", max_network_load, "limit: nodes asked for a request")
+    app.add_option("--max-load", max_load,
+                   "limit on the load, which is the utilization of the busiest node at one request "
+                   "per second")
+        ->default_str("no limit")
         ->check(examples::above_zero());
-    app.add_option("--max-latency", max_latency, "limit: of the mean latency, as 20ms")
+    app.add_option("--max-network", max_network_load,
+                   "limit on the mean number of nodes that a request contacts")
+        ->default_str("no limit")
+        ->check(examples::above_zero());
+    app.add_option("--max-latency", max_latency,
+                   "limit on the mean latency, as a duration such as 20ms")
+        ->default_str("no limit")
         ->check(examples::not_empty());
     app.add_option("--may-fail", may_fail,
-                   "nodes of an asked quorum that may fail, whichever; "
-                   "default 0")
+                   "number of contacted nodes that may fail while the others still form a quorum")
+        ->capture_default_str()
         ->check(examples::whole_number());
 }
 

@@ -15,6 +15,7 @@
 
 #include "common/arguments.hpp"
 #include "common/file.hpp"
+#include "common/help.hpp"
 #include "quorum/cluster.hpp"
 #include "quorum/commands.hpp"
 #include "quorum/report.hpp"
@@ -93,19 +94,25 @@ int run(const options& given) {
 }  // namespace
 
 void add_optimize(CLI::App& app, int& status) {
-    auto* const command =
-        app.add_subcommand("optimize", "the best strategy for a quorum system, with a proof");
+    auto* const command = examples::add_subcommand(
+        app, "optimize",
+        {.summary = "Finds the optimal access strategy for a quorum system.",
+         .details = "The strategy says how often to use each quorum, for the least load, network "
+                    "load or latency. The result comes with a proof of optimality.",
+         .example = "quorum optimize \"a*b + c*d\" --reads 0.9"});
     const auto given = std::make_shared<options>();
-    command->add_option("expression", given->reads, "read quorums: a*b + c*d, choose2(a, b, c)")
-        ->required();
     command
-        ->add_option("--writes", given->writes,
-                     "write quorums; default what meets all of the reads'")
+        ->add_option("expression", given->reads, "read quorums, as a*b + c*d or choose2(a, b, c)")
+        ->required();
+    command->add_option("--writes", given->writes, "write quorums")
+        ->default_str("the sets that intersect every read quorum")
         ->check(examples::not_empty());
     given->cluster.add_to(*command);
-    command->add_flag("--json", given->json, "for programs");
+    command->add_flag("--json", given->json, "print JSON");
     command
-        ->add_option("--svg", given->svg, "draw load against the fraction of reads into this file")
+        ->add_option("--svg", given->svg,
+                     "draw the load against the fraction of reads into this SVG file")
+        ->default_str("none")
         ->type_name("FILE")
         ->check(examples::writable_file());
     command->callback([given, &status] { status = run(*given); });

@@ -14,6 +14,7 @@
 #include <coterie/quorum/search.hpp>
 
 #include "common/arguments.hpp"
+#include "common/help.hpp"
 #include "common/text_input.hpp"
 #include "quorum/cell.hpp"
 #include "quorum/cluster.hpp"
@@ -97,19 +98,24 @@ int run(const search_arguments& given) {
 }  // namespace
 
 void add_search(CLI::App& app, int& status) {
-    auto* const command =
-        app.add_subcommand("search", "the best quorum system for up to five nodes");
+    auto* const command = examples::add_subcommand(
+        app, "search",
+        {.summary = "Searches for the best quorum system on up to five nodes.",
+         .details = "It optimizes the access strategy of each candidate. Ctrl-C ends the search, "
+                    "and prints the best system so far.",
+         .example = "quorum search a,b,c,d --resilience 1 --reads 0.9"});
     const auto given = std::make_shared<search_arguments>();
-    command->add_option("nodes", given->nodes, "their names: a,b,c")
+    command->add_option("nodes", given->nodes, "names of the nodes, as a,b,c")
         ->delimiter(',')
         ->required()
         ->check(examples::not_empty("names of nodes, as a,b,c"));
     command
         ->add_option("--resilience", given->resilience,
-                     "nodes that may fail, with quorums left to read and write; default 0")
+                     "number of node failures that both reads and writes must tolerate")
+        ->capture_default_str()
         ->check(examples::whole_number());
     given->cluster.add_to(*command);
-    command->add_flag("--json", given->json, "for programs");
+    command->add_flag("--json", given->json, "print JSON");
     command->callback([given, &status] { status = run(*given); });
 }
 

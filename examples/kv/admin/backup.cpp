@@ -30,6 +30,7 @@
 #include <coterie/core/text.hpp>
 
 #include "common/arguments.hpp"
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "kv/admin/backup_layout.hpp"
 #include "kv/admin/client.hpp"
@@ -191,14 +192,18 @@ int back_up(const backup_arguments& a) {
 
 void add_backup(CLI::App& app, tool& chosen) {
     const auto a = std::make_shared<backup_arguments>();
-    CLI::App* const command =
-        app.add_subcommand("backup", "raft: save the data of a running cluster in a file");
-    command->add_option("file", a->file, "where the backup is written")
+    CLI::App* const command = examples::add_subcommand(
+        app, "backup",
+        {.summary = "Saves a consistent snapshot of a running Raft cluster in a file.",
+         .details = "The example uses the cluster from the example of kv --help.",
+         .example = "kv backup monday.backup"});
+    command->add_option("file", a->file, "file to write the backup to")
         ->required()
         ->type_name("FILE")
         ->check(examples::not_empty());
     add_cluster_arguments(*command, a->cluster);
-    command->add_option("--from", a->from, "the member to read; default a follower")
+    command->add_option("--from", a->from, "member to read from")
+        ->default_str("a follower")
         ->type_name("NODE")
         ->check(examples::not_empty("a name"));
     command->callback([&chosen, a] { chosen = [a] { return back_up(*a); }; });

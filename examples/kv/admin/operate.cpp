@@ -18,11 +18,13 @@
 #include <unistd.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <CLI/CLI.hpp>
 
 #include <coterie/adapt/detail/asio/sockets.hpp>
 
 #include "common/arguments.hpp"
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "common/secret.hpp"
 #include "common/text_input.hpp"
@@ -42,10 +44,55 @@ using std::chrono::steady_clock;
 
 constexpr auto change_limit = 60s;  // for a change of the members that makes no progress
 
+constexpr examples::help_text status_help{
+    .summary = "Shows the state of each node of a running cluster.",
+    .details = "The example uses the cluster from the example of kv --help.",
+    .example = "kv status"};
+
+constexpr examples::help_text add_help{
+    .summary = "Adds a running node to a Raft cluster as a voter.",
+    .details =
+        "Start the node with --join first. The command returns when the node has caught up and "
+        "votes. The example uses the cluster from the example of kv --help.",
+    .example =
+        "kv --name d --join 127.0.0.1:7101 &\n"
+        "kv members add d"};
+
+constexpr examples::help_text remove_help{
+    .summary = "Removes a member from a Raft cluster.",
+    .details =
+        "Stop the node afterwards, since a stopped member still counts towards the quorum. The "
+        "example uses the cluster from the example of kv --help.",
+    .example = "kv members remove c"};
+
+constexpr examples::help_text transfer_help{
+    .summary = "Transfers the Raft leadership to a member.",
+    .details = "The example uses the cluster from the example of kv --help.",
+    .example = "kv members transfer b"};
+
+constexpr examples::help_text force_help{
+    .summary = "Makes a node the only member after a Raft cluster has lost its quorum.",
+    .details =
+        "This can lose acknowledged writes, and it is refused while a majority responds. The "
+        "example uses the cluster from the example of kv --help, after you have stopped b and c.",
+    .example = "kv members force a --accept-data-loss"};
+
+constexpr examples::help_text repair_help{
+    .summary = "Runs anti-entropy repair on a cluster of the dynamo engine.",
+    .details =
+        "It compares all replicas now, and copies what is missing. The example first starts two "
+        "dynamo nodes in the background.",
+    .example =
+        "nodes=x=127.0.0.1:7111,y=127.0.0.1:7112\n"
+        "kv --name x --nodes $nodes --clients 127.0.0.1:6391 &\n"
+        "kv --name y --nodes $nodes --clients 127.0.0.1:6392 &\n"
+        "sleep 2\n"
+        "kv repair --at 127.0.0.1:6391"};
+
 /// Adds a command that is carried out with the address of the cluster.
-CLI::App* add_command(CLI::App& app, const char* name, const char* what, tool& chosen,
-                      std::function<int(const cluster_address&)> carry_out) {
-    CLI::App* const command = app.add_subcommand(name, what);
+CLI::App* add_command(CLI::App& app, const char* name, const examples::help_text& help,
+                      tool& chosen, std::function<int(const cluster_address&)> carry_out) {
+    CLI::App* const command = examples::add_subcommand(app, name, help);
     const auto asked = std::make_shared<cluster_arguments>();
     add_cluster_arguments(*command, *asked);
     command->callback([&chosen, asked, carry_out = std::move(carry_out)] {
@@ -306,16 +353,15 @@ int force_member(const cluster_address& cluster, const std::string& name, bool i
 }  // namespace
 
 void add_cluster_arguments(CLI::App& command, cluster_arguments& into) {
-    command
-        .add_option("--at", into.at,
-                    "where a node listens for clients, or several do;\ndefault "
-                    "127.0.0.1:6379,127.0.0.1:6380,127.0.0.1:6381")
+    command.add_option("--at", into.at, "client addresses of one or more nodes")
+        ->default_str(fmt::to_string(fmt::join(into.at, ",")))
         ->delimiter(',')
         ->allow_extra_args(false)
         ->type_name("HOST:PORT")
         ->check(examples::no_octal_address())
         ->check(examples::not_empty());
-    command.add_option("--password", into.password_file, "a file with the password for clients")
+    command.add_option("--password", into.password_file, "file with the password for clients")
+        ->default_str("none")
         ->type_name("FILE")
         ->check(examples::not_empty());
 }
@@ -331,14 +377,17 @@ std::expected<cluster_address, std::string> read_cluster_arguments(const cluster
 
 void add_status(CLI::App& app, tool& chosen) {
     const auto watches = std::make_shared<bool>(false);
-    add_command(app, "status", "how the cluster stands", chosen,
-                [watches](const cluster_address& c) { return show_status(c, *watches); })
-        ->add_flag("--watch", *watches, "once a second, until Ctrl-C");
+    add_command(app, "status", status_help, chosen, [watches](const cluster_address& c) {
+        return show_status(c, *watches);
+    })->add_flag("--watch", *watches, "refresh once a second, until Ctrl-C");
 }
 
 void add_members(CLI::App& app, tool& chosen) {
-    CLI::App* const members =
-        app.add_subcommand("members", "raft: add a node, remove one, or let one lead");
+    CLI::App* const members = examples::add_subcommand(
+        app, "members",
+        {.summary = "Changes the members or the leader of a Raft cluster.",
+         .details = "The example uses the cluster from the example of kv --help.",
+         .example = "kv members transfer b"});
     members->callback([&chosen, members] {
         if (members->get_subcommands().empty())
             chosen = [] {
@@ -347,9 +396,9 @@ void add_members(CLI::App& app, tool& chosen) {
             };
     });
     const auto node = std::make_shared<std::string>();
-    const auto add = [&](const char* name, const char* what, auto carry_out) {
-        CLI::App* const command = add_command(*members, name, what, chosen, carry_out);
-        command->add_option("node", *node, "the name of the node")
+    const auto add = [&](const char* name, const examples::help_text& help, auto carry_out) {
+        CLI::App* const command = add_command(*members, name, help, chosen, carry_out);
+        command->add_option("node", *node, "name of the node")
             ->required()
             ->type_name("NODE")
             ->check(examples::not_empty("a name"));
@@ -358,26 +407,26 @@ void add_members(CLI::App& app, tool& chosen) {
     const auto change = [&](member_order order) {
         return [node, order](const cluster_address& c) { return change_members(c, order, *node); };
     };
-    add("add", "make a running node a member", change(member_order::add));
-    add("remove", "end the membership of a node, which is stopped afterwards",
-        change(member_order::remove));
-    add("transfer", "let a member lead", change(member_order::transfer));
+    add("add", add_help, change(member_order::add));
+    add("remove", remove_help, change(member_order::remove));
+    add("transfer", transfer_help, change(member_order::transfer));
     const auto is_confirmed = std::make_shared<bool>(false);
-    add("force", "make a node the only member, after a majority is lost",
+    add("force", force_help,
         [node, is_confirmed](const cluster_address& c) {
             return force_member(c, *node, *is_confirmed);
         })
         ->add_flag("--accept-data-loss", *is_confirmed,
-                   "writes that only the other members had are lost; never\n"
-                   "start those members with their old folders again");
+                   "confirm that writes which only the other members had are lost; never start "
+                   "those members with their old data directories again");
 }
 
 void add_repair(CLI::App& app, tool& chosen) {
     const auto lost = std::make_shared<name_list>();
-    add_command(app, "repair", "dynamo: compare all replicas now, and copy what is missing", chosen,
+    add_command(app, "repair", repair_help, chosen,
                 [lost](const cluster_address& c) { return repair(c, *lost); })
         ->add_option("--accept-loss-of", *lost,
-                     "stop waiting for these dead nodes; writes that no\nother node has are lost")
+                     "stop waiting for these dead nodes; writes that no other node has are lost")
+        ->default_str("none")
         ->delimiter(',')
         ->allow_extra_args(false)
         ->type_name("NODE")

@@ -30,6 +30,7 @@
 #include <coterie/core/text.hpp>
 
 #include "common/arguments.hpp"
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "kv/admin/backup_layout.hpp"
 #include "kv/admin/progress.hpp"
@@ -174,20 +175,26 @@ int restore_node(const std::string& file, node_arguments arguments) {
 void add_restore(CLI::App& app, tool& chosen) {
     const auto file = std::make_shared<std::string>();
     const auto node = std::make_shared<node_arguments>();
-    CLI::App* const command =
-        app.add_subcommand("restore", "raft: make the folder of a new node from a backup");
+    CLI::App* const command = examples::add_subcommand(
+        app, "restore",
+        {.summary = "Creates the data directory of a new Raft node from a backup.",
+         .details = "The node belongs to a new cluster. The example first backs up the cluster "
+                    "from the example of kv --help.",
+         .example = "kv backup monday.backup\n"
+                    "kv restore monday.backup --name restored"});
     const auto add = [&](const char* name, auto& value, const char* type, const char* what) {
         return command->add_option(name, value, what)
             ->type_name(type)
             ->check(examples::not_empty());
     };
-    add("file", *file, "FILE", "what kv backup has written")->required();
-    add("--name", node->name, "NAME", "the name of the node")->required();
+    add("file", *file, "FILE", "file that kv backup wrote")->required();
+    add("--name", node->name, "NAME", "name of the node")->required();
     add("--nodes", node->nodes, "NAMES",
-        "all nodes of the new cluster; restore the same file on\neach; default this node alone")
+        "all members of the new cluster; restore the same file on each")
+        ->default_str("this node alone")
         ->delimiter(',')
         ->allow_extra_args(false);
-    add("--store", node->store, "FOLDER", "a new or empty folder; default NAME.data");
+    add("--store", node->store, "FOLDER", "new or empty data directory")->default_str("NAME.data");
     command->add_flag("--state-on-disk", node->is_state_on_disk,
                       "keep the keys in SQLite; default as in the backup");
     command->callback(

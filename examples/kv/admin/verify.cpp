@@ -16,6 +16,7 @@
 
 #include <coterie/consensus/verify.hpp>
 
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "kv/admin/client.hpp"
 #include "kv/admin/cluster_view.hpp"
@@ -116,10 +117,13 @@ int verify_replicas(const cluster_arguments& arguments) {
 
 void add_verify(CLI::App& app, tool& chosen) {
     const auto cluster = std::make_shared<cluster_arguments>();
-    CLI::App* const command =
-        app.add_subcommand("verify", "raft: check that all members have the same keys");
+    CLI::App* const command = examples::add_subcommand(
+        app, "verify",
+        {.summary = "Checks that all replicas of a Raft cluster have the same data.",
+         .details = "The exit status is 0 if all members agree, 1 if some differ, and 3 if not all "
+                    "were compared. The example uses the cluster from the example of kv --help.",
+         .example = "kv verify"});
     add_cluster_arguments(*command, *cluster);
-    command->footer("Exit status: 0 all agree, 1 some differ, 3 not all were compared.");
     command->callback(
         [&chosen, cluster] { chosen = [cluster] { return verify_replicas(*cluster); }; });
 }

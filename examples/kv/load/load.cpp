@@ -35,6 +35,7 @@
 
 #include "common/arguments.hpp"
 #include "common/file.hpp"
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "common/text_input.hpp"
 #include "kv/admin/cluster_view.hpp"
@@ -358,51 +359,67 @@ int run_load(load_options options, const std::vector<load_type>& types) {
 void add_load(CLI::App& app, tool& chosen) {
     const auto options = std::make_shared<load_options>();
     load_options& o = *options;
-    CLI::App* const command =
-        app.add_subcommand("load", "ask as much as it can, and measure the answers");
+    CLI::App* const command = examples::add_subcommand(
+        app, "load",
+        {.summary = "Generates load on a cluster, and measures throughput and latency.",
+         .details = "The example uses the cluster from the example of kv --help.",
+         .example = "kv load --clients 8 --seconds 3"});
     const auto add = [&](const char* name, auto& value, const char* type, const char* what) {
         return command->add_option(name, value, what)->type_name(type);
     };
     add_cluster_arguments(*command, o.cluster);
 #ifdef KV_HAS_HTTP
-    add("--etcd", o.etcd, "URL", "instead: a node of etcd, as http://127.0.0.1:2379")
+    add("--etcd", o.etcd, "URL", "etcd servers to use instead, as http://127.0.0.1:2379")
+        ->default_str("none")
         ->check(examples::no_octal_address())
         ->delimiter(',')
         ->allow_extra_args(false);
 #endif
-    add("--clients", o.clients, "NUMBER",
-        "each waits for an answer before it asks again;\ndefault 16")
-        ->check(examples::between(1, 10'000).description(""));
-    add("--seconds", o.seconds, "SECONDS", "how long it asks; default 10")
+    add("--clients", o.clients, "NUMBER", "number of clients, each with one request in flight")
+        ->capture_default_str()
+        ->check(examples::between(1, 10'000));
+    add("--seconds", o.seconds, "SECONDS", "duration of the run, in seconds")
+        ->capture_default_str()
         ->check(examples::above_zero());
-    add("--requests", o.requests, "NUMBER", "instead: how much it asks")
+    add("--requests", o.requests, "NUMBER", "total number of requests, instead of --seconds")
+        ->default_str("no limit")
         ->check(examples::above_zero());
-    add("--rate", o.rate, "NUMBER",
-        "requests a second of all clients; default as many as\nthey can")
+    add("--rate", o.rate, "NUMBER", "requests per second of all clients together")
+        ->default_str("no limit")
         ->check(examples::above_zero());
-    add("--types", o.types, "TYPES",
-        "what the keys hold: text, number, set, or lock, which\nis SET NX and DEL; default text")
+    add("--types", o.types, "TYPES", "data types of the keys, where a lock is SET NX and DEL")
+        ->default_str(o.types.front())
         ->delimiter(',')
         ->allow_extra_args(false)
-        ->check(examples::one_of({"text", "lock", "number", "set"}).description(""));
-    add("--keys", o.keys, "NUMBER", "of each type; default 1000")->check(examples::above_zero());
-    add("--reads", o.reads, "PERCENT", "of the requests; default 50")
-        ->check(examples::between(0, 100).description(""));
-    add("--value-size", o.target.value_size, "BYTES", "of a value, at least; default 0")
-        ->check(examples::between(0, 1 << 20).description(""));
-    add("--seed", o.seed, "NUMBER", "of the random choices; default 0")
-        ->check(examples::whole_number());
-    add("--timeout", o.timeout, "SECONDS", "that a client waits for an answer; default 5")
+        ->check(examples::one_of({"text", "lock", "number", "set"}));
+    add("--keys", o.keys, "NUMBER", "number of keys of each type")
+        ->capture_default_str()
         ->check(examples::above_zero());
-    add("--patience", o.patience, "SECONDS", "in which a client tries again; default 30")
+    add("--reads", o.reads, "PERCENT", "share of reads among the requests, in percent")
+        ->capture_default_str()
+        ->check(examples::between(0, 100));
+    add("--value-size", o.target.value_size, "BYTES", "minimum size of a value, in bytes")
+        ->capture_default_str()
+        ->check(examples::between(0, 1 << 20));
+    add("--seed", o.seed, "NUMBER", "seed of the random choices")
+        ->capture_default_str()
+        ->check(examples::whole_number());
+    add("--timeout", o.timeout, "SECONDS", "timeout of one attempt, in seconds")
+        ->capture_default_str()
+        ->check(examples::above_zero());
+    add("--patience", o.patience, "SECONDS",
+        "deadline of a request with all its retries, in seconds")
+        ->capture_default_str()
         ->check(examples::above_zero());
     add("--history", o.history, "FILE",
-        "where it writes what the clients saw, for the program\n`linearizable`; not for sets")
+        "record the history in this file, for the checker `linearizable`; not for sets")
+        ->default_str("none")
         ->check(examples::writable_file());
     command->add_flag("--judge", o.wants_verdict,
-                      "dynamo: say at the end whether a write is lost;\nstatus 3 if one is; --at "
-                      "must name all nodes");
-    add("--copies", o.copies, "COPIES", "of each key, for --judge; default 3")
+                      "with the dynamo engine, check for lost writes at the end, and exit with "
+                      "status 3 if there is one; --at must name all nodes");
+    add("--copies", o.copies, "REPLICAS", "replication factor that --judge expects")
+        ->capture_default_str()
         ->check(examples::above_zero());
     command->callback([&chosen, options, command] {
         chosen = [options, command] {

@@ -172,65 +172,78 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
             ->check(examples::not_empty());
     };
     constexpr const char* node = "A node";
-    add(node, "--name", into.name, "NAME", "its name");
+    add(node, "--name", into.name, "NAME", "name of the node; required to start one");
     add(node, "--nodes", into.nodes, "NAMES",
-        "the nodes that the cluster begins with, the same on each:\n"
-        "a,b,c on this machine, or a=HOST:PORT,b=HOST:PORT,...")
+        "initial members, the same on each node: a,b,c on this machine, or "
+        "a=HOST:PORT,b=HOST:PORT,...")
+        ->default_str("this node alone")
         ->check(examples::no_octal_address())
         ->delimiter(',')
         ->allow_extra_args(false);
     add(node, "--join", into.join, "HOST:PORT",
-        "instead: a node of a running cluster; then call\n`kv members add` there")
+        "instead of --nodes, the peer address of a running Raft node; then run `kv members add`")
+        ->default_str("none")
         ->check(examples::no_octal_address())
         ->delimiter(',')
         ->allow_extra_args(false);
-    add(node, "--engine", into.engine, "ENGINE",
-        "dynamo: any node takes any write; raft: a majority\n"
-        "decides each write; default dynamo, with --join raft")
-        ->check(examples::one_of({"dynamo", "raft"}).description(""));
-    add(node, "--store", into.store, "FOLDER", "its data; default NAME.data");
+    add(node, "--engine", into.engine, "ENGINE", "replication engine")
+        ->default_str("dynamo, or raft with --join")
+        ->check(examples::one_of({"dynamo", "raft"}));
+    add(node, "--store", into.store, "FOLDER", "data directory")->default_str("NAME.data");
     add(node, "--cluster", into.cluster, "NAME",
-        "the name of its cluster, which its folder keeps; nodes\n"
-        "of other clusters are not heard; default kv");
+        "cluster name, which the data directory records; nodes ignore peers of other clusters")
+        ->default_str("kv");
     add(node, "--rename-from", into.former_cluster, "NAME",
-        "take a folder of this cluster for --cluster, as for a\nrestored backup");
+        "previous cluster name of the data directory, to change it to --cluster")
+        ->default_str("none");
 
     constexpr const char* network = "Its network";
-    add(network, "--clients", into.clients, "HOST:PORT",
-        "where it listens for clients; default 127.0.0.1:6379,\n"
-        "for the second of a,b,c 6380, and so on")
+    add(network, "--clients", into.clients, "HOST:PORT", "address for Redis clients")
+        ->default_str(
+            "127.0.0.1:6379, with 6380 for the second node of a,b,c and so on, or a free port with "
+            "--join")
         ->check(examples::no_octal_address());
     add(network, "--password", into.password_file, "FILE",
-        "what clients must give; needed beyond this machine");
-    add(network, "--listen", into.listen, "HOST:PORT",
-        "where it listens for nodes; default as --nodes says")
+        "file with the password for clients, which is required beyond loopback")
+        ->default_str("none");
+    add(network, "--listen", into.listen, "HOST:PORT", "address to listen on for peers")
+        ->default_str(
+            "its address in --nodes, with ports from 7101 for a,b,c, or a free port with --join")
         ->check(examples::no_octal_address());
-    add(network, "--advertise", into.advertise, "HOST:PORT",
-        "where nodes find it; default as --nodes says")
+    add(network, "--advertise", into.advertise, "HOST:PORT", "address that peers use for this node")
+        ->default_str("its address in --nodes, or that of --listen")
         ->check(examples::no_octal_address());
     add(network, "--key", into.key_file, "FILE",
-        "the key of the cluster; needed beyond this machine");
+        "file with the cluster key, which is required beyond loopback")
+        ->default_str("none");
 
     constexpr const char* dynamo = "With --engine dynamo";
-    const auto copies = examples::between(1U, most_copies).description("");
-    add(dynamo, "--n", into.n, "COPIES", "of each key; default 3")->check(copies);
-    add(dynamo, "--r", into.r, "COPIES", "that a read asks; default more than half")->check(copies);
-    add(dynamo, "--w", into.w, "COPIES", "that a write waits for; default more than half")
+    const auto copies = examples::between(1U, most_copies);
+    add(dynamo, "--n", into.n, "REPLICAS", "replication factor N")
+        ->default_str("3, or the number of nodes if that is less")
         ->check(copies);
-    add(dynamo, "--sync", into.syncs, "yes|no", "whether a write waits for the disks; default yes")
+    add(dynamo, "--r", into.r, "REPLICAS", "read quorum R")
+        ->default_str("a majority of N")
+        ->check(copies);
+    add(dynamo, "--w", into.w, "REPLICAS", "write quorum W")
+        ->default_str("a majority of N")
+        ->check(copies);
+    add(dynamo, "--sync", into.syncs, "yes|no", "whether a write waits for fsync")
+        ->default_str("yes")
         ->check(examples::one_of({"yes", "no", "true", "false"}).description(""));
 
     constexpr const char* raft = "With --engine raft";
     add(raft, "--coordination", into.coordination, "HOST:PORT",
-        "where it serves locks, leases and elections to the\n"
-        "programs of coordination/; default nowhere")
+        "address of the service for locks, leases and elections, which `coordinate --raft` uses")
+        ->default_str("none")
         ->check(examples::no_octal_address());
     app.add_flag("--lease", into.reads_by_lease,
-                 "the leader reads without a question to the others,\nand trusts their clocks")
+                 "serve reads from a leader lease, which saves a round trip but relies on the "
+                 "nodes' clocks")
         ->group(raft);
     app.add_flag("--state-on-disk", into.is_state_on_disk,
-                 "keep the keys in SQLite, not in memory, which takes\n256 MiB at most; the folder "
-                 "then stays so")
+                 "keep the keys in SQLite instead of memory, which holds 256 MiB at most; the data "
+                 "directory keeps this setting")
         ->group(raft);
 }
 
