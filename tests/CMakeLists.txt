@@ -241,6 +241,13 @@ if(COTERIE_BUILD_EXAMPLES)
             coterie_add_test(examples.${name} examples ${transcript} ${script})
         endif()
     endforeach()
+    coterie_add_test(
+        examples.help examples ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/support/run_unittest.py
+        ${CMAKE_CURRENT_SOURCE_DIR}/examples/help_test.py
+    )
+    # It needs what the tests of compat/tools.cmake need: the folder of the programs, and those that were left out.
+    get_test_property(compat.tool_flags ENVIRONMENT environment)
+    set_tests_properties(examples.help PROPERTIES ENVIRONMENT "${environment}")
     coterie_module_needs(examples examples quickstart)
     if(COTERIE_INSTALL AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
         coterie_add_test(
