@@ -31,20 +31,6 @@ option_type type_of(const CLI::Option& option) {
     return type;
 }
 
-/// Breaks one paragraph into lines.
-std::string wrapped(const std::string& text, std::size_t width) {
-    std::istringstream words(text);
-    std::string lines;
-    std::size_t column = 0;
-    for (std::string word; words >> word;) {
-        const bool fits = column + 1 + word.size() <= width;
-        if (column != 0) lines += fits ? ' ' : '\n';
-        column = column != 0 && fits ? column + 1 + word.size() : word.size();
-        lines += word;
-    }
-    return lines;
-}
-
 /// Puts a prefix before each command of an example that runs `program`.
 std::string with_prefix(std::string example, const std::string& program, std::string_view prefix) {
     example += '\n';  // A program without arguments then has a character after it too.
@@ -152,6 +138,19 @@ void set_formatter(CLI::App& app, const invocation& called) {
 }
 
 }  // namespace
+
+std::string wrapped(const std::string& text, std::size_t width) {
+    std::istringstream words(text);
+    std::string lines;
+    std::size_t column = 0;
+    for (std::string word; words >> word;) {
+        const bool fits = column + 1 + word.size() <= width;
+        if (column != 0) lines += fits ? ' ' : '\n';
+        column = column != 0 && fits ? column + 1 + word.size() : word.size();
+        lines += word;
+    }
+    return lines;
+}
 
 void set_help_text(CLI::App& command, const help_text& text) {
     const std::string_view details = text.details;

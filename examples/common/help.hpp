@@ -9,6 +9,7 @@
 // The default comes from capture_default_str(), or from default_str() where it is no plain value. Texts need no line
 // breaks, since they are wrapped at 100 columns.
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -25,6 +26,9 @@ struct help_text {
     /// Shell commands, one a line, that work from the root of a checkout.
     const char* example = "";
 };
+
+/// Breaks one paragraph into lines of at most `width` columns, at its spaces.
+[[nodiscard]] std::string wrapped(const std::string& text, std::size_t width);
 
 /// Gives a program or a command its description and its example.
 void set_help_text(CLI::App& command, const help_text& text);

@@ -17,6 +17,7 @@
 
 #include "common/arguments.hpp"
 #include "common/file.hpp"
+#include "common/help.hpp"
 #include "common/program.hpp"
 #include "common/text_input.hpp"
 #include "tour/chapters.hpp"
@@ -104,16 +105,11 @@ constexpr std::size_t label_width = 9;
 
 /// Prints a label, and beside it a paragraph that is wrapped to the screen.
 void print_paragraph(std::string_view label, std::string_view text) {
-    std::string line = fmt::format("{:{}}", label, label_width - 1);
-    std::istringstream words{std::string(text)};
-    for (std::string word; words >> word;) {
-        if (line.size() + 1 + word.size() > screen_width) {
-            fmt::print("{}\n", line);
-            line.assign(label_width - 1, ' ');
-        }
-        line += ' ' + word;
+    std::istringstream lines(examples::wrapped(std::string(text), screen_width - label_width));
+    for (std::string line; std::getline(lines, line);) {
+        fmt::print("{:{}}{}\n", label, label_width, line);
+        label = "";
     }
-    fmt::print("{}\n", line);
 }
 
 /// Prints a line that is never wrapped, so that a path can be copied from it.
@@ -229,11 +225,12 @@ void print_whole_tour(chapter_printer& printer, std::string_view command,
 }
 
 int run(int argc, char** argv) {
-    CLI::App app{
-        "Runs a tour of coterie in ten chapters: ids, CRDTs, quorums, retries, SWIM,\n"
-        "replication, Raft, fencing tokens and deterministic simulation.",
-        "tour"};
-    app.footer("Example:\n  tour --chapter 8 --diagram raft.svg");
+    CLI::App app{"", "tour"};
+    examples::set_help_text(
+        app, {.summary = "Runs a tour of coterie in ten chapters.",
+              .details = "They show ids, CRDTs, quorums, retries, SWIM, replication, Raft, fencing "
+                         "tokens and deterministic simulation.",
+              .example = "tour --chapter 8 --diagram raft.svg"});
     bool list = false;
     std::size_t number = 0;
     tour::run_options options;

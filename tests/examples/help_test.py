@@ -12,7 +12,6 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRAMS = pathlib.Path(os.environ.get("COTERIE_EXAMPLES", ROOT / "build/test/examples/bin")).resolve()
 TOOLS = sorted(main.parent.name for main in ROOT.glob("examples/*/main.cpp"))
-TOOLS.remove("tour")  # The tour has no example yet.
 # The examples of these tools start or need servers on fixed ports, so the test only reads them.
 NEED_SERVERS = {"coordinate", "kv", "payments"}
 # CMake names the programs that it left out for lack of a library.
