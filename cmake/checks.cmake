@@ -165,6 +165,7 @@ endfunction()
 coterie_add_check(header.rules ${Python3_EXECUTABLE} ${tools}/header_rules.py)
 coterie_add_check(header.lines ${Python3_EXECUTABLE} ${tools}/header_lines.py)
 coterie_add_check(links ${Python3_EXECUTABLE} ${tools}/links.py)
+coterie_add_check(raft_rules ${Python3_EXECUTABLE} ${tools}/raft_rules.py)
 coterie_add_check(error_table ${Python3_EXECUTABLE} ${tools}/error_table.py)
 coterie_add_check(single_include ${Python3_EXECUTABLE} ${tools}/amalgamate.py --check)
 coterie_add_check(format ${Python3_EXECUTABLE} ${tools}/format.py --check)
@@ -192,7 +193,7 @@ coterie_add_check(
 )
 
 set_property(
-    TEST header.rules header.lines links error_table single_include format snippets benchmarks.syntax
+    TEST header.rules header.lines links raft_rules error_table single_include format snippets benchmarks.syntax
     APPEND PROPERTY LABELS sources
 )
 # These two take longest, so they start first.
