@@ -9,118 +9,38 @@ import collections.abc
 import itertools
 import pathlib
 import re
-import textwrap
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
 
+from comment_groups import Entry, grouped
+from doxygen_input import USED_FROM_BASE
+from doxygen_text import DETAIL_NAME, code, code_block, comment, indented, listing, template_head, without_details
+
 HIDDEN = re.compile(r"::detail\b|\bdetail::|COTERIE_DETAIL_|coterie_deprecated")
-DETAIL_NAME = re.compile(r"(?:typename )?(?:\w*::)*detail::[\w:]+")
-LABEL = re.compile(r"(?:^|(?<=\. ))(Requires|Returns|Errors|Complexity|Memory|Thread safety|Guarantees|Loses|Sources?|"
-                   r"To do|Deprecated):")
-ABOUT_DETAILS = re.compile(r"(?:^|(?<=\. ))(?:(?!\. ).)*\b(?:detail\\?::|detail/|impl/).*?(?:\.(?: |$)|$)",
-                           re.MULTILINE)
 DIRECTIVES = {"function": "function", "friend": "function", "variable": "var", "typedef": "type"}
 
 
-@dataclass(frozen=True)
-class Entry:
-    """One declaration, with its comment and its members as `body`."""
-    directive: str
-    name: str
-    signature: str
-    body: str
-    file: str
-    line: int
-    scope: str = ""
+def short_name(compound: Element) -> str:
+    """The name of a class or a concept without its scope."""
+    return code(compound.find("compoundname")).partition("<")[0].rpartition("::")[2]
 
 
-def indented(text: str) -> str:
-    return textwrap.indent(text, "   ")
+def template_parameters(compound: Element) -> list[str]:
+    return [code(one.find("declname")) or code(one.find("type")).split()[-1]
+            for one in compound.iterfind("templateparamlist/param")]
 
 
-def code_block(language: str, text: str) -> str:
-    return f"\n\n.. code-block:: {language}\n   :force:\n\n{indented(text)}\n\n"
-
-
-def code(element: Element | None) -> str:
-    """The C++ text of an element, in which every name from `detail` is qualified."""
-    if element is None:
-        return ""
-    text = element.text or ""
-    for child in element:
-        target, name = child.get("refid", ""), code(child)
-        is_detail = "_1_1detail_1" in target and (child.get("kindref") == "compound" or target.startswith("namespace"))
-        text += ("detail::" if is_detail and "detail::" not in name else "") + name + (child.tail or "")
-    return re.sub(r"(?<=\d) '(?=\d)", "'", " ".join(text.split()))
-
-
-def listing(element: Element) -> str:
-    """The lines of a program as they were written."""
-    for space in element.iter("sp"):
-        space.text = " "
-    return textwrap.dedent("\n".join("".join(line.itertext()) for line in element.iter("codeline")))
-
-
-def without_details(text: str) -> str:
-    """Replaces each name from `detail`, with its template arguments and what is looked up in it."""
-    while found := DETAIL_NAME.search(text):
-        end, depth = found.end(), 0
-        while depth or text[end:end + 1] == "<":
-            depth += (text[end] == "<") - (text[end] == ">")
-            end += 1
-        text = text[:found.start()] + "unspecified" + re.sub(r"^ ?::(?:template )?\w+|^\(\)", "", text[end:])
-    return text
-
-
-def prose(element: Element | None) -> str:
-    """A comment as reStructuredText."""
-    def words(text: str | None) -> str:
-        plain = re.sub(r"[\\*`|_]|:(?=:)", r"\\\g<0>", re.sub(r"\s+", " ", text or ""))
-        return LABEL.sub(r"\n\n**\1:**", plain)
-
-    if element is None:
-        return ""
-    text = words(element.text)
-    for child in element:
-        if child.tag == "computeroutput":
-            text += f"\\ ``{code(child)}``\\ "
-        elif child.tag == "programlisting":
-            lines = listing(child)
-            language = "cpp" if re.search(r"[;{]( +//.*)?$", lines, re.MULTILINE) else "text"
-            text += code_block(language, lines)
-        elif child.tag == "listitem":
-            text += f"\n\n-  {indented(prose(child)).lstrip()}\n\n"
-        elif child.tag in ("para", "itemizedlist", "orderedlist"):
-            text += f"\n\n{prose(child)}\n\n"
+def template_arguments(type_: str) -> list[str]:
+    """The outermost arguments: `b<c, d>` and `e` for `a<b<c, d>, e>`."""
+    arguments, depth = [""], 0
+    for character in type_.partition("<")[2].rpartition(">")[0]:
+        depth += (character in "<({") - (character in ">)}")
+        if character == "," and depth == 0:
+            arguments.append("")
         else:
-            text += prose(child)
-        text += words(child.tail).lstrip() if text.endswith("\n") else words(child.tail)
-    return re.sub(r"\n(?: *\n)+", "\n\n", text).strip().removesuffix("\\")
-
-
-def comment(element: Element) -> str:
-    """The comment of a declaration, without its sentences about the implementation."""
-    text = f"{prose(element.find('briefdescription'))}\n\n{prose(element.find('detaileddescription'))}"
-    return ABOUT_DETAILS.sub("", text).strip()
-
-
-def template_head(element: Element) -> str:
-    parameters = element.find("templateparamlist")
-    if parameters is None:
-        return ""
-    listed = ", ".join(f"{code(one.find('type'))} {code(one.find('declname'))}"
-                       + (f" = {default}" if (default := code(one.find("defval"))) else "") for one in parameters)
-    constraint = re.sub(r"^requires ", "", code(element.find("requiresclause")))
-    # Sphinx cannot parse a requires-expression.
-    return f"template <{listed}> " + (f"requires {constraint} " if constraint and "{" not in constraint else "")
-
-
-def entry_of(element: Element, directive: str, name: str, signature: str, members: str = "") -> Entry:
-    place = element.findall("location")[0]
-    return Entry(directive, name, without_details(template_head(element) + signature).strip(),
-                 f"{comment(element)}\n\n{members}".strip(), place.get("declfile") or place.attrib["file"],
-                 int(place.get("declline") or place.attrib["line"]))
+            arguments[-1] += character
+    return [argument.strip() for argument in arguments]
 
 
 class Api:
@@ -130,9 +50,10 @@ class Api:
         self.folder = folder
         self.compounds = {compound.attrib["id"]: compound for file in sorted((folder / "xml").glob("*.xml"))
                           for compound in ElementTree.parse(file).iter("compounddef")}
-        # Doxygen's copy of an inherited member has the id of the original, but not its constraint.
-        self.constraints = {member.attrib["id"]: code(member.find("requiresclause")) for one in self.compounds.values()
-                            for member in one.iterfind("sectiondef/memberdef[requiresclause]")}
+        self.lines = {path.relative_to(folder).as_posix(): path.read_text().splitlines()
+                      for path in folder.glob("coterie/**/*.hpp")}
+        self.types = {code(compound.find("compoundname")): compound for compound in self.compounds.values()
+                      if compound.get("kind") in ("class", "struct", "concept")}
         self.essays: dict[str, str] = {}
         self.entries: dict[str, list[Entry]] = collections.defaultdict(list)
         for compound in self.compounds.values():
@@ -145,13 +66,23 @@ class Api:
             for entry in entries:
                 self.entries[entry.file].append(entry)
 
-    def members(self, scope: Element) -> list[Entry]:
-        found = [self.member(member) for member in scope.iterfind("sectiondef/memberdef[@prot='public']")]
+    def entry_of(self, element: Element, directive: str, name: str, signature: str, members: str = "") -> Entry:
+        place = element.findall("location")[0]
+        file, line = place.get("declfile") or place.attrib["file"], int(place.get("declline") or place.attrib["line"])
+        lines = self.lines[file]
+        run = next(number for number in range(line - 1, 0, -1) if not lines[number - 1] or "///" in lines[number - 1])
+        return Entry(directive, name, without_details(template_head(element) + signature).strip(),
+                     f"{comment(element)}\n\n{members}".strip(), file, line, run)
+
+    def members(self, scope: Element, access: str = "public") -> list[Entry]:
+        found = [self.member(member) for member in scope.iterfind(f"sectiondef/memberdef[@prot='{access}']")]
         found += [self.compound(self.compounds[inner.attrib["refid"]]) for inner in scope
-                  if inner.tag in ("innerclass", "innerconcept") and inner.get("prot", "public") == "public"]
+                  if inner.tag in ("innerclass", "innerconcept") and inner.get("prot", "public") == access]
         home = scope.findall("location")[0].get("file")
-        return sorted((entry for entry in found if entry and not HIDDEN.search(entry.name)),
-                      key=lambda entry: (entry.file != home, entry.file, entry.line))
+        special = (short_name(scope), f"~{short_name(scope)}", "operator=") if scope.get("kind") != "namespace" else ()
+        shown = [replace(entry, is_special=entry.name in special)
+                 for entry in found if entry and not HIDDEN.search(entry.name)]
+        return sorted(shown, key=lambda entry: (entry.file != home, entry.file, entry.line))
 
     def compound(self, element: Element) -> Entry | None:
         kind, name = element.attrib["kind"], code(element.find("compoundname"))
@@ -161,73 +92,115 @@ class Api:
         name = name.rpartition("::")[2]
         if kind == "concept":
             definition = without_details(listing(element.findall("conceptparts")[0]))
-            return entry_of(element, "cpp:concept", name, name, code_block("cpp", definition))
+            return self.entry_of(element, "cpp:concept", name, name, code_block("cpp", definition))
         bases = ", ".join(f"public {base}" for one in element.iterfind("basecompoundref[@prot='public']")
                           if not HIDDEN.search(base := code(one)))
         signature = f"{name} : {bases}" if bases else name
-        return entry_of(element, f"cpp:{kind}", name, signature, self.members_of(element, name))
+        return self.entry_of(element, f"cpp:{kind}", name, signature, self.members_of(element, name))
 
     def member(self, element: Element) -> Entry | None:
         kind, name, type_ = element.attrib["kind"], code(element.find("name")), code(element.find("type"))
         arguments, value = code(element.find("argsstring")), code(element.find("initializer"))
         if kind == "define":
             parameters = ", ".join(code(one) for one in element.iterfind("param/defname"))
-            return entry_of(element, "c:macro", name, f"{name}({parameters})" if parameters else name)
+            return self.entry_of(element, "c:macro", name, f"{name}({parameters})" if parameters else name)
         if kind == "enum":
             values = "".join(f".. cpp:enumerator:: {code(one.find('name'))}\n\n{indented(comment(one))}\n\n"
                              for one in element.iterfind("enumvalue"))
             directive = "cpp:enum-class" if element.get("strong") == "yes" else "cpp:enum"
-            return entry_of(element, directive, name, name, values)
-        if kind == "friend" and not arguments:
+            return self.entry_of(element, directive, name, name, values)
+        if (kind == "friend" and not arguments) or type_ == USED_FROM_BASE:
             return None
         if kind == "typedef":
             target = element.find("type/ref[@kindref='compound']")
             if target is not None and DETAIL_NAME.match(type_) and type_.endswith(">") and "basic_" in code(target):
                 members = self.members_of(self.compounds[target.attrib["refid"]], name)
-                return entry_of(element, "cpp:class", name, name, members)
-            return entry_of(element, "cpp:type", name, f"{name} = {type_}{arguments}")
+                return self.entry_of(element, "cpp:class", name, name, members)
+            return self.entry_of(element, "cpp:type", name, f"{name} = {type_}{arguments}")
         if value.startswith("= []") or "detail::" in value:
             value = "= unspecified"
         elif value.startswith("{."):  # Sphinx cannot parse designated initialisers.
-            entry = entry_of(element, "cpp:var", name, f"{type_} {name}")
+            entry = self.entry_of(element, "cpp:var", name, f"{type_} {name}")
             return replace(entry, body=f"{entry.body}\n\n**Default:** ``{value}``")
         if type_.endswith("(*)"):
             type_, arguments = type_.removesuffix(")"), ")" + arguments
-        if element.find("templateparamlist") is None and (constraint := self.constraints.get(element.attrib["id"])):
+        if element.find("templateparamlist") is None and (constraint := code(element.find("requiresclause"))):
             arguments += f" requires {constraint.removeprefix('requires')}"
         specifiers = "".join(f"{word} " for word in ("static", "explicit", "constexpr", "consteval")
                              if element.get(word) == "yes" and word not in type_.split())
-        return entry_of(element, f"cpp:{DIRECTIVES[kind]}", name,
-                        f"{'friend ' * (kind == 'friend')}{specifiers}{type_} {name}{arguments} {value}")
+        return self.entry_of(element, f"cpp:{DIRECTIVES[kind]}", name,
+                             f"{'friend ' * (kind == 'friend')}{specifiers}{type_} {name}{arguments} {value}")
+
+    def inherited(self, derived: Element) -> collections.abc.Iterator[Entry]:
+        """What a class gets from its bases and theirs. Doxygen's own list lacks overloads and friends."""
+        hidden = {code(name) for name in derived.iterfind("sectiondef/memberdef/name")}
+        used = {code(member.find("name")) for member in derived.iterfind("sectiondef/memberdef[@prot='public']")
+                if code(member.find("type")) == USED_FROM_BASE}
+        for specifier in derived.iterfind("basecompoundref[@refid]"):
+            base = self.compounds[specifier.attrib["refid"]]
+            arguments = self.arguments_of(base, code(specifier), derived)
+            is_public = specifier.get("prot") == "public"
+            entries = [entry for entry in (*self.members(base), *self.inherited(base))
+                       if entry.name in used or (is_public and entry.name not in hidden and not entry.is_special)]
+            entries += [entry for entry in self.members(base, "protected") if entry.name in used]
+            for entry in entries:
+                # An inherited constructor bears the name of the derived class.
+                words = {**arguments, short_name(base): short_name(derived)} if entry.is_special else arguments
+                signature = re.sub(r"\w+", lambda word: words.get(word[0], word[0]), entry.signature)
+                yield replace(entry, signature=signature)
+
+    def arguments_of(self, base: Element, specifier: str, derived: Element) -> dict[str, str]:
+        """What the template parameters of a base stand for in the derived class."""
+        scope = code(derived.find("compoundname")).rpartition("::")[0]
+        arguments = {}
+        for parameter, argument in zip(template_parameters(base), template_arguments(specifier)):
+            template = argument.partition("<")[0]
+            if parameter in template_parameters(derived):
+                continue  # Doxygen has written the parameter's default in its place.
+            if template == short_name(derived):
+                arguments[parameter] = template
+            elif HIDDEN.search(scope) and f"{scope}::{template}" in self.types:
+                arguments[parameter] = "unspecified"
+            else:
+                arguments[parameter] = without_details(argument)
+        return arguments
 
     def members_of(self, element: Element, name: str) -> str:
         """The members of a class, under the name that users know it by."""
+        text = self.listed(self.members(element))
+        if inherited := self.listed(self.inherited(element)):
+            text += f".. rubric:: Inherited members\n\n{inherited}"
         own = code(element.find("compoundname")).rpartition("::")[2]
-        # Doxygen inherits no friends, and the comparisons of CRDTs are friends of their base.
-        friends = [self.member(friend) for base in element.iterfind("basecompoundref[@refid]")
-                   for friend in self.compounds[base.attrib["refid"]].iterfind("sectiondef/memberdef[@kind='friend']")
-                   if "Derived" in code(friend.find("argsstring"))]
-        text = self.listed([*self.members(element), *filter(None, friends)])
-        # In inherited members it also writes the class with its default template arguments.
-        defaults = ", ".join(
-            code(one.find("defval")) or code(one.find("declname")) or code(one.find("type")).split()[-1]
-            for one in element.iterfind("templateparamlist/param"))
-        for spelling in (f"{own}< {defaults} >", own, own.replace("_", "\\_"), "Derived"):
+        for spelling in (own, own.replace("_", "\\_")):
             text = re.sub(rf"\b{re.escape(spelling)}(?!\w)", name, text)
         return text
 
+    def words_of(self, target: str) -> set[str]:
+        """The words of a header, such as core/protocol.hpp, or of those that declare a type of this name."""
+        files = [compound.findall("location")[0].attrib["file"]
+                 for name, compound in self.types.items() if name.endswith(f"::{target}")]
+        return {word for file in files or [f"coterie/{target}"]
+                for line in self.lines.get(file, []) for word in re.findall(r"\w+", line)}
+
     def listed(self, entries: collections.abc.Iterable[Entry]) -> str:
-        """A comment also speaks for the functions that follow it without an empty line, so they share a directive."""
-        groups: list[Entry] = []
-        for entry in entries:
-            last = groups[-1] if groups else entry
-            if (last.body and not entry.body and last.directive == entry.directive == "cpp:function"
-                    and last.file == entry.file
-                    and all((self.folder / entry.file).read_text().splitlines()[last.line:entry.line])):
-                groups[-1] = replace(last, signature=f"{last.signature}\n   {entry.signature}")
-            else:
-                groups.append(entry)
-        return "".join(f".. {one.directive}:: {one.signature}\n\n{indented(one.body)}\n\n" for one in groups)
+        """A directive for each group of declarations that have one comment."""
+        text = ""
+        for group in grouped(entries, self.words_of):
+            signatures = "\n   ".join(entry.signature for entry in group)
+            text += f".. {group[0].directive}:: {signatures}\n\n{indented(group[0].body)}\n\n"
+        return text
+
+    def classes(self, module: str) -> set[str]:
+        return {entry.name for entries in self.entries.values() for entry in entries
+                if entry.scope == f"coterie::{module}" and entry.directive == "cpp:class"}
+
+    def add_literature_names(self, module: str, names: dict[str, str]) -> None:
+        """Begins the comment of each of these classes with its name in the literature."""
+        for entries in self.entries.values():
+            for position, entry in enumerate(entries):
+                if entry.scope == f"coterie::{module}" and (name := names.get(entry.name)):
+                    note = f".. index:: ! {name}\n\n**In the literature:** :doc:`{name} </docs/{module}>`."
+                    entries[position] = replace(entry, body=f"{note}\n\n{entry.body}")
 
     def page(self, header: str) -> str:
         """The page of a header, such as coterie/id/ulid.hpp."""

@@ -19,6 +19,7 @@ from api_pages import Api
 from doxygen_input import for_doxygen
 from headers import ROOT
 from links import LINK
+from literature_names import names_in, with_index_entries
 from snippets import FENCE
 
 SETTINGS = ROOT / "tools/site"
@@ -121,14 +122,19 @@ def sidebar() -> str:
 
 def main() -> int:
     shutil.rmtree(BUILD, ignore_errors=True)
-    write_reference(read_api(BUILD / "doxygen"))
+    api = read_api(BUILD / "doxygen")
     for page in (*ROOT.glob("*.md"), *ROOT.glob("docs/*.md"), ROOT / "tests/data/README.md"):
         text = for_site(page)
+        # The guide of a module has the module's name.
+        if names := names_in(text, api.classes(page.stem)):
+            api.add_literature_names(page.stem, names)
+            text = with_index_entries(text, names.values())
         if page == ROOT / "README.md":
             text += sidebar()
         elif page.name == "README.md":
             text = "---\norphan: true\n---\n" + text
         write(page_of(page), text)
+    write_reference(api)
     status = subprocess.run(["sphinx-build", "--quiet", "--fail-on-warning", "--jobs", "auto", "--conf-dir", SETTINGS,
                              "--doctree-dir", BUILD / "doctrees", SOURCE, BUILD / "html"]).returncode
     if status == 0:

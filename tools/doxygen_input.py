@@ -10,6 +10,8 @@ PARTS = re.compile(r"(?P<block>(?:^(?P<indent> *)///  +\S.*\n(?: *///\n(?= */// 
                    r"|(?:^ */// - .*\n(?: *///   .*\n)*|(?! *///  ).*\n)+", re.MULTILINE)
 ABOVE_A_FUNCTION = re.compile(r"^(?:///.*\n)+(?!///|(?:template .*\n)?(?:concept|class|struct) )", re.MULTILINE)
 MARKUP = re.compile(r"(?P<kept>`[^`]*`|///<|\\copydoc .*|\\file$)|[<>&#%@\\\"]|--|::", re.MULTILINE)
+# A member such as `using base::name;` becomes an alias `name` of this type.
+USED_FROM_BASE = "COTERIE_DETAIL_USED_FROM_BASE"
 
 
 def marked_up(part: re.Match[str]) -> str:
@@ -35,6 +37,12 @@ def for_doxygen(text: str) -> str:
     text = re.sub(r"/\*(\w+)\*/(?=[,)]| =)", r"\1", text)
     # Doxygen does not find a target that has parentheses.
     text = re.sub(r"\\copydoc (.*\(.*)", r"See `\1`.", text)
+    # Doxygen drops most using-declarations of a class.
+    text = re.sub(r"(?m)^( +)using [^=;\n]*::(\w+);", rf"\1using \2 = {USED_FROM_BASE};", text)
+    # Doxygen would copy from the first overload, and not from the nearest one. comment_groups.py makes these copies.
+    text = re.sub(r"(?m)\\(copydoc \w+)$", r"\1", text)
+    # Doxygen takes a line that begins with "0." or "+" for an item of a list, also in the middle of a sentence.
+    text = re.sub(r"(?m)^( */// .*[^.:\n])\n */// (?=\d+\.\s|\+ )", r"\1 ", text)
     # Doxygen would list the members of an inline namespace twice.
     text = text.replace("::inline v0", "").replace("\ninline namespace", "\nnamespace")
     return COMMENT.sub(lambda comment: PARTS.sub(marked_up, comment[0]), text)

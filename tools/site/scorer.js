@@ -10,8 +10,10 @@ var Scorer = {
   term: 5,
   partialTerm: 2,
 
-  score([page, , , description, score]) {
+  score([page, , , description, score, , kind]) {
     if (description?.includes(" parameter, in ")) return 0;
+    // An index entry, such as G-Set, has 100 if it is the whole query. "set" alone does not ask for it.
+    if (kind === "index" && score < 100) return score / 10;
     const query = new URLSearchParams(location.search).get("q").trim().toLowerCase();
     const { alltitles, docnames } = Search._index;
     this.headings ??= Object.entries(alltitles).filter(([title]) => title.toLowerCase().includes(query));
@@ -19,7 +21,7 @@ var Scorer = {
     // The title of a page has no anchor, and counts more than that of a section.
     const heading = Math.max(0, ...places.map(([, anchor]) => (anchor ? 20 : 30)));
     // A query of several words asks about a topic, which a guide explains better than a declaration does.
-    const isTopic = query.includes(" ") && page.startsWith("docs/");
+    const isTopic = /[ -]/.test(query) && page.startsWith("docs/");
     return score + heading + (isTopic ? 25 : 0);
   },
 };
