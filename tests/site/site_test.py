@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: BSL-1.0
 """Tests the site that `./dev docs` has built, opened as files in Chromium. `./dev check docs` runs both."""
 
+import collections
+import functools
 import html.parser
 import os
 import pathlib
@@ -22,7 +24,8 @@ from selenium.webdriver.common.by import By  # noqa: E402
 from selenium.webdriver.support.ui import WebDriverWait  # noqa: E402
 
 import headers  # noqa: E402
-from public_names import public_names  # noqa: E402
+from public_declarations import read_interface  # noqa: E402
+from public_names import names_in, parse  # noqa: E402
 
 PAGES = sorted(SITE.rglob("*.html"))
 WITHOUT_ENTRY = re.compile(r"""
@@ -30,6 +33,14 @@ WITHOUT_ENTRY = re.compile(r"""
     | ^\w+::(to_string|make_error_code)/  # The modules' namespaces repeat these functions of coterie.
     | ^codec::                            # Only specialisations have members.
     | ^hosted::type$ | ^placement::hash_ring::moved/  # These are a base class and a private friend.
+""", re.VERBOSE)
+MEMBER_WITHOUT_ENTRY = re.compile(r"""
+    ::(const_iterator|iterator|promise_type)::  # These types are unspecified.
+    | ::\(using\ enum                           # The enumerators are listed in their enumeration.
+    | ^codec:: | ^protocol_output::             # clang adds the members of specialisations.
+    | ^placement::hash_ring::moved$             # This is a private friend.
+    | ^crdt::\w+::operator=$                    # The implicit assignment hides that of the base.
+    | ^crdt::(g_set|two_phase_set|lww_map)::operator==$  # clang adds a protected friend that compares their bases.
 """, re.VERBOSE)
 FIRST_RESULTS = {
     "joint consensus": "docs/raft-operations.html",
@@ -45,6 +56,63 @@ FIRST_RESULTS = {
     "add a voter": "docs/raft-operations.html",
     "try_take": "reference/retry/token_bucket.hpp.html",
 }
+# The guide comes first for the name that the literature has for a class, and the class's header comes next.
+LITERATURE = {
+    "OR-Set": "or_set", "G-Counter": "g_counter", "PN-Counter": "pn_counter", "LWW-Register": "lww_register",
+    "MV-Register": "mv_register", "2P-Set": "g_set",
+}
+# Each group of a page as the names of its declarations and the beginning of its comment.
+GROUPS = {
+    "crdt/or_set.hpp": [
+        ("size", "Returns the number of elements."), ("empty", ""), ("begin end", "Returns an iterator"),
+        ("merge", "Brings all changes"), ("merge", "Merges a state where"),
+        ("operator<=", "Returns whether b has all changes of a."), ("operator==", "")],
+    "id/ulid.hpp": [("bytes", "Returns the 16 bytes"), ("high", ""), ("low", ""), ("to_string", "")],
+    "consensus/basic_raft.hpp": [
+        ("propose propose", "Appends commands"),
+        ("run_on start receive tick next_deadline restore replay persisted stream_changed met", "The functions of")],
+    "quorum/nrw.hpp": [("read_availability write_availability availability", "Returns the same, if node i")],
+    "crdt/anti_entropy.hpp": [("status", "Returns the state of the replica"), ("buffered", "Deprecated: use status")],
+    "replication/epoch_log.hpp": [
+        ("epoch_at", "Returns the epoch of an entry, also of one that is gone. "
+                     "It is 0 if the epoch is not remembered, and for index 0.")],
+}
+MARKUP = re.compile(r'<p class="rubric">namespace (?P<namespace>.*?)</p>|<dt class="sig .*?</dt>|</?dl', re.DOTALL)
+DECLARED_NAME = re.compile(r"operator\(\)|operator |operator[^(]+|~?\w+")
+READ_GROUPS = """
+    const textOf = (element) => element.textContent.replace(/\\s+/g, " ").trim();
+    const nameOf = (signature) => textOf([...signature.querySelectorAll(".sig-name")].at(-1));
+    return [...document.querySelectorAll("dl.cpp.function")].map((group) => ({
+        names: [...group.querySelectorAll(":scope > dt")].map(nameOf).join(" "),
+        comment: textOf(group.querySelector(":scope > dd")),
+        frame: parseFloat(getComputedStyle(group).borderBottomWidth),
+    }));
+"""
+
+
+@functools.cache
+def parsed_by_clang():
+    return parse(headers.INCLUDE, ["-std=c++23", "-DCOTERIE_NO_DEPRECATION_WARNINGS"])
+
+
+def declared_on(header):
+    """Yields the qualified name of each declaration on a header's page, spelled as by public_declarations.py."""
+    namespace, scopes = "", []
+    for found in MARKUP.finditer((SITE / f"reference/{header}.html").read_text()):
+        if found["namespace"]:
+            namespace = found["namespace"]
+        elif found[0] == "<dl":
+            scopes.append("")
+        elif found[0] == "</dl":
+            scopes.pop()
+        else:
+            # Template parameters have the same markup, and come before the name.
+            from_name = found[0].rpartition('<span class="sig-name descname">')[2]
+            name = DECLARED_NAME.match(html.unescape(re.sub("<.*?>", "", from_name)))[0]
+            if scopes[-2:-1] == [name]:
+                name = "constructor"
+            scopes[-1] = "operator_conversion" if name == "operator " else name
+            yield "::".join([namespace, *scopes]).removeprefix("coterie::")
 
 
 class Page(html.parser.HTMLParser):
@@ -85,19 +153,38 @@ class Files(unittest.TestCase):
         self.assertEqual(dead, [])
 
     def test_the_reference_shows_no_detail(self):
-        shown = [f"{path.relative_to(SITE)}: {name}" for path, page in self.pages.items() if "reference" in path.parts
+        shown = [f"{path.relative_to(SITE)}: {name}" for path, page in self.pages.items()
+                 if path.is_relative_to(SITE / "reference")
                  for name in re.findall(r"\b(?:detail::|detail/|impl/|COTERIE_DETAIL)\w*", page.text)]
         self.assertEqual(shown, [])
 
     def test_the_reference_has_each_public_name_that_clang_finds(self):
         inventory = zlib.decompress((SITE / "objects.inv").read_bytes().split(b"\n", 4)[4]).decode()
         documented = set(re.findall(r"^(?:coterie::)?(\S+) c(?:pp)?:", re.sub("<.*?>", "", inventory), re.MULTILINE))
-        found = public_names(headers.INCLUDE, ["-std=c++23", "-DCOTERIE_NO_DEPRECATION_WARNINGS"], aliases=0)
+        found = names_in(parsed_by_clang(), headers.INCLUDE, aliases=0)
         names = {name.partition("/")[0] for header in headers.all_headers() if not headers.is_internal(header)
                  for name in found[header] if not WITHOUT_ENTRY.search(name)}
         self.assertGreater(len(names), 1000)
         self.assertEqual(sorted(names - documented), [])
         self.assertEqual(documented & {"crdt::or_map::lent_value", "sim::verdict"}, set())  # private, and deprecated
+
+    def test_a_class_has_each_member_and_overload_that_clang_finds(self):
+        """clang's list has the members of bases at every level, and those of the class behind an alias."""
+        declarations = read_interface(parsed_by_clang()).declarations
+        expected = collections.defaultdict(collections.Counter)
+        for name, overloads in declarations.items():
+            scope, _, member = name.rpartition("::")
+            # A defaulted <=> declares == too.
+            is_implicit = member == "operator==" and f"{scope}::operator<=>" in declarations
+            if scope in declarations and not is_implicit and not MEMBER_WITHOUT_ENTRY.search(name):
+                for declaration in overloads:
+                    expected[declaration.header][name] += 1
+        self.assertEqual(expected["crdt/or_set.hpp"]["crdt::or_set::merge"], 2)
+        self.assertEqual(expected["crdt/flag.hpp"]["crdt::ew_flag::operator<="], 1)
+        self.assertEqual(expected["retry/token_bucket.hpp"]["retry::atomic_token_bucket::try_take"], 1)
+        missing = [name for header in headers.all_headers() if not headers.is_internal(header)
+                   for name in expected[header] - collections.Counter(declared_on(header))]
+        self.assertEqual(missing, [])
 
 
 class InChromium(unittest.TestCase):
@@ -146,6 +233,38 @@ class InChromium(unittest.TestCase):
         self.assertEqual({query: self.search(query)[0] for query in FIRST_RESULTS}, FIRST_RESULTS)
         self.assertIn("docs/errors.html", self.search("the active encryption key cannot be removed")[:3])
         self.assertEqual(self.errors(), [])
+
+    def test_search_for_the_names_of_the_literature(self):
+        self.emulate(1400)
+        for name, header in LITERATURE.items():
+            for query in name, name.lower(), name.upper():
+                with self.subTest(query):
+                    self.assertEqual(self.search(query)[:2], ["docs/crdt.html", f"reference/crdt/{header}.hpp.html"])
+
+    def test_a_comment_stands_in_one_frame_with_the_functions_that_it_is_about(self):
+        for header, expected in GROUPS.items():
+            self.browser.get((SITE / f"reference/{header}.html").as_uri())
+            groups = self.browser.execute_script(READ_GROUPS)
+            self.assertTrue(all(group["frame"] > 0 for group in groups), header)
+            for names, beginning in expected:
+                comments = [group["comment"] for group in groups if group["names"] == names]
+                with self.subTest(header=header, names=names):
+                    self.assertIn(beginning, [comment[:len(beginning) or None] for comment in comments])
+
+    def test_no_program_of_a_guide_scrolls_sideways(self):
+        blocks, too_wide = 0, []
+        for width in 1280, 1400:
+            self.emulate(width)
+            for path in SITE / "index.html", *sorted(SITE.glob("docs/*.html")):
+                self.browser.get(path.as_uri())
+                overflows = self.browser.execute_script(
+                    "return [...document.querySelectorAll('.highlight-cpp pre')]"
+                    ".map(pre => pre.scrollWidth - pre.clientWidth)")
+                blocks += len(overflows)
+                if any(overflows):
+                    too_wide.append(f"{path.relative_to(SITE)} in {width} pixels")
+        self.assertGreater(blocks, 80)
+        self.assertEqual(too_wide, [])
 
     def test_dark_mode_follows_the_system(self):
         for scheme, is_dark in ("light", False), ("dark", True):
