@@ -7,6 +7,7 @@ What a benchmark is measured against, it says in its label (benchmarks/support/m
   at_most=<ratio>        the target for the ratio
   at_least_percent=<p>   the target for the counter "percent", of what is counted and not timed
   size=<n>               its counters compare coterie with plain code at this size (benchmarks/support/sweep.hpp)
+  statistic=<name>       the statistic of its repetitions that is printed in place of the median
   counted=yes            only its counters matter, and its time does not
 """
 
@@ -97,9 +98,9 @@ def module_of(path: pathlib.Path) -> str:
 
 
 def is_result(entry: dict[str, Any]) -> bool:
-    """Whether an entry stands for its benchmark: the median, or the only repetition."""
-    is_typical = entry.get("aggregate_name") == "median" or entry.get("repetitions") == 1
-    return is_typical and not entry.get("error_occurred")
+    """Whether an entry stands for its benchmark: the statistic of its repetitions, or the only one of them."""
+    statistic = label(entry).get("statistic", "median")
+    return (entry.get("aggregate_name") == statistic or entry.get("repetitions") == 1) and not entry.get("error_occurred")
 
 
 def read(paths: list[pathlib.Path]) -> list[Row]:

@@ -141,10 +141,12 @@ def measure(programs: list[Program], arguments: argparse.Namespace, flags: list[
         if not names:
             continue
         title = f"Measuring {program.module}" + (f" ({number} of {len(programs)})" if len(programs) > 1 else "")
-        total = sum(1 if runs_once(name) else arguments.benchmark_repetitions for name in names)
+        # Of many short runs, some are undisturbed by other work. Only the overview has no long set-up for each run.
+        usual_repetitions, seconds = (60, 0.003) if program.module == OVERVIEW else (5, 0.1)
+        repetitions = arguments.benchmark_repetitions or usual_repetitions
+        total = sum(1 if runs_once(name) else repetitions for name in names)
         results.append(program.build / f"{program.module}.bench.json")
-        program.run([f"--benchmark_repetitions={arguments.benchmark_repetitions}",
-                     f"--benchmark_min_time={0.03 if program.module == OVERVIEW else 0.1}",
+        program.run([f"--benchmark_repetitions={repetitions}", f"--benchmark_min_time={seconds}",
                      "--benchmark_enable_random_interleaving=true", "--benchmark_report_aggregates_only=true",
                      f"--benchmark_out={results[-1]}", *([filter_for(names)] if arguments.benchmark_filter else []),
                      *flags], Progress(title, total))
@@ -169,8 +171,8 @@ def parse_arguments() -> tuple[argparse.Namespace, list[str]]:
     parser.add_argument("--benchmark_filter", metavar="REGEX", help="run only these benchmarks, and their baselines")
     parser.add_argument("--benchmark_list_tests", nargs="?", const="true", default="false", choices=["true", "false"],
                         help="print the names of the benchmarks, and run none")
-    parser.add_argument("--benchmark_repetitions", type=int, default=5, metavar="COUNT",
-                        help="a time is the median of this many runs; default 5")
+    parser.add_argument("--benchmark_repetitions", type=int, metavar="COUNT",
+                        help="the number of runs of each benchmark; default 60 for the overview, else 5")
     parser.add_argument("--benchmark_format", choices=["console", "json"], default="console",
                         help="what to print; default console, which is the table")
     parser.add_argument("--benchmark_out", type=pathlib.Path, metavar="FILE", help="also write the JSON to this file")
@@ -178,7 +180,7 @@ def parse_arguments() -> tuple[argparse.Namespace, list[str]]:
     arguments, flags = parser.parse_known_args()
     if unknown := [flag for flag in flags if not flag.startswith("--benchmark_")]:
         parser.error(f"{unknown[0]}: expected a flag of Google Benchmark, such as --benchmark_filter=merge")
-    if arguments.benchmark_repetitions < 1:
+    if arguments.benchmark_repetitions is not None and arguments.benchmark_repetitions < 1:
         parser.error("--benchmark_repetitions: expected 1 or more")
     if arguments.benchmark_out and (arguments.benchmark_out.is_dir() or not arguments.benchmark_out.parent.is_dir()):
         parser.error(f"--benchmark_out={arguments.benchmark_out}: expected a file in a folder that exists")

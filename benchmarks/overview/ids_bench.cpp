@@ -75,7 +75,7 @@ void add_snowflake_rows() {
         std::atomic<std::uint64_t> word = 0;
         each_call([&](std::size_t) { return bench::read_clock_and_exchange(word); })(state);
     };
-    row("Snowflake: generate", generate, "a clock read, an atomic", plain_generate);
+    row("Snowflake: generate", generate, "clock read, atomic write", plain_generate);
 
     coterie::rng random(1);
     std::vector<snowflake> ids(inputs);

@@ -3,6 +3,7 @@
 
 // The overview is the one screen of `./dev bench`. A row is one operation beside plain code that does the same work.
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <vector>
@@ -17,14 +18,23 @@ namespace bench::overview {
 /// The calls take turns on this many inputs, so that the branch predictor cannot learn a single one.
 inline constexpr std::size_t inputs = 1024;
 
+/// Registers one side of a row. Its time is that of its fastest repetition: other work on the machine only adds time,
+/// and would move the medians of the two sides by different amounts.
+template <class Run>
+void add_side(const std::string& name, beside baseline, Run run) {
+    baseline.label += " statistic=min";
+    const auto fastest = [](const std::vector<double>& times) { return std::ranges::min(times); };
+    measure(name.c_str(), baseline, run)->UseManualTime()->ComputeStatistics("min", fastest);
+}
+
 /// Registers a row. Each side is a function of the benchmark's state, such as `each_call` or `on_copies` returns.
 ///
 /// The name of the baseline starts with that of the row, and tools/bench_table.py prints the rest of it.
 template <class Ours, class Plain>
 void row(const std::string& work, Ours ours, const std::string& baseline, Plain plain) {
     const std::string baseline_name = work + ", baseline: " + baseline;
-    measure(work.c_str(), baseline_name.c_str(), ours)->UseManualTime();
-    measure(baseline_name.c_str(), {}, plain)->UseManualTime();
+    add_side(work, baseline_name.c_str(), ours);
+    add_side(baseline_name, {}, plain);
 }
 
 /// Adds the processor time of `call(0)` to `call(count - 1)` to the benchmark's. The set-up around it does not count.

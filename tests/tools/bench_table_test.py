@@ -45,6 +45,13 @@ class BenchTable(unittest.TestCase):
         done = self.run_tool(a=[median("a round, 100", 10), median("x", 30, "floor=a round, 100 at_most=4")])
         self.assertRegex(done.stdout, r"x .* 3\.00 +4 +met +a round, 100")
 
+    def test_a_label_may_ask_for_another_statistic(self) -> None:
+        label = "floor=copy statistic=min"
+        done = self.run_tool(a=[median("copy", 10), median("x", 50, label),
+                                dict(median("x", 20, label), aggregate_name="min")])
+        self.assertRegex(done.stdout, r"\nx +20\.00 +2\.00 +copy\n")
+        self.assertNotIn("50.00", done.stdout)
+
     def test_a_floor_is_of_the_same_program(self) -> None:
         done = self.run_tool(a=[median("clock", 10), median("x", 30, "floor=clock")], b=[median("clock", 30)])
         self.assertRegex(done.stdout, r"x .* 3\.00")
