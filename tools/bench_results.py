@@ -99,8 +99,9 @@ def module_of(path: pathlib.Path) -> str:
 
 def is_result(entry: dict[str, Any]) -> bool:
     """Whether an entry stands for its benchmark: the statistic of its repetitions, or the only one of them."""
-    statistic = label(entry).get("statistic", "median")
-    return (entry.get("aggregate_name") == statistic or entry.get("repetitions") == 1) and not entry.get("error_occurred")
+    if entry.get("error_occurred"):
+        return False
+    return entry.get("aggregate_name") == label(entry).get("statistic", "median") or entry.get("repetitions") == 1
 
 
 def read(paths: list[pathlib.Path]) -> list[Row]:

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSL-1.0
-"""Runs benchmark programs with a line of progress, and prints their tables. `./dev bench` builds them and calls this.
+"""Runs the benchmarks of the core operations, of one module or of all, and prints their tables.
 
-Other flags that start with --benchmark_ go to the programs, such as --benchmark_repetitions=9. Each program leaves its
-results in <module>.bench.json in the build folder, with drawings beside it.
+Other flags that start with --benchmark_ go to Google Benchmark. Each module leaves its results
+in build/bench/<module>.bench.json, with plots beside it. A run with a filter leaves them in
+build/bench/filtered.
 """
 
 import argparse
@@ -67,7 +68,7 @@ class Program:
     def chosen(self, pattern: str | None) -> list[str]:
         """The benchmarks that a filter selects, with the baselines that their ratios need."""
         everything = self.names("all")
-        if pattern is None:
+        if not pattern:
             return everything
         names: list[str] = []
         added = self.names(pattern)
@@ -145,11 +146,15 @@ def measure(programs: list[Program], arguments: argparse.Namespace, flags: list[
         usual_repetitions, seconds = (60, 0.003) if program.module == OVERVIEW else (5, 0.1)
         repetitions = arguments.benchmark_repetitions or usual_repetitions
         total = sum(1 if runs_once(name) else repetitions for name in names)
-        results.append(program.build / f"{program.module}.bench.json")
+        # A part of the results must not replace those of a whole run, which may have taken minutes.
+        folder = program.build / ("filtered" if arguments.benchmark_filter else "")
+        folder.mkdir(exist_ok=True)
+        unfinished = folder / f"{program.module}.unfinished.json"
         program.run([f"--benchmark_repetitions={repetitions}", f"--benchmark_min_time={seconds}",
                      "--benchmark_enable_random_interleaving=true", "--benchmark_report_aggregates_only=true",
-                     f"--benchmark_out={results[-1]}", *([filter_for(names)] if arguments.benchmark_filter else []),
+                     f"--benchmark_out={unfinished}", *([filter_for(names)] if arguments.benchmark_filter else []),
                      *flags], Progress(title, total))
+        results.append(unfinished.replace(folder / f"{program.module}.bench.json"))
     if not results:
         raise Failure(f"no benchmark matches {arguments.benchmark_filter}; --benchmark_list_tests prints their names")
     return results

@@ -63,6 +63,12 @@ class Runner(unittest.TestCase):
         self.assertEqual({entry["run_name"] for entry in json.loads(done.stdout)["benchmarks"]},
                          {"merge", "sort (plain)", "copy"})
 
+    def test_a_filter_leaves_the_results_of_a_whole_run(self):
+        self.run_tool()
+        whole = (self.build / "a.bench.json").read_text()
+        self.assertEqual(self.run_tool("--benchmark_filter=parse").returncode, 0)
+        self.assertEqual((self.build / "a.bench.json").read_text(), whole)
+
     def test_one_file_has_the_results_of_all_modules(self):
         file = self.build / "out.json"
         done = self.run_tool("--module=b", "--benchmark_filter=parse", f"--benchmark_out={file}",
