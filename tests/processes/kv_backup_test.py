@@ -186,6 +186,8 @@ class BackupTest(unittest.TestCase):
         self.kill("c")
         self.start("c", "abc")
         self.wait_until_foreign("c", at="b")
+        # b may still report the earlier process of c, before this one listens.
+        wait_until(lambda: self.field("c", "other_clusters") != b"", "the restored cluster reached the old node")
         self.assertRegex(self.ask("c", "GET", "later"), b"^-CLUSTERDOWN .*this node is of another cluster")
 
         for name in "abc":
