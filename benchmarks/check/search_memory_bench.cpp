@@ -30,7 +30,7 @@ double bytes_of_each(search::index count) {
     return bytes / count;
 }
 
-[[maybe_unused]] const bool registered = [] {
+[[maybe_unused]] const bool search_memory_registered = [] {
     bench::count("memory_of_1e6_configurations", [](auto& counters) {
         // The tables are full at a power of two, and the next configuration doubles them.
         constexpr search::index full = 1U << 20;

@@ -35,7 +35,7 @@ void tick_hybrid_clock(benchmark::State& state) {
     each_call([&](std::size_t) { return clock.now().value(); })(state);
 }
 
-[[maybe_unused]] const bool registered = [] {
+[[maybe_unused]] const bool clocks_registered = [] {
     row("hybrid logical clock: tick", tick_hybrid_clock, "a clock read",
         each_call([](std::size_t) { return bench::read_clock(); }));
 

@@ -85,7 +85,7 @@ std::vector<Set> sets_of(const replica_id& writer) {
 
 /// Measures the additions that fill empty sets.
 template <class Set>
-auto additions() {
+auto set_additions() {
     return [](benchmark::State& state) {
         std::vector<std::string> elements(set_count * set_size);
         for (std::size_t i = 0; i < elements.size(); ++i) {
@@ -115,7 +115,7 @@ void add_set_rows() {
     using or_set = crdt::or_set<std::string>;
     using hashed = plain::hashed_set<std::string>;
     using sorted = plain::sorted_set<std::string>;
-    row("OR-Set: add a string", additions<or_set>(), "a hash table", additions<hashed>());
+    row("OR-Set: add a string", set_additions<or_set>(), "a hash table", set_additions<hashed>());
     row("OR-Set: merge 100 strings", set_merges<or_set>(), "a sorted vector", set_merges<sorted>());
 }
 
@@ -161,7 +161,7 @@ void add_register_rows() {
         register_merges<plain_register>());
 }
 
-[[maybe_unused]] const bool registered = [] {
+[[maybe_unused]] const bool crdts_registered = [] {
     add_counter_rows();
     add_set_rows();
     add_register_rows();

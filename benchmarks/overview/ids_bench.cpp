@@ -99,7 +99,7 @@ void add_128_bit_rows(const std::string& name, auto generate) {
                              [](const Id& one) { return plain::bits128{one.high(), one.low()}; });
 }
 
-[[maybe_unused]] const bool registered = [] {
+[[maybe_unused]] const bool ids_registered = [] {
     add_snowflake_rows();
     add_128_bit_rows<id::ulid, plain::ulid_text>("ULID", [] { return id::generate_ulid(); });
     add_128_bit_rows<id::uuid, plain::uuid_text>("UUIDv7", [] { return id::generate_uuid_v7(); });

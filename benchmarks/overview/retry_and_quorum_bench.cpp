@@ -58,7 +58,7 @@ void add_quorum_row() {
     row("quorum: check a majority of 5", each_call(ours), "std::bitset::count", each_call(plain));
 }
 
-[[maybe_unused]] const bool registered = [] {
+[[maybe_unused]] const bool retry_and_quorum_registered = [] {
     add_backoff_row();
     add_quorum_row();
     return true;

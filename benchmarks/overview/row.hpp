@@ -21,7 +21,7 @@ inline constexpr std::size_t inputs = 1024;
 /// Registers one side of a row. Its time is that of its fastest repetition: other work on the machine only adds time,
 /// and would move the medians of the two sides by different amounts.
 template <class Run>
-void add_side(const std::string& name, beside baseline, Run run) {
+void add_side(const std::string& name, beside baseline, const Run& run) {
     baseline.label += " statistic=min";
     const auto fastest = [](const std::vector<double>& times) { return std::ranges::min(times); };
     measure(name.c_str(), baseline, run)->UseManualTime()->ComputeStatistics("min", fastest);
@@ -31,7 +31,8 @@ void add_side(const std::string& name, beside baseline, Run run) {
 ///
 /// The name of the baseline starts with that of the row, and tools/bench_table.py prints the rest of it.
 template <class Ours, class Plain>
-void row(const std::string& work, Ours ours, const std::string& baseline, Plain plain) {
+void row(const std::string& work, const Ours& ours, const std::string& baseline,
+         const Plain& plain) {
     const std::string baseline_name = work + ", baseline: " + baseline;
     add_side(work, baseline_name.c_str(), ours);
     add_side(baseline_name, {}, plain);

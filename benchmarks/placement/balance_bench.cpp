@@ -80,7 +80,7 @@ void count_moves(benchmark::UserCounters& counters, std::uint32_t entries) {
     }
 }
 
-[[maybe_unused]] const bool registered = [] {
+[[maybe_unused]] const bool balance_registered = [] {
     for (const std::uint32_t virtual_nodes : {1U, 10U, 100U, 128U, 1000U}) {
         bench::count("balance_of_ring_with_" + std::to_string(virtual_nodes) + "_virtual_nodes",
                      [virtual_nodes](auto& counters) { count_balance(counters, virtual_nodes); });

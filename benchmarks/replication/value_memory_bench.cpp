@@ -52,7 +52,7 @@ void count_growth(benchmark::UserCounters& counters, auto next_update) {
         static_cast<double>(coterie::encode(value).size()) / restarts;
 }
 
-[[maybe_unused]] const bool registered = [] {
+[[maybe_unused]] const bool value_memory_registered = [] {
     bench::count("memory_of_siblings", [](auto& counters) {
         using siblings = replication::siblings<std::uint64_t>;
         count_growth<siblings>(counters, [](const siblings& value) {
