@@ -80,7 +80,7 @@ def print_report(results: list[pathlib.Path], compiler: str, draws: bool) -> Non
     marks = [mark(row.of_target()) for row in [*rows, *comparisons] if row.of_target() is not None]
     if marks:
         print(f"{marks.count(MISSED)} of {len(marks)} targets are missed. A target is the project's goal for a ratio.\n"
-              "Other work on the machine moves the ratios; --benchmark_repetitions=25 steadies them.")
+              "Other work on the machine moves the ratios, so one run can miss a target that the next meets.")
     if not (rows or comparisons or counters):
         print("no benchmarks")
     if draws:
