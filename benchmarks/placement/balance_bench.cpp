@@ -13,19 +13,14 @@
 #include <coterie/core/random.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/maglev.hpp>
-#include <coterie/placement/node.hpp>
 
+#include "placement/numbered.hpp"
 #include "support/measure.hpp"
 
 namespace {
 
 namespace placement = coterie::placement;
-
-std::vector<placement::node> equal_nodes(std::size_t count) {
-    std::vector<placement::node> nodes(count);
-    for (std::size_t i = 0; i < count; ++i) nodes[i].name = "node" + std::to_string(i);
-    return nodes;
-}
+using bench::numbered;
 
 /// Returns each node's number of replicas of random keys, where the average is 1.
 std::vector<double> loads_of(const placement::hash_ring& ring, std::uint32_t replicas) {
@@ -43,7 +38,7 @@ void count_balance(benchmark::UserCounters& counters, std::uint32_t virtual_node
     constexpr std::uint64_t rings = 5;
     for (std::uint64_t seed = 0; seed < rings; ++seed) {
         const placement::ring_options options{.points = virtual_nodes, .seed = seed};
-        const auto ring = placement::hash_ring::make(equal_nodes(100), options).value();
+        const auto ring = placement::hash_ring::make(numbered(100), options).value();
         for (const std::uint32_t replicas : {1U, 3U}) {
             const std::string which = replicas == 1 ? "first replica" : "three replicas";
             const auto [least, most] = std::ranges::minmax(loads_of(ring, replicas));
@@ -71,7 +66,7 @@ double needless_moves(const placement::maglev& before, std::size_t leaving) {
 void count_moves(benchmark::UserCounters& counters, std::uint32_t entries) {
     constexpr std::size_t removals = 10;
     for (const std::size_t nodes : {10U, 100U, 1000U}) {
-        const auto table = placement::maglev::make(equal_nodes(nodes), entries).value();
+        const auto table = placement::maglev::make(numbered(nodes), entries).value();
         double sum = 0;
         for (std::size_t i = 0; i < removals; ++i) {
             sum += needless_moves(table, i * nodes / removals);

@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -17,17 +16,13 @@
 #include <coterie/placement/maglev.hpp>
 #include <coterie/placement/rendezvous.hpp>
 
+#include "placement/numbered.hpp"
 #include "support/measure.hpp"
 
 namespace {
 
 using namespace coterie::placement;
-
-std::vector<node> numbered(std::size_t count) {
-    std::vector<node> nodes;
-    for (std::size_t i = 0; i < count; ++i) nodes.push_back({.name = "node" + std::to_string(i)});
-    return nodes;
-}
+using bench::numbered;
 
 /// Hashes of keys, drawn before they are needed.
 const std::vector<std::uint64_t>& hashes() {

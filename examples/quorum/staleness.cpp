@@ -19,6 +19,7 @@
 #include <coterie/quorum/pbs.hpp>
 
 #include "common/file.hpp"
+#include "common/published_delays.hpp"
 #include "common/text_input.hpp"
 #include "quorum/cluster.hpp"
 #include "quorum/commands.hpp"
@@ -30,11 +31,11 @@ namespace {
 using namespace coterie::quorum;
 using nlohmann::ordered_json;
 
-using fit = mixture<pareto, exponential>;
+using examples::published_delays::disk;
+using examples::published_delays::fit;
+using examples::published_delays::ssd;
 
 // Fits of Bailis et al., PVLDB 5(8), 2012, table 3; of YMMR's writes the tail that its results were made with.
-constexpr fit ssd{.9122, {delay(.235), 10}, {1.66}};
-constexpr fit disk{.38, {delay(1.05), 1.51}, {.183}};
 constexpr fit ymmr_write{.939, {delay(3), 3.5}, {.0028}};
 constexpr fit ymmr_other{.982, {delay(1.5), 3.8}, {.0217}};
 

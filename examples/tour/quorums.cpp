@@ -12,18 +12,15 @@
 #include <coterie/quorum/nrw.hpp>
 #include <coterie/quorum/pbs.hpp>
 
+#include "common/published_delays.hpp"
 #include "tour/chapters.hpp"
 
 namespace tour {
 namespace {
 
 using namespace coterie;
-
-// One-way delays in milliseconds, as LinkedIn measured them: Bailis et al., PVLDB 5(8), 2012.
-constexpr quorum::mixture ssd{.9122, quorum::pareto{quorum::delay(.235), 10},
-                              quorum::exponential{1.66}};
-constexpr quorum::mixture disk{.38, quorum::pareto{quorum::delay(1.05), 1.51},
-                               quorum::exponential{.183}};
+using examples::published_delays::disk;
+using examples::published_delays::ssd;
 
 constexpr quorum::nrw quorum_sizes[] = {{3, 1, 1}, {3, 1, 2}, {3, 2, 2},
                                         {3, 1, 3}, {5, 2, 3}, {5, 3, 3}};
