@@ -13,12 +13,14 @@
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/quorum_config.hpp>
 #include <coterie/consensus/raft.hpp>
+#include <coterie/consensus/raft_calls.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/raft_output.hpp>
 #include <coterie/consensus/replicated.hpp>
+#include <coterie/consensus/replicated_calls.hpp>
 #include <coterie/consensus/replicated_requests.hpp>
 #include <coterie/consensus/restore.hpp>
 #include <coterie/consensus/reused_list.hpp>

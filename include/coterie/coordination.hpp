@@ -4,6 +4,7 @@
 // Everything that processes share through a store. Not a part of coterie.hpp. Including just what you use compiles faster.
 
 #include <coterie/coordination/client.hpp>
+#include <coterie/coordination/client_calls.hpp>
 #include <coterie/coordination/client_event.hpp>
 #include <coterie/coordination/client_options.hpp>
 #include <coterie/coordination/configuration.hpp>

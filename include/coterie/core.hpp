@@ -5,6 +5,8 @@
 // xxHash.
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/basic_host.hpp>
+#include <coterie/core/call_error.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/callback_slot.hpp>
 #include <coterie/core/channel.hpp>
@@ -23,6 +25,7 @@
 #include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/host_status.hpp>
+#include <coterie/core/host_timer.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/nothing.hpp>

@@ -19,11 +19,13 @@
 #include <coterie/replication/latency_quantile.hpp>
 #include <coterie/replication/lattice_value.hpp>
 #include <coterie/replication/leader_follower.hpp>
+#include <coterie/replication/leader_follower_calls.hpp>
 #include <coterie/replication/leader_follower_event.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
 #include <coterie/replication/leader_follower_mistake.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 #include <coterie/replication/logged_store.hpp>
+#include <coterie/replication/map_calls.hpp>
 #include <coterie/replication/map_requests.hpp>
 #include <coterie/replication/memory_store.hpp>
 #include <coterie/replication/merkle_tree.hpp>
@@ -33,6 +35,7 @@
 #include <coterie/replication/replica.hpp>
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/replication_mistake.hpp>
+#include <coterie/replication/request_error.hpp>
 #include <coterie/replication/requirement.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/siblings.hpp>

@@ -12,8 +12,8 @@
 //       io.run();
 //   }
 //
-// Any number of threads may run the io_context: the host does one thing at a time, on its strand. Call it from
-// elsewhere through asio::post(node.executor(), ...). The host writes records on threads of its own, so that a slow
+// Any number of threads may run the io_context: the host does one thing at a time, on its strand. Other threads
+// call its protocols through a `handle`. The host writes records on threads of its own, so that a slow
 // disk delays no timer and no datagram.
 //
 // `asio_host` has no key, so it listens on loopback only, unless the options allow more. With a key, take
@@ -26,6 +26,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -48,22 +49,27 @@
 #include <asio/thread_pool.hpp>
 #endif
 
+#include <coterie/adapt/asio_handle.hpp>  // IWYU pragma: export
 #include <coterie/adapt/asio_host_options.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/detail/asio/alarm.hpp>
+#include <coterie/adapt/detail/asio/call_mailbox.hpp>
 #include <coterie/adapt/detail/asio/datagram_links.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>
 #include <coterie/adapt/detail/asio/network.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/detail/asio/stream_links.hpp>
+#include <coterie/adapt/detail/asio/thread_check.hpp>
 #include <coterie/adapt/message_queue.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/posix_files.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/callback_slot.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/host_observer.hpp>
+#include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
@@ -78,9 +84,10 @@ namespace coterie::inline v0::adapt {
 
 /// A node on real sockets, whose packets are protected by a `Seal`. Without a key, use `asio_host`.
 ///
-/// Thread safety: calls belong to its strand. While no thread runs the io_context, any thread may call. Destroy the
-/// host on its strand or at such a time, but not within one of its own handlers. The destructor waits for a write that
-/// is under way.
+/// Thread safety: calls belong to its strand. While no thread runs the io_context, any thread may call. A call from
+/// another thread breaks a precondition; use a `handle` there. Destroy the host on its strand or at such a time, but not
+/// within one of its own handlers. The destructor waits for a write that is under way. It completes the calls that have a
+/// timeout, and calls no other callback.
 template <packet_seal Seal>
 class basic_asio_host final : public host {
 public:
@@ -101,15 +108,18 @@ public:
     }
     bool learn(const std::string& peer, std::string_view address) override;
 
-    /// Stops the node: it takes no more messages, waits until all records are durable and all messages are sent, and
-    /// closes.
+    /// Returns a handle through which any thread can call a protocol. Requires: this host runs it.
+    template <hostable_protocol P>
+    [[nodiscard]] asio_handle<P> handle(hosted<P>& target);
+
+    /// Stops the node: it takes no more messages and calls, waits until all records are durable and all messages are
+    /// sent, and closes. Calls that are still in flight then fail.
     ///
     /// Then it calls `done(true)`, or `done(false)` if `limit` has passed before. Afterwards io_context::run has
     /// nothing left to do for this host. You may call it again with another limit: then each `done` is called.
     void stop(std::chrono::nanoseconds limit, callback<void(bool)> done = {});
-    /// Returns why the host has closed itself; empty if it has not. It closes when its disk fails. Then end the
-    /// process.
-    [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
+    /// Returns why the host has closed itself; empty if it has not. See host::failure.
+    using host::failure;
     /// Sets a handler that is called with `failure()` when the host closes itself.
     void on_failure(callback<void(const std::string&)> handler) {
         failure_handler_.set(std::move(handler));
@@ -121,6 +131,8 @@ public:
 private:
     using peer_type = detail::peer<Seal>;
     using drop = coterie::detail::host_drop;
+
+    static constexpr const char* stopped_text = "the host was stopped";
 
     /// What the sockets tell the host.
     struct network_of_host final : detail::network<Seal> {
@@ -160,16 +172,26 @@ private:
 
     void transmit(const std::string& to, channel via, std::span<const std::byte> packet,
                   std::string_view label) override;
-    void set_alarm(std::optional<steady_time> when) override { alarm_->set(when); }
+    void set_alarm(std::optional<steady_time> when) override;
     std::expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
     void write_group(group_commit& group,
                      callback<void(const std::expected<void, record_log_error>&)> done) override;
-    void on_storage_failure(const record_log_error& error) override;
+    void on_storage_failure(const record_log_error& /*error*/) override { close_on_failure(); }
+    void on_protocol_failure() override { close_on_failure(); }
+    // An exception must not pass through the handlers of the sockets, which would then never read again.
+    void rethrow_later(callback<void()> rethrow) override {
+        asio::post(network_.on(), std::move(rethrow));
+    }
+    void assert_own_thread() const override {
+        COTERIE_ASSERT(threads_.may_call(network_.on()) &&
+                       "call the host on its strand; other threads need a handle");
+    }
     [[nodiscard]] host_traits traits() const override {
         const std::size_t most = network_.options().max_message;
         return {.boot = boot(),
                 .max_message = most,
-                .limits = coterie::detail::limits_for_messages(most)};
+                .limits = coterie::detail::limits_for_messages(most),
+                .max_calls = network_.options().max_calls};
     }
     void append_status(std::string& out) const override { network().append_to(out); }
 
@@ -180,6 +202,8 @@ private:
     void upkeep();
     void continue_stop();
     void tell_stopped(bool in_time);
+    void close_on_failure();
+    void close_mailboxes(const std::string& reason);
     void close();
 
     network_of_host network_;
@@ -203,8 +227,10 @@ private:
     steady_time stop_by_;
     steady_time stop_since_;
     std::vector<callback<void(bool)>> stopped_;  // who asked for it
-    std::string failure_;
     callback_slot<const std::string&> failure_handler_;
+
+    std::map<std::string, std::shared_ptr<detail::call_mailbox>> mailboxes_;  // by protocol
+    mutable detail::thread_check threads_;
 };
 
 /// A node on real sockets without a key, for loopback.
@@ -224,6 +250,21 @@ public:
     log_on_own_files(std::unique_ptr<posix_files> files, record_log<posix_files> log)
         : own_files{std::move(files)}, record_log_on(std::move(log)) {}
 };
+
+/// A log of the user's own may throw. What it has written is then unknown, as after any error of a disk.
+inline std::expected<void, record_log_error> write_and_sync(group_commit& group) {
+    std::expected<void, record_log_error> result;
+    const auto write = [&] {
+        result = group.write();
+        if (result.has_value()) result = group.sync();
+    };
+    coterie::detail::try_catch(write, [&] {
+        result = std::unexpected(record_log_error{
+            .code = record_log_errc::files_failed,
+            .file = "the log has thrown " + coterie::detail::current_exception_text()});
+    });
+    return result;
+}
 
 }  // namespace detail
 
@@ -265,6 +306,7 @@ auto basic_asio_host<Seal>::open(asio::io_context& io, asio_host_options options
 template <packet_seal Seal>
 void basic_asio_host<Seal>::start() {
     if (is_closed_) return;
+    assert_own_thread();  // From now on, the check knows that a thread has run the host.
     alarm_->start();
     datagrams_.start();
     streams_.start();
@@ -282,13 +324,43 @@ basic_asio_host<Seal>::basic_asio_host(detail::strand on, asio_host_options opti
 
 template <packet_seal Seal>
 basic_asio_host<Seal>::~basic_asio_host() {
-    close();
     life_->self = nullptr;
+    close();
+    halt_in_destructor();
+    close_mailboxes("the host was destroyed");
+    for (const auto& [protocol_name, mailbox] : mailboxes_) mailbox->detach();
     if (disk_.has_value()) {
         disk_->stop();
         disk_->join();
     }
     end_protocols();
+}
+
+template <packet_seal Seal>
+template <hostable_protocol P>
+asio_handle<P> basic_asio_host<Seal>::handle(hosted<P>& target) {
+    assert_own_thread();
+    COTERIE_ASSERT(find<P>(target.name()) == &target);
+    std::shared_ptr<detail::call_mailbox>& mailbox = mailboxes_[target.name()];
+    if (mailbox == nullptr) {
+        const auto in_one_call = [&target](callback<void()> work) {
+            target.call([&](P&, steady_time, typename P::output&) { work(); });
+        };
+        mailbox = std::make_shared<detail::call_mailbox>(network_.on(), target, in_one_call,
+                                                         network_.options().max_calls);
+        if (is_halted()) mailbox->close(failure().empty() ? stopped_text : failure());
+    }
+    return asio_handle<P>(mailbox, target);
+}
+
+// Once it is closed, the alarm only serves calls that come too late.
+template <packet_seal Seal>
+void basic_asio_host<Seal>::set_alarm(std::optional<steady_time> when) {
+    if (!is_closed_) return alarm_->set(when);
+    if (!when.has_value()) return;
+    asio::post(network_.on(), [life = life_] {
+        if (life->self != nullptr) life->self->on_alarm();
+    });
 }
 
 template <packet_seal Seal>
@@ -417,8 +489,7 @@ void basic_asio_host<Seal>::write_group(
     if (writes_++ == 0) writing_.emplace(network_.on());
     asio::post(*disk_,
                [&group, life = life_, on = network_.on(), done = std::move(done)]() mutable {
-                   std::expected<void, record_log_error> result = group.write();
-                   if (result.has_value()) result = group.sync();
+                   std::expected<void, record_log_error> result = detail::write_and_sync(group);
                    asio::post(on, [life = std::move(life), done = std::move(done),
                                    result = std::move(result)]() mutable {
                        basic_asio_host* const self = life->self;
@@ -429,22 +500,16 @@ void basic_asio_host<Seal>::write_group(
                });
 }
 
-template <packet_seal Seal>
-void basic_asio_host<Seal>::on_storage_failure(const record_log_error& error) {
-    failure_ = "records cannot be written, and this node has stopped: " + to_string(error);
-    close();
-    failure_handler_(failure_);
-    tell_stopped(false);
-}
-
 // --- details: the end ------------------------------------------------------------------------------
 
 template <packet_seal Seal>
 void basic_asio_host<Seal>::stop(std::chrono::nanoseconds limit, callback<void(bool)> done) {
-    if (is_closed_) {
-        if (done) done(failure_.empty());
+    assert_own_thread();
+    if (is_closed_ || is_halted()) {
+        if (done) run_guarded([&] { done(failure().empty()); });
         return;
     }
+    refuse_calls(stopped_text);
     const steady_time time = now();
     stop_by_ = saturating_add(time, limit);
     if (done) stopped_.push_back(std::move(done));
@@ -460,12 +525,28 @@ void basic_asio_host<Seal>::continue_stop() {
     if (!is_done && now() < stop_by_)
         return after(std::chrono::milliseconds(1), [this] { continue_stop(); });
     close();
+    halt(stopped_text);
+    close_mailboxes(stopped_text);
     tell_stopped(is_done);
 }
 
 template <packet_seal Seal>
 void basic_asio_host<Seal>::tell_stopped(bool in_time) {
-    for (callback<void(bool)>& done : std::exchange(stopped_, {})) done(in_time);
+    for (callback<void(bool)>& done : std::exchange(stopped_, {}))
+        run_guarded([&] { done(in_time); });
+}
+
+template <packet_seal Seal>
+void basic_asio_host<Seal>::close_on_failure() {
+    close();
+    close_mailboxes(failure());
+    run_guarded([this] { failure_handler_(failure()); });
+    tell_stopped(false);
+}
+
+template <packet_seal Seal>
+void basic_asio_host<Seal>::close_mailboxes(const std::string& reason) {
+    for (const auto& [protocol_name, mailbox] : mailboxes_) mailbox->close(reason);
 }
 
 template <packet_seal Seal>
@@ -476,6 +557,8 @@ void basic_asio_host<Seal>::close() {
     streams_.close();
     alarm_->close();
     writing_.reset();
+    // The alarm may have been set for a callback that is due.
+    if (life_->self != nullptr) set_alarm(now());
 }
 
 }  // namespace coterie::inline v0::adapt

@@ -17,6 +17,7 @@
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/status_text.hpp>
 #include <coterie/retry/backoff.hpp>
@@ -76,6 +77,8 @@ struct asio_host_options {
                                            .cap = std::chrono::seconds(10)};
     /// Threads that write records; each works for one protocol at a time.
     unsigned disk_threads = 1;
+    /// The most calls with a timeout that are in flight in one protocol. Further ones fail with `overloaded`.
+    std::size_t max_calls = host_traits().max_calls;
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] const char* find_bad() const noexcept;
@@ -199,6 +202,7 @@ inline bad_host_option find_bad_option(const asio_host_options& o) {
     if (o.max_strangers == 0) return {"max_strangers: expected at least 1"};
     if (o.max_connections == 0) return {"max_connections: expected at least 1"};
     if (o.disk_threads == 0) return {"disk_threads: expected at least 1"};
+    if (o.max_calls == 0) return {"max_calls: expected at least 1"};
     const auto is_time = [](nanoseconds t) {
         return std::chrono::milliseconds(1) <= t && t <= std::chrono::hours(24 * 365);
     };

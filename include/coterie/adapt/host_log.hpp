@@ -25,7 +25,7 @@ namespace coterie::inline v0::adapt {
 ///
 /// A message is one line of printable UTF-8. The handler gets a recurring fault at most once in 10 seconds, with the
 /// number of times that it was suppressed. The wording is for people, and may change.
-/// Requires: the handler does not throw, and does not stop the host or call its protocols.
+/// Requires: the handler does not stop the host or call its protocols.
 /// Thread safety: this call and the handler belong to the host's thread, or strand.
 inline void on_log(host& node, callback<void(log_level, std::string_view)> handler,
                    log_level least = log_level::info) {

@@ -27,6 +27,7 @@
 
 #include <coterie/consensus/backup_error.hpp>  // IWYU pragma: export
 #include <coterie/consensus/detail/backup_format.hpp>
+#include <coterie/consensus/detail/client_calls.hpp>
 #include <coterie/consensus/detail/replica_task.hpp>
 #include <coterie/consensus/detail/row_stream.hpp>
 #include <coterie/consensus/raft_event.hpp>
@@ -209,14 +210,24 @@ private:
     bool has_ended_ = false;
 };
 
-/// Returns the result of an event `backup_ready` on a host.
-template <class Hosted>
-auto backup_part_taker(Hosted& hosted) {
-    return [&hosted](const auto& e) {
-        return hosted.call(
-            [&](auto& state, steady_time, auto&) { return state.take_backup_part(e.number); });
-    };
-}
+/// Gets the first part of a new backup, or the next part of the one with a number.
+template <class Machine>
+class backup_call : public task_call<backup_part, backup_errc> {
+public:
+    explicit backup_call(std::optional<std::uint64_t> number) : number_(number) {}
+
+    std::expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) const {
+        return with_call_error(number_.has_value() ? state.continue_backup(*number_, now, out)
+                                                   : state.backup(now, out));
+    }
+    static std::optional<result> take(auto& hosted, const auto& e) {
+        return with_call_error(hosted.call(
+            [&](auto& state, steady_time, auto&) { return state.take_backup_part(e.number); }));
+    }
+
+private:
+    std::optional<std::uint64_t> number_;
+};
 
 }  // namespace detail
 
@@ -259,21 +270,15 @@ auto basic_replicated<S, M>::take_backup_part(std::uint64_t number)
 
 template <class Hosted, class Machine, class Event>
 void replicated_requests<Hosted, Machine, Event>::backup(callback<void(backup_result)> done) {
-    this->request(
-        false, std::move(done),
-        [](auto& state, steady_time now, auto& out) { return state.backup(now, out); },
-        detail::backup_part_taker(static_cast<Hosted&>(*this)));
+    request(detail::backup_call<Machine>(std::nullopt), std::move(done), backup_errc::node_stopped,
+            backup_errc::node_stopped);
 }
 
 template <class Hosted, class Machine, class Event>
 void replicated_requests<Hosted, Machine, Event>::continue_backup(
     std::uint64_t number, callback<void(backup_result)> done) {
-    this->request(
-        false, std::move(done),
-        [number](auto& state, steady_time now, auto& out) {
-            return state.continue_backup(number, now, out);
-        },
-        detail::backup_part_taker(static_cast<Hosted&>(*this)));
+    request(detail::backup_call<Machine>(number), std::move(done), backup_errc::node_stopped,
+            backup_errc::node_stopped);
 }
 
 }  // namespace coterie::inline v0::consensus

@@ -24,6 +24,7 @@
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/quorum_config.hpp>
+#include <coterie/consensus/raft_calls.hpp>  // IWYU pragma: export
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/raft_mistake.hpp>
@@ -70,6 +71,9 @@ public:
     /// The result of a call that can be refused.
     template <class T>
     using result = std::expected<T, raft_errc>;
+    /// On a host, changes of membership and transfers of leadership also take a timeout and a callback.
+    template <class Front>
+    using hosted_calls = raft_calls<Front>;
 
     /// Requires: names, rules and limits as raft_identity and raft_options say.
     explicit basic_raft(raft_identity identity, raft_options options = {});
@@ -82,6 +86,8 @@ public:
     [[nodiscard]] const std::string& vote() const noexcept { return vote_; }
     /// Returns the leader of this term; empty if this node does not know one.
     [[nodiscard]] const std::string& leader() const noexcept { return leader_; }
+    /// Returns the node to which this leader is handing over; empty if there is none.
+    [[nodiscard]] const std::string& successor() const noexcept { return successor_; }
     /// Returns the index of the last committed entry. Committed entries are never lost.
     [[nodiscard]] std::uint64_t committed() const noexcept { return commit_; }
     /// Returns the index of the last entry that the application has applied.

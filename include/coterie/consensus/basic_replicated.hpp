@@ -18,6 +18,7 @@
 
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/client_calls.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/detail/command_check.hpp>
 #include <coterie/consensus/detail/replica_digest.hpp>
@@ -26,10 +27,13 @@
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_mistake.hpp>
 #include <coterie/consensus/raft_options.hpp>
+#include <coterie/consensus/replicated_calls.hpp>     // IWYU pragma: export
 #include <coterie/consensus/replicated_requests.hpp>  // IWYU pragma: export
 #include <coterie/consensus/session_command.hpp>
 #include <coterie/consensus/session_table.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
@@ -201,7 +205,10 @@ public:
     /// The result of a call that can be refused.
     template <class T>
     using result = std::expected<T, raft_errc>;
-    /// On a host, `submit`, `read`, `backup` and `verify_replicas` also take a callback.
+    /// On a host, commands, reads and changes of membership also take a timeout and a callback.
+    template <class Front>
+    using hosted_calls = replicated_calls<Front, Machine>;
+    /// On a host, `submit`, `read`, `backup` and `verify_replicas` also take a callback alone.
     template <class Hosted>
     using hosted_requests = replicated_requests<Hosted, Machine, event>;
 
@@ -214,6 +221,10 @@ public:
     /// Returns the log, with its members and its leader.
     [[nodiscard]] const raft_type& log() const noexcept { return raft_; }
     [[nodiscard]] replicated_status status() const;
+    /// Returns why this node takes no part any more, if so: storage_failed, unreadable, or node_stopped after an exception.
+    [[nodiscard]] std::optional<raft_errc> stopped_by() const noexcept { return stopped_by_; }
+    /// Returns false if an exception, as of `apply`, has left the state unknown. The host stops then.
+    [[nodiscard]] bool is_intact() const noexcept { return stopped_by_ != raft_errc::node_stopped; }
     /// Returns why the store of a `stored_machine` cannot be used, or an empty string. `host::add` returns it as an error.
     [[nodiscard]] std::string storage_problem() {
         if constexpr (is_stored)
@@ -311,6 +322,7 @@ public:
 
 private:
     friend detail::disk_state;
+    friend detail::submit_call<Machine>;
     friend detail::backup_task<basic_replicated>;
     friend detail::verify_task<basic_replicated>;
     friend detail::replica_digest<basic_replicated>;
@@ -332,12 +344,26 @@ private:
         if constexpr (is_stored) return machine_.store() != nullptr;
         return false;
     }
-    void settle(steady_time now, output& out);
+    /// Runs work that an exception must not leave half done. If one does, this node stops.
+    template <class Work>
+    decltype(auto) stop_on_exception(Work&& work) {
+        return coterie::detail::on_exception(work,
+                                             [this] { stopped_by_ = raft_errc::node_stopped; });
+    }
+    void settle(steady_time now, output& out) {
+        if (!stopped_by_) stop_on_exception([&] { settle_running(now, out); });
+    }
+    void settle_running(steady_time now, output& out);
     [[gnu::always_inline]] inline void settle_in_memory(steady_time now, output& out);
     void take(std::uint64_t index, const entry& e, output& out);
     void take_command(const entry& e, output& out);
 
     // This node as a client.
+    result<std::uint64_t> enqueue(std::span<const typename Machine::command> commands,
+                                  std::size_t bytes, steady_time now, output& out);
+    /// Stops sending a command, and forgets it without an event.
+    coterie::detail::abandoned withdraw(std::uint64_t number);
+    void forget(request& r);
     [[nodiscard]] request* find(std::uint64_t number) noexcept;
     void finish(std::uint64_t number, const answer* a, output& out);
     void finish_known(output& out);
@@ -403,6 +429,7 @@ private:
     std::vector<request> requests_;
     std::size_t begin_ = 0;
     std::uint64_t first_ = 1;
+    std::uint64_t last_sent_ = 0;     // No command with a higher number has left this node.
     std::uint64_t session_ = 0;       // 0: none
     std::uint64_t session_base_ = 0;  // the number before the first of this session
     std::uint64_t asked_by_ = 0;      // the number by which this node knows its new session

@@ -81,6 +81,11 @@ enum class raft_errc : std::uint8_t {
     state_too_large,
     /// The state store has failed, and this node has stopped. To do: see `storage_problem()`, and restart the node.
     storage_failed,
+    // Of a call on a host.
+    /// This node has stopped, and the request was not sent. To do: see the host's `failure()`, and ask another node.
+    node_stopped,
+    /// The chosen node has not become the leader within an election timeout. To do: check that it runs, and try again.
+    transfer_failed,
 };
 
 [[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
@@ -106,6 +111,8 @@ enum class raft_errc : std::uint8_t {
         case raft_errc::no_leader: return "no leader has confirmed the read";
         case raft_errc::state_too_large: return "the state in memory is above max_state_bytes";
         case raft_errc::storage_failed: return "the state store has failed";
+        case raft_errc::node_stopped: return "this node has stopped";
+        case raft_errc::transfer_failed: return "the leadership transfer has failed";
     }
     return "unknown raft error";
 }

@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Commands and reads with callbacks, for a `replicated` state on a host. consensus/replicated.hpp includes this header.
+// Commands and reads without a timeout, for a `replicated` state on a host. consensus/replicated.hpp includes this header.
 //
 //   hosted<replicated<counter>>& shared = *node.add("counter", replicated<counter>(identity)).value();
 //   shared.submit(1, [](std::expected<std::int64_t, raft_errc> count) { ... });
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <utility>
 
+#include <coterie/consensus/detail/client_calls.hpp>
 #include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/replicated_calls.hpp>  // IWYU pragma: export
+#include <coterie/core/call_error.hpp>
 #include <coterie/core/callback.hpp>
-#include <coterie/core/clock.hpp>
-#include <coterie/core/detail/request_callbacks.hpp>
 
 namespace coterie::inline v0::consensus {
 
@@ -23,13 +25,20 @@ struct verification;
 enum class backup_errc : std::uint8_t;
 enum class verify_errc : std::uint8_t;
 
-/// The functions that `hosted<replicated<Machine>>` has beside those of every hosted protocol.
+/// The functions that `hosted<replicated<Machine>>` has beside those of every hosted protocol, and beside its calls with a timeout.
 ///
-/// The host calls a callback once, after the call has returned, in place of the request's event. A host that ends
-/// destroys the callbacks of requests in flight without calling them. Thread safety: that of the host.
+/// The host calls a callback once, after the call has returned, in place of the request's event. A host that stops
+/// calls them with an error. A host that is destroyed, or crashes in a simulation, calls none of them.
+/// Thread safety: that of the host.
 template <class Hosted, class Machine, class Event>
-class replicated_requests : public coterie::detail::request_callbacks<Hosted, Event> {
+class replicated_requests : public replicated_calls<Hosted, Machine> {
 public:
+    using replicated_calls<Hosted, Machine>::submit;
+    using replicated_calls<Hosted, Machine>::read;
+    using replicated_calls<Hosted, Machine>::backup;
+    using replicated_calls<Hosted, Machine>::continue_backup;
+    using replicated_calls<Hosted, Machine>::verify_replicas;
+
     /// What `apply` returned for a command, or why there is no such result.
     using submit_result = std::expected<typename Machine::answer, raft_errc>;
     /// This node's copy of the state, or why it may be stale. Use the pointer within the callback.
@@ -41,35 +50,19 @@ public:
 
     /// Has a command applied once, on all nodes. It waits for a leader and a majority, without a timeout.
     ///
-    /// Errors: those of basic_replicated::submit for a command that was not sent; lost if the outcome is unknown.
+    /// Errors: node_stopped and those of basic_replicated::submit for a command that was not sent; lost if the outcome is unknown.
     void submit(const typename Machine::command& command, callback<void(submit_result)> done) {
-        this->request(
-            false, std::move(done),
-            [&](auto& state, steady_time now, auto& out) {
-                return state.submit(command, now, out);
-            },
-            [](const Event& e) -> submit_result {
-                if (e.what == Event::lost) return std::unexpected(raft_errc::lost);
-                return e.answer;
-            });
+        request(detail::submit_call<Machine>(command), std::move(done), raft_errc::node_stopped,
+                raft_errc::lost);
     }
 
     /// Reads the state linearizably: it has every command that was acknowledged before this call, on any node.
     ///
-    /// Errors: no_leader, as during an election or in a minority; busy; unreadable.
+    /// Errors: no_leader, as during an election or in a minority; busy; unreadable; storage_failed; node_stopped.
     void read(callback<void(read_result)> done) {
-        this->request(
-            true, std::move(done),
-            [](auto& state, steady_time now, auto& out) {
-                auto number = state.read(now, out);
-                if (!number.has_value() && number.error() == raft_errc::not_leader)
-                    number.error() = raft_errc::no_leader;
-                return number;
-            },
-            [this](const Event& e) -> read_result {
-                if (e.what == Event::read_failed) return std::unexpected(raft_errc::no_leader);
-                return &static_cast<Hosted&>(*this).protocol().machine();
-            });
+        const auto address_of = [](const Machine& state) { return &state; };
+        request(detail::read_call<Machine, decltype(address_of)>(address_of), std::move(done),
+                raft_errc::node_stopped, raft_errc::node_stopped);
     }
 
     /// Begins a backup, and gets its first part. Requires: consensus/backup.hpp is included. Errors: see
@@ -81,17 +74,23 @@ public:
     /// basic_replicated::verify_replicas.
     void verify_replicas(callback<void(verify_result)> done);
 
-protected:
-    bool take_response(const Event& e) {
-        const bool is_read = e.what == Event::readable || e.what == Event::read_failed;
-        const bool is_task = e.what == Event::backup_ready || e.what == Event::verified;
-        return (is_read || is_task || e.what == Event::answered || e.what == Event::lost) &&
-               this->complete({e.number, is_read}, e);
-    }
-
 private:
     friend Hosted;
     replicated_requests() = default;
+
+    /// Makes a call whose callback gets only the cause of an error. The last two are for errors that have none.
+    template <class Call, class Result, class Cause>
+    void request(Call call, callback<void(Result)> done, Cause if_not_applied, Cause if_unknown) {
+        auto pass_on = [=, done = std::move(done)](typename Call::result result) mutable {
+            if (!done) return;
+            if (result.has_value()) return done(Result(std::in_place, *std::move(result)));
+            const call_error<Cause>& error = result.error();
+            const Cause cause =
+                error.is_indeterminate ? if_unknown : error.cause.value_or(if_not_applied);
+            done(Result(std::unexpect, cause));
+        };
+        static_cast<Hosted&>(*this).call_once(std::move(call), std::nullopt, std::move(pass_on));
+    }
 };
 
 }  // namespace coterie::inline v0::consensus

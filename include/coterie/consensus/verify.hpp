@@ -25,6 +25,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/consensus/detail/client_calls.hpp>
 #include <coterie/consensus/detail/replica_digest.hpp>
 #include <coterie/consensus/detail/replica_task.hpp>
 #include <coterie/consensus/replicated.hpp>  // IWYU pragma: export
@@ -254,6 +255,18 @@ private:
     bool is_told_ = false;
 };
 
+template <class Machine>
+class verify_call : public task_call<verification, verify_errc> {
+public:
+    static std::expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) {
+        return with_call_error(state.verify_replicas(now, out));
+    }
+    static std::optional<result> take(auto& hosted, const auto& e) {
+        return with_call_error(hosted.call(
+            [&](auto& state, steady_time, auto&) { return state.take_verification(e.number); }));
+    }
+};
+
 }  // namespace detail
 
 template <replicable_machine S, class M>
@@ -281,13 +294,8 @@ auto basic_replicated<S, M>::take_verification(std::uint64_t number)
 template <class Hosted, class Machine, class Event>
 void replicated_requests<Hosted, Machine, Event>::verify_replicas(
     callback<void(verify_result)> done) {
-    this->request(
-        false, std::move(done),
-        [](auto& state, steady_time now, auto& out) { return state.verify_replicas(now, out); },
-        [this](const Event& e) {
-            return static_cast<Hosted&>(*this).call(
-                [&](auto& state, steady_time, auto&) { return state.take_verification(e.number); });
-        });
+    request(detail::verify_call<Machine>(), std::move(done), verify_errc::node_stopped,
+            verify_errc::node_stopped);
 }
 
 }  // namespace coterie::inline v0::consensus

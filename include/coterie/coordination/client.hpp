@@ -30,9 +30,11 @@
 #include <variant>
 #include <vector>
 
+#include <coterie/coordination/client_calls.hpp>    // IWYU pragma: export
 #include <coterie/coordination/client_event.hpp>    // IWYU pragma: export
 #include <coterie/coordination/client_options.hpp>  // IWYU pragma: export
 #include <coterie/coordination/detail/registration.hpp>
+#include <coterie/coordination/detail/store_calls.hpp>
 #include <coterie/coordination/detail/watch.hpp>
 #include <coterie/coordination/lock.hpp>  // IWYU pragma: export
 #include <coterie/coordination/request.hpp>
@@ -84,6 +86,9 @@ public:
     using event = client_event;
     using error = client_errc;
     using output = protocol_output<address, message, event>;
+    /// On a host, locks, reads and transactions also take a timeout and a callback.
+    template <class Front>
+    using hosted_calls = client_calls<Front>;
 
     /// The number of a lease comes from `random`, the time and the host's boot number. Requires:
     /// options.find_bad() == nullptr; without a host, a different `random` for each client.
@@ -162,6 +167,8 @@ public:
     }
 
 private:
+    friend detail::commit_call;
+
     /// A read, a transaction or the end of all: one answer, one event. Transactions have a limit of their own
     /// (session.hpp).
     struct single_request {
@@ -198,6 +205,10 @@ private:
         e.is_last = true;
         out.events.push_back({std::move(e)});
         return next_ - 1;
+    }
+    /// Forgets a transaction that was not sent, without an event. Returns: false if it was sent.
+    bool withdraw(std::uint64_t number) {
+        return session_.take_back(number) && tasks_.erase(number) > 0;
     }
     std::uint64_t begin(task t, steady_time now, output& out);
     template <class Use>

@@ -81,6 +81,7 @@ struct host_status {
     std::uint64_t overloaded = 0;        ///< messages refused because too much waits for the disk
     std::uint64_t groups = 0;            ///< groups of records that were written
     bool is_disk_full = false;           ///< records found no room on the disk, or no descriptor
+    std::uint64_t exceptions = 0;        ///< exceptions of users' code that the host has caught
 
     /// Appends name=value for each counter.
     void append_to(std::string& out) const;
@@ -99,6 +100,7 @@ inline void host_status::append_to(std::string& out) const {
     append_field(out, "overloaded", overloaded);
     append_field(out, "groups", groups);
     append_field(out, "is_disk_full", is_disk_full);
+    append_field(out, "exceptions", exceptions);
 }
 
 }  // namespace coterie::inline v0

@@ -27,6 +27,8 @@ struct host_traits {
     /// How many protocols of the same type the host ran before this one. Mix it into a seed that is made from `boot`, or
     /// all of them draw the same numbers.
     std::uint64_t instance = 0;
+    /// The most calls with a timeout that are in flight in one protocol. The host refuses further ones.
+    std::size_t max_calls = 65'536;
 };
 
 namespace detail {

@@ -14,10 +14,13 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/call_error.hpp>  // IWYU pragma: export
 #include <coterie/core/callback.hpp>
 #include <coterie/core/callback_slot.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/detail/call_table.hpp>
 #include <coterie/core/detail/host_observer.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/group_commit.hpp>
@@ -41,6 +44,8 @@ concept hostable_protocol =
 
 namespace detail {
 
+struct call_access;
+
 /// A protocol on a host, whatever it is.
 class any_hosted {
 public:
@@ -52,16 +57,27 @@ public:
 
 protected:
     any_hosted(host& on, std::string name, const type_tag* type) noexcept
-        : host_(&on), name_(std::move(name)), type_(type) {}
+        : host_(&on), name_(std::move(name)), calls_(on, *this), type_(type) {}
+
+    [[nodiscard]] steady_time now() const;
+    bool cancel(call_id id);
+    /// Stops the host, because the current exception has left the state of this protocol unknown.
+    void tear();
 
     host* host_;
     std::string name_;
     group_commit* log_ = nullptr;
+    call_table calls_;
+    bool is_torn_ = false;
 
 private:
     friend host;
+    friend call_access;
+    friend call_table;
     friend host_access;
 
+    /// Runs `work`, which calls the protocol on behalf of the host, and carries out the output.
+    virtual void step(callback<void()> work) = 0;
     virtual void wake() = 0;
     virtual void receive(const std::string& from, channel via, reader& r) = 0;
     virtual void persisted(persist_token token) = 0;
@@ -87,25 +103,25 @@ inline constexpr decode_limits own_limits = [] {
     return limits;
 }();
 
-/// The base class by which a protocol adds functions to `hosted`: see detail/request_callbacks.hpp.
+/// The base class by which a protocol adds functions to `hosted`: its calls (detail/call_front.hpp), and perhaps more.
 template <class P, class Hosted>
-struct requests_of {
-    struct type {};
-};
+struct requests_of : calls_of<P, Hosted> {};
 template <class P, class Hosted>
     requires requires { typename P::template hosted_requests<Hosted>; }
 struct requests_of<P, Hosted> {
     using type = typename P::template hosted_requests<Hosted>;
 };
 
-template <class Hosted, class Event>
-class request_callbacks;
+template <class Hosted, class Call, class Done>
+class typed_call;
 
 }  // namespace detail
 
 /// A protocol that runs on a host. The host owns it.
 ///
-/// Some protocols add functions with callbacks: see consensus::replicated_requests and replication::map_requests.
+/// Protocols add calls that take a timeout and a callback, and return a `call_id`: see consensus::replicated_calls,
+/// replication::map_calls, replication::leader_follower_calls and coordination::client_calls. The host calls the callback
+/// exactly once, with a `call_result`, and never within the call.
 /// Thread safety: none. All calls belong to the host's thread, or strand.
 template <hostable_protocol P>
 class hosted final : public detail::any_hosted, public detail::requests_of<P, hosted<P>>::type {
@@ -118,15 +134,26 @@ public:
     [[nodiscard]] const P& protocol() const noexcept { return protocol_; }
 
     /// Calls `f(protocol, now, out)` and does what the protocol asks for. Returns: the result of f.
+    ///
+    /// An exception of `f` passes to the caller. The node goes on, unless the protocol has a member `is_intact()` that
+    /// returns false then.
     template <std::invocable<P&, steady_time, output&> F>
     decltype(auto) call(F&& f);
 
     /// Sets the handler for events. Without a handler events are dropped.
     void on_event(callback<void(const event&)> handler) { handler_.set(std::move(handler)); }
 
+    /// Ends a call with the error `cancelled`, soon after this function has returned. Returns: false if the call has its
+    /// result already.
+    bool cancel(call_id id) { return any_hosted::cancel(id); }
+
 private:
     friend host;
-    friend detail::request_callbacks<hosted, event>;
+    friend detail::call_access;
+    friend detail::call_front<hosted>;
+    friend typename detail::requests_of<P, hosted>::type;
+    template <class Hosted, class Call, class Done>
+    friend class detail::typed_call;
     static constexpr bool is_persistent = persistent_protocol<P>;
     using codec_type = versioned_codec<message>;
 
@@ -134,6 +161,7 @@ private:
         : any_hosted(on, std::move(name), &detail::tag_of<P>), protocol_(std::move(p)) {}
 
     std::expected<void, host_error> recover(any_record_log& log);
+    void step(callback<void()> work) override;
     void wake() override;
     void receive(const std::string& from, channel via, reader& r) override;
     void persisted(persist_token token) override;
@@ -149,16 +177,36 @@ private:
 
     // The protocol is started by the first call of any kind, so that the node's program can set a handler before.
     void start();
+    /// Runs the protocol's own code. If that throws, the host stops.
+    template <class Work>
+    void guard(Work&& work);
+    void end_call();
+    void recover_from_exception();
+    void tear_unless_intact();
+
+    template <class Call>
+    call_id start_call(Call what, saturated_nanoseconds timeout,
+                       callback<void(typename Call::result)> done) const {
+        // The functions of the calls are const for the sake of handles. No hosted object is.
+        auto& self = const_cast<hosted&>(*this);
+        return self.call_once(std::move(what), saturating_add(now(), timeout),
+                              [done = std::move(done)](typename Call::result result) mutable {
+                                  if (done) done(std::move(result));
+                              });
+    }
+    /// Begins a call, and carries out the output.
+    template <class Call, class Done>
+    call_id call_once(Call what, std::optional<steady_time> deadline, Done done);
+    /// Begins one of several calls that share an output. Requires: it is called within `call`.
+    template <class Call, class Done>
+    call_id begin_call(Call what, std::optional<steady_time> deadline, Done done);
+
     void carry_out();
+    void send_and_tell();
     void persist();
     void send(const outgoing<std::string, message>& m);
     writer begin_packet(std::uint8_t version);
-    void tell(const outgoing_event<event>& e) {
-        if constexpr (requires { this->take_response(e.event); }) {
-            if (this->take_response(e.event)) return;
-        }
-        handler_(e.event);
-    }
+    void tell(const event& e);
     void refuse_version(const std::string& from, channel via);
     [[nodiscard]] std::uint8_t version_for(const std::string& peer) const;
     void remember_version(const std::string& peer, std::uint8_t newest);
@@ -178,7 +226,7 @@ private:
     static constexpr std::uint8_t no_message = 0;
     persist_token durable_ = 0;
     bool is_started_ = false;
-    bool is_carrying_out_ = false;
+    int carrying_out_ = 0;
 };
 
 }  // namespace coterie::inline v0

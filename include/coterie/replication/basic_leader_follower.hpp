@@ -20,6 +20,7 @@
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/replication/epoch_log.hpp>
+#include <coterie/replication/leader_follower_calls.hpp>  // IWYU pragma: export
 #include <coterie/replication/leader_follower_event.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
 #include <coterie/replication/leader_follower_mistake.hpp>
@@ -46,6 +47,9 @@ public:
     /// The result of a call that can be refused.
     template <class T>
     using result = std::expected<T, error>;
+    /// On a host, `append` also takes a timeout and a callback.
+    template <class Front>
+    using hosted_calls = leader_follower_calls<Front>;
 
     /// Makes the protocol of one node. Requires: a name, and limits as leader_follower_options says.
     explicit basic_leader_follower(leader_follower_identity identity,

@@ -24,6 +24,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/replication/coordinator.hpp>
+#include <coterie/replication/map_calls.hpp>     // IWYU pragma: export
 #include <coterie/replication/map_requests.hpp>  // IWYU pragma: export
 #include <coterie/replication/replica.hpp>
 #include <coterie/replication/replication_mistake.hpp>
@@ -72,7 +73,10 @@ public:
     using event = store_event<Key, Value>;
     using output = store_output<Key, Value>;
     using error = store_message_errc;
-    /// On a host, `read`, `read_since` and `write` also take a callback.
+    /// On a host, `read`, `read_since` and `write` also take a timeout and a callback.
+    template <class Front>
+    using hosted_calls = map_calls<Front, Key, Value>;
+    /// On a host, they also take a callback alone.
     template <class Hosted>
     using hosted_requests = map_requests<Hosted, Key, Value>;
 

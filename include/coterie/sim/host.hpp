@@ -60,6 +60,8 @@ struct host_limits {
     std::size_t max_message = std::size_t{16} << 20;
     /// The most bytes that wait on the stream to one node. Further messages are refused.
     std::size_t max_queue = std::size_t{32} << 20;
+    /// The most calls with a timeout that are in flight in one protocol. Further ones fail with `overloaded`.
+    std::size_t max_calls = host_traits().max_calls;
 
     /// Returns null: every value of these options is valid.
     [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
@@ -147,6 +149,12 @@ public:
         return address == peer;
     }
 
+    /// Stops the node as a real host does whose limit has passed: each call in flight, and each later one, fails with
+    /// `stopped`. The node is silent until the world restarts it. A crash, in contrast, calls no callback.
+    void stop() {
+        enter([this] { halt("the host was stopped"); });
+    }
+
 private:
     using packet = detail::host_packet;
 
@@ -191,11 +199,13 @@ private:
         if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
         self_.world().crash(self_.id());
     }
+    void on_protocol_failure() override { self_.note(failure()); }
     [[nodiscard]] host_traits traits() const override {
         const std::size_t most = std::min(net_.limits_.max_message, net_.limits_.max_queue);
         return {.boot = boot(),
                 .max_message = most,
-                .limits = coterie::detail::limits_for_messages(most)};
+                .limits = coterie::detail::limits_for_messages(most),
+                .max_calls = net_.limits_.max_calls};
     }
 
     node& self_;
@@ -262,10 +272,13 @@ inline void host::take(trace::node_id from, const packet& p) {
     const std::string& peer = self_.world().at(from).name();
     if (p.position == refusal) return break_stream(from, p.stream);
     if (p.stream != 0 && !take_in_order(from, p)) return;
+    if (p.stream != 0 && is_halted()) return refuse(from, p.stream);
     if (met_.size() <= from) met_.resize(self_.world().node_count());
-    if (std::exchange(met_[from], p.boot) != p.boot) meet(peer);
     const channel via = p.stream == 0 ? channel::datagram : channel::stream;
-    if (!receive(peer, via, p.bytes, traits().limits) && p.stream != 0) refuse(from, p.stream);
+    enter([&] {
+        if (std::exchange(met_[from], p.boot) != p.boot) meet(peer);
+        if (!receive(peer, via, p.bytes, traits().limits) && p.stream != 0) refuse(from, p.stream);
+    });
 }
 
 // What comes after a gap belongs to a broken stream: this program was started anew, or something was lost.
@@ -300,7 +313,7 @@ inline void host::break_stream(trace::node_id to, std::uint64_t stream) {
 inline void host::transmit(const std::string& to, channel via, std::span<const std::byte> bytes,
                            std::string_view label) {
     const std::optional<trace::node_id> peer = net_.find(to);
-    if (!peer.has_value()) return;
+    if (!peer.has_value() || is_halted()) return;
     packet p{.bytes = {bytes.begin(), bytes.end()}, .label = std::string(label), .boot = boot()};
     if (via == channel::datagram && bytes.size() <= net_.limits_.max_datagram) {
         net_.datagrams_.send(self_, *peer, std::move(p));

@@ -60,6 +60,10 @@ struct host_access {
     static const std::vector<any_hosted*>& protocols(const host& h) noexcept {
         return h.protocols_;
     }
+    template <class UserCode>
+    static void run_guarded(host& h, UserCode&& code) {
+        h.run_guarded(code);
+    }
     static status_fields status(const host& h) {
         std::string line;
         h.status().append_to(line);

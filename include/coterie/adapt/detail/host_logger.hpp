@@ -33,7 +33,7 @@ class host_logger final : public host_observer {
 public:
     using level = adapt::log_level;
 
-    explicit host_logger(const host& node) : node_(&node) {}
+    explicit host_logger(host& node) : node_(&node) {}
 
     void set(callback<void(level, std::string_view)> handler, level least) {
         handler_.set(std::move(handler));
@@ -94,6 +94,13 @@ public:
         } else {
             log(level::error, &p, "cannot write records, and stops: " + to_string(*error));
         }
+    }
+
+    void threw(const any_hosted* stopped, const std::string& what) override {
+        if (stopped == nullptr)
+            log_limited(level::error, nullptr, "caught an exception: ", what, {});
+        else
+            log(level::error, stopped, "has thrown an exception, and the node stops: " + what);
     }
 
     void met(const std::string& peer) override { log(level::debug, nullptr, "met " + peer); }
@@ -224,10 +231,10 @@ private:
         if (at < least_) return;
         std::string line;
         append_printable(line, p == nullptr ? text : p->name() + ": " + text);
-        handler_(at, line);
+        host_access::run_guarded(*node_, [&] { handler_(at, line); });
     }
 
-    const host* node_;
+    host* node_;
     callback_slot<level, std::string_view> handler_;
     level least_ = level::info;
     steady_time next_poll_ = steady_time::min();

@@ -25,6 +25,7 @@ inline constexpr metric_name host_metrics[] = {
     {"overloaded", "overloaded_total", "Messages dropped because the disk write queue was full."},
     {"groups", "group_commits_total", "Groups of records written to the disk."},
     {"is_disk_full", "is_disk_full", "1 while records cannot be written for lack of space."},
+    {"exceptions", "exceptions_total", "Exceptions of handlers, timers, callbacks and protocols."},
     {"peers", "peers", "Known peers."},
     {"sessions", "sessions", "Datagram sessions."},
     {"connections", "connections", "Stream connections."},

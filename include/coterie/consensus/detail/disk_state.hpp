@@ -461,6 +461,8 @@ template <class R>
 void disk_state::stop(R& r, typename R::output& out) {
     using event = typename R::event;
     r.stopped_by_ = raft_errc::storage_failed;
+    // Nothing is applied any more, so the reads that wait only for that must fail too.
+    for (auto& read : r.raft_.reads_) read.is_confirmed = false;
     r.raft_.fail_reads(out);
     for (auto& told : out.events) {
         event& e = told.event;

@@ -48,6 +48,8 @@ public:
     virtual void took_snapshot(const any_hosted& p, std::size_t bytes) = 0;
     /// `error` is null for a write that has succeeded after a failure.
     virtual void wrote(const any_hosted& p, const record_log_error* error) = 0;
+    /// `stopped` is the protocol whose state the exception has left unknown, or null if the node goes on.
+    virtual void threw(const any_hosted* stopped, const std::string& what) = 0;
     virtual void met(const std::string& peer) = 0;
     virtual void stream_changed(const std::string& peer, stream_state state) = 0;
     /// The timers of the protocols have run.

@@ -19,6 +19,7 @@
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/session_table.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_front.hpp>
 #include <coterie/core/random.hpp>
 
 namespace coterie::inline v0::consensus {
@@ -27,7 +28,6 @@ template <replicable_machine S, class M>
 auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
                                     output& out) -> result<std::uint64_t> {
     if (stopped_by_) return std::unexpected(*stopped_by_);
-    const std::size_t before = requests_.size();
     if (commands.size() > options_.max_under_way) return std::unexpected(raft_errc::too_large);
     if (snapshot_bytes_ > options_.max_state_bytes && !has_room_for(commands, now, out))
         return std::unexpected(raft_errc::state_too_large);
@@ -39,9 +39,19 @@ auto basic_replicated<S, M>::submit(std::span<const typename S::command> command
             return std::unexpected(good.error());
         bytes += size;
     }
-    if (before - begin_ + commands.size() > options_.max_under_way ||
+    if (requests_.size() - begin_ + commands.size() > options_.max_under_way ||
         (under_way_bytes_ > 0 && bytes > options_.raft.max_uncommitted_bytes))
         return std::unexpected(raft_errc::busy);
+    // Nothing has changed so far, so a codec that throws for a bad command costs only this call.
+    return stop_on_exception([&] { return enqueue(commands, bytes, now, out); });
+}
+
+// `bytes` counts these commands and those that are in flight.
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::enqueue(std::span<const typename S::command> commands,
+                                     std::size_t bytes, steady_time now, output& out)
+    -> result<std::uint64_t> {
+    const std::size_t before = requests_.size();
     const std::uint64_t number = first_ + (before - begin_);
     for (const auto& c : commands) requests_.push_back({c});
     const auto take_back = [&](raft_errc why) {
@@ -68,11 +78,14 @@ auto basic_replicated<S, M>::pass_on(std::span<const entry> entries, steady_time
     -> std::optional<raft_errc> {
     if (retry_at_ == steady_time::max()) wait_for_answers(now);
     if (raft_.role() != raft_role::leader) {
-        const auto done = raft_.forward(entries, now, out);
-        return done.has_value() ? std::nullopt : std::optional(done.error());
+        if (const auto done = raft_.forward(entries, now, out); !done) return done.error();
+    } else {
+        if (const auto done = raft_.propose(entries, now, out); !done) return done.error();
     }
-    const auto done = raft_.propose(entries, now, out);
-    return done.has_value() ? std::nullopt : std::optional(done.error());
+    // The entry that opens a session has no client, and is no command.
+    if (!entries.empty() && entries.back().client != 0)
+        last_sent_ = std::max(last_sent_, session_base_ + entries.back().sequence);
+    return std::nullopt;
 }
 
 // All that have no answer. What the leader has no room for comes later.
@@ -138,10 +151,25 @@ template <replicable_machine S, class M>
 void basic_replicated<S, M>::finish(std::uint64_t number, const answer* a, output& out) {
     request* const r = find(number);
     if (r == nullptr || r->is_done) return;
-    r->is_done = true;
-    under_way_bytes_ -= bytes_of(r->command);
     out.events.push_back({a != nullptr ? event(event::kind::answered, number, *a)
                                        : event(event::kind::lost, number)});
+    forget(*r);
+}
+
+// A copy that is still in flight is applied at most once: later commands acknowledge its number, and then it counts as repeated.
+template <replicable_machine S, class M>
+coterie::detail::abandoned basic_replicated<S, M>::withdraw(std::uint64_t number) {
+    using enum coterie::detail::abandoned;
+    request* const r = find(number);
+    if (r == nullptr || r->is_done) return in_flight;  // Its event is in the output.
+    forget(*r);
+    return number > last_sent_ ? never_sent : forgotten;
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::forget(request& r) {
+    r.is_done = true;
+    under_way_bytes_ -= bytes_of(r.command);
     while (begin_ < requests_.size() && requests_[begin_].is_done) {
         ++begin_;
         ++first_;

@@ -29,8 +29,7 @@ namespace coterie::inline v0::consensus {
 // Does what follows from the last call: loads a state that has arrived, applies what is committed, and sends what
 // waits.
 template <replicable_machine S, class M>
-void basic_replicated<S, M>::settle(steady_time now, output& out) {
-    if (stopped_by_) return;
+void basic_replicated<S, M>::settle_running(steady_time now, output& out) {
     const std::uint64_t applied = raft_.applied();
     if constexpr (is_stored)
         if (is_on_disk()) disk_.settle(*this, now, out);

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Calls a hosted protocol from any thread, with a timeout and an Asio completion token. adapt/asio_host.hpp includes this
+// header.
+//
+//   const auto counter = node.handle(*shared);
+//   counter.submit(1, 2s, [](auto count) { ... });
+//   const auto count = counter.submit(1, 2s, asio::use_future).get();
+//   const auto count = co_await counter.submit(1, 2s, asio::use_awaitable);
+
+#include <memory>
+#include <utility>
+
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/associated_cancellation_slot.hpp>
+#include <boost/asio/async_result.hpp>
+#include <boost/asio/cancellation_type.hpp>
+#include <boost/asio/use_future.hpp>  // IWYU pragma: export
+#else
+#include <asio/associated_cancellation_slot.hpp>
+#include <asio/async_result.hpp>
+#include <asio/cancellation_type.hpp>
+#include <asio/use_future.hpp>  // IWYU pragma: export
+#endif
+
+#include <coterie/adapt/boottime_clock.hpp>
+#include <coterie/adapt/detail/asio/call_mailbox.hpp>
+#include <coterie/adapt/detail/asio/handle_call.hpp>
+#include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
+#include <coterie/adapt/packet_seal.hpp>
+#include <coterie/core/call_error.hpp>  // IWYU pragma: export
+#include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/hosted.hpp>
+
+namespace coterie::inline v0::adapt {
+
+template <packet_seal Seal>
+class basic_asio_host;
+
+/// A handle for the calls of a hosted protocol. Get it from `asio_host::handle`, or from `host_thread::add`.
+///
+/// It has the calls that `hosted<P>` has with a timeout, such as those of consensus::replicated_calls. Their last argument is
+/// a completion token for the signature `void(call_result<Value, Cause>)`. Each call completes exactly once, and never within
+/// the function that begins it. Asio's terminal and partial cancellation end it with `call_errc::cancelled`.
+///
+/// A callback runs on its associated executor, or else on the host's strand. One without an executor that comes after the
+/// host has stopped runs on Asio's system executor, unless its caller is a thread of the host's io_context.
+/// Thread safety: any thread may call and copy it. It may outlive the host and the io_context.
+template <hostable_protocol P>
+class asio_handle : public coterie::detail::calls_of<P, asio_handle<P>>::type {
+public:
+    // A handle has no empty state, so it is copied where it would be moved.
+    asio_handle(const asio_handle&) = default;
+    asio_handle& operator=(const asio_handle&) = default;
+    ~asio_handle() = default;
+
+    /// Calls `f(protocol, now, out)` on the host's strand, as `hosted::call` does. The result is what `f` returns. Use it for
+    /// what has no call of its own, such as the status.
+    template <class F, class Token>
+    auto call(F f, saturated_nanoseconds timeout, Token&& token) const {
+        return start_call(detail::function_call<P, F>(std::move(f)), timeout,
+                          std::forward<Token>(token));
+    }
+
+private:
+    template <packet_seal Seal>
+    friend class basic_asio_host;
+    friend coterie::detail::call_front<asio_handle>;
+
+    asio_handle(std::shared_ptr<detail::call_mailbox> mailbox, hosted<P>& target) noexcept
+        : mailbox_(std::move(mailbox)), target_(&target) {}
+
+    template <class Call, class Token>
+    auto start_call(Call what, saturated_nanoseconds timeout, Token&& token) const {
+        // A coroutine's call begins only when it is awaited, and so does its timeout.
+        const auto initiation = [self = *this, timeout](auto handler, Call begun) {
+            self.send(std::move(begun), timeout, std::move(handler));
+        };
+        return asio::async_initiate<Token, void(typename Call::result)>(initiation, token,
+                                                                        std::move(what));
+    }
+
+    template <class Call, class Handler>
+    void send(Call what, saturated_nanoseconds timeout, Handler handler) const {
+        auto slot = asio::get_associated_cancellation_slot(handler);
+        const steady_time deadline = saturating_add(boottime_clock::now(), timeout);
+        const detail::call_mailbox::call mailed =
+            std::make_shared<detail::handle_call<P, Call, Handler>>(
+                *mailbox_, target_, std::move(what), deadline, std::move(handler));
+        // The slot is not cleared at the end: that would race with a signal from the caller's thread.
+        if (slot.is_connected()) slot.assign(canceller{mailbox_, mailed});
+        mailbox_->submit(mailed);
+    }
+
+    struct canceller {
+        std::shared_ptr<detail::call_mailbox> mailbox;
+        std::weak_ptr<detail::mailed_call> mailed;
+
+        // Total cancellation promises that nothing has happened, which a request that was sent cannot promise.
+        void operator()(asio::cancellation_type type) const {
+            using kind = asio::cancellation_type;
+            if ((type & (kind::terminal | kind::partial)) == kind::none) return;
+            if (const auto in_flight = mailed.lock()) mailbox->cancel(in_flight);
+        }
+    };
+
+    std::shared_ptr<detail::call_mailbox> mailbox_;
+    hosted<P>* target_;
+};
+
+}  // namespace coterie::inline v0::adapt

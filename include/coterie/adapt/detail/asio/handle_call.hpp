@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Joins a call object (core/detail/call_front.hpp) with an Asio completion handler. Private to adapt/asio_handle.hpp.
+
+#include <expected>
+#include <memory>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/associated_executor.hpp>
+#include <boost/asio/dispatch.hpp>
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/system_executor.hpp>
+#else
+#include <asio/associated_executor.hpp>
+#include <asio/dispatch.hpp>
+#include <asio/executor_work_guard.hpp>
+#include <asio/post.hpp>
+#include <asio/system_executor.hpp>
+#endif
+
+#include <coterie/adapt/detail/asio/call_mailbox.hpp>
+#include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
+#include <coterie/core/call_error.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_access.hpp>
+#include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/hosted.hpp>
+#include <coterie/core/nothing.hpp>
+
+namespace coterie::inline v0::adapt::detail {
+
+template <class P, class Call, class Handler>
+class handle_call final : public mailed_call {
+public:
+    handle_call(call_mailbox& mailbox, hosted<P>* target, Call call, steady_time deadline,
+                Handler handler)
+        : mailbox_(&mailbox),
+          target_(target),
+          call_(std::move(call)),
+          deadline_(deadline),
+          work_(asio::get_associated_executor(handler)),
+          handler_(std::move(handler)) {}
+
+    void begin() override {
+        const auto done = [this, self = shared_from_this()](result outcome) {
+            result_.emplace(std::move(outcome));
+            mailbox_->finish(self);
+        };
+        id = coterie::detail::call_access::begin(*target_, call_, deadline_, done);
+    }
+
+    void refuse(call_errc code, const std::string& reason) override {
+        result_.emplace(std::unexpect, typename Call::error{.code = code, .reason = reason});
+    }
+
+    [[nodiscard]] bool has_executor() const noexcept override { return names_executor; }
+
+    // The system executor would end the process if a callback threw, so a callback is called directly.
+    void dispatch() override {
+        if constexpr (names_executor)
+            asio::dispatch(work_.get_executor(), take_completion());
+        else
+            take_completion()();
+    }
+
+    void post() override { asio::post(work_.get_executor(), take_completion()); }
+
+private:
+    using result = typename Call::result;
+    using executor = asio::associated_executor_t<Handler>;
+    static constexpr bool names_executor = !std::is_same_v<executor, asio::system_executor>;
+
+    auto take_completion() {
+        return [handler = std::move(handler_), outcome = std::move(result_)]() mutable {
+            if (outcome.has_value()) std::move(handler)(*std::move(outcome));
+        };
+    }
+
+    // The host owns these two, and the mailbox begins no call once the host has stopped.
+    call_mailbox* mailbox_;
+    hosted<P>* target_;
+    Call call_;
+    steady_time deadline_;
+    asio::executor_work_guard<executor> work_;  // The handler's io_context keeps running meanwhile.
+    Handler handler_;
+    std::optional<result> result_;
+};
+
+template <class P, class F>
+using function_value =
+    std::remove_cvref_t<std::invoke_result_t<F&, P&, steady_time, typename P::output&>>;
+
+/// Calls a function of the user with the protocol. It has its result at once.
+template <class P, class F>
+class function_call : public coterie::detail::call_type<function_value<P, F>, nothing,
+                                                        coterie::detail::call_effect::writes,
+                                                        coterie::detail::call_series::polled> {
+public:
+    explicit function_call(F f) : f_(std::move(f)) {}
+
+    auto poll(P& protocol, steady_time now, typename P::output& out) {
+        using result = typename function_call::result;
+        if constexpr (std::is_void_v<function_value<P, F>>) {
+            f_(protocol, now, out);
+            return std::optional<result>(std::in_place);
+        } else {
+            return std::optional<result>(std::in_place, std::in_place, f_(protocol, now, out));
+        }
+    }
+
+private:
+    F f_;
+};
+
+}  // namespace coterie::inline v0::adapt::detail

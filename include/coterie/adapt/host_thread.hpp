@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// A host on sockets with a thread of its own, for a service that has no io_context.
+//
+//   auto node = adapt::host_thread::open({.name = "a", .directory = "a"}).value();
+//   const auto counter = node->add("counter", consensus::replicated<counter>(identity)).value();
+//   node->start();
+//   const auto count = counter.submit(1, 2s, asio::use_future).get();        // on any thread
+
+#include <chrono>
+#include <cstdio>
+#include <expected>
+#include <memory>
+#include <string_view>
+#include <thread>
+#include <utility>
+
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
+#else
+#include <asio/executor_work_guard.hpp>
+#include <asio/io_context.hpp>
+#include <asio/post.hpp>
+#endif
+
+#include <coterie/adapt/asio_handle.hpp>          // IWYU pragma: export
+#include <coterie/adapt/asio_host.hpp>            // IWYU pragma: export
+#include <coterie/adapt/asio_host_options.hpp>    // IWYU pragma: export
+#include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
+#include <coterie/adapt/packet_seal.hpp>
+#include <coterie/core/assert.hpp>
+#include <coterie/core/callback.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/host.hpp>
+
+namespace coterie::inline v0::adapt {
+
+/// A `basic_asio_host` with its own io_context and thread. Without a key, use `host_thread`.
+///
+/// Thread safety: its handles are safe from any thread. Its own functions belong to one thread at a time, which is not the
+/// host's.
+template <packet_seal Seal>
+class basic_host_thread {
+public:
+    /// Opens a node, which does nothing until `start`. Errors: those of basic_asio_host::open.
+    static std::expected<std::unique_ptr<basic_host_thread>, asio_host_error> open(
+        asio_host_options options, Seal seal = Seal());
+    basic_host_thread(const basic_host_thread&) = delete;
+    basic_host_thread& operator=(const basic_host_thread&) = delete;
+    /// Stops a node that runs, with a limit of five seconds.
+    ~basic_host_thread() {
+        if (thread_.joinable()) stop(std::chrono::seconds(5));
+    }
+
+    /// Returns the host, to set its handlers and its log. Once the thread runs, only that thread may call it.
+    [[nodiscard]] basic_asio_host<Seal>& host() noexcept { return *host_; }
+
+    /// Adds a protocol as host::add does, and returns a handle for it. Requires: the thread does not run.
+    template <hostable_protocol P>
+    std::expected<asio_handle<P>, host_error> add(std::string_view protocol_name, P p) {
+        COTERIE_ASSERT(!thread_.joinable() && "add all protocols before start()");
+        const auto added = host_->add(protocol_name, std::move(p));
+        if (!added.has_value()) return std::unexpected(added.error());
+        return host_->handle(**added);
+    }
+
+    /// Sets the handler for exceptions of users' code, which would otherwise come out of `io_context::run`. It is called on the
+    /// host's thread within a catch block, so `std::current_exception()` works. Without it they are printed to stderr.
+    /// Requires: the thread does not run; the handler does not throw.
+    void on_exception(callback<void()> handler) {
+        COTERIE_ASSERT(!thread_.joinable() && "set the handler before start()");
+        exception_handler_ = std::move(handler);
+    }
+
+    /// Starts the thread. Calls that were made before wait for it, whatever their timeout. It does nothing the second time.
+    void start() {
+        if (thread_.joinable() || !work_.owns_work()) return;
+        thread_ = std::thread([this] { run(); });
+    }
+
+    /// Stops the host as basic_asio_host::stop does, and waits for the thread. Returns: whether all was durable and sent within
+    /// the limit.
+    bool stop(saturated_nanoseconds limit);
+
+private:
+    basic_host_thread() = default;
+    void run();
+
+    asio::io_context io_;
+    // The thread outlasts a host that has failed, so that `stop` always finds it.
+    asio::executor_work_guard<asio::io_context::executor_type> work_{io_.get_executor()};
+    std::unique_ptr<basic_asio_host<Seal>> host_;
+    callback<void()> exception_handler_;
+    bool has_stopped_in_time_ = false;
+    std::thread thread_;
+};
+
+/// A node on real sockets with its own thread, without a key, for loopback.
+using host_thread = basic_host_thread<unsealed>;
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <packet_seal Seal>
+auto basic_host_thread<Seal>::open(asio_host_options options, Seal seal)
+    -> std::expected<std::unique_ptr<basic_host_thread>, asio_host_error> {
+    std::unique_ptr<basic_host_thread> node(new basic_host_thread());
+    auto opened = basic_asio_host<Seal>::open(node->io_, std::move(options), std::move(seal));
+    if (!opened.has_value()) return std::unexpected(std::move(opened.error()));
+    node->host_ = *std::move(opened);
+    return node;
+}
+
+template <packet_seal Seal>
+bool basic_host_thread<Seal>::stop(saturated_nanoseconds limit) {
+    COTERIE_ASSERT(!io_.get_executor().running_in_this_thread() &&
+                   "the host's own thread cannot wait for itself");
+    start();
+    if (!thread_.joinable()) return has_stopped_in_time_;
+    asio::post(host_->executor(), [this, limit] {
+        host_->stop(limit, [this](bool in_time) {
+            has_stopped_in_time_ = in_time;
+            work_.reset();
+        });
+    });
+    thread_.join();
+    return has_stopped_in_time_;
+}
+
+template <packet_seal Seal>
+void basic_host_thread<Seal>::run() {
+    const auto report = [this] {
+        if (exception_handler_) return exception_handler_();
+        std::fprintf(stderr, "coterie: exception on the thread of node %s: %s\n",
+                     host_->name().c_str(), coterie::detail::current_exception_text().c_str());
+    };
+    while (!io_.stopped()) coterie::detail::try_catch([this] { io_.run(); }, report);
+}
+
+}  // namespace coterie::inline v0::adapt

@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The class `host`. Include core/host.hpp, which says what it is for. Its functions are defined in impl/.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/callback.hpp>
+#include <coterie/core/callback_slot.hpp>
+#include <coterie/core/channel.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_table.hpp>
+#include <coterie/core/detail/host_observer.hpp>
+#include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/group_commit.hpp>
+#include <coterie/core/host_status.hpp>  // IWYU pragma: export
+#include <coterie/core/host_timer.hpp>   // IWYU pragma: export
+#include <coterie/core/host_traits.hpp>  // IWYU pragma: export
+#include <coterie/core/hosted.hpp>       // IWYU pragma: export
+#include <coterie/core/protocol.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/core/record_log_error.hpp>
+#include <coterie/core/wire.hpp>
+
+namespace coterie::inline v0 {
+
+/// Runs the protocols of one node.
+///
+/// The hosts for sockets and for the simulated world derive from it. To write a host for your own event loop, see its
+/// private functions.
+///
+/// If a handler, a timer or a callback throws, the host finishes its work and goes on. The exception then comes out of
+/// the event loop. If a protocol throws, its state is unknown: the host also stops, and `failure()` says why.
+/// Thread safety: none; a derived host says to which thread its calls belong.
+class host {
+public:
+    /// The largest number of characters in the name of a protocol.
+    static constexpr std::size_t max_protocol_name = 64;
+    /// If more bytes of records wait for the disk, their protocol gets no messages.
+    static constexpr std::size_t max_waiting_records = std::size_t{64} << 20;
+    /// If more messages and events wait for records, their protocol gets no messages.
+    static constexpr std::size_t max_waiting_answers = std::size_t{1} << 18;
+
+    host(const host&) = delete;
+    host& operator=(const host&) = delete;
+    virtual ~host() {
+        end_protocols();
+        delete observer_;
+    }
+
+    /// Returns the name that peers use for this node.
+    [[nodiscard]] const std::string& name() const noexcept { return name_; }
+    /// Returns a number that no other start of this node has.
+    [[nodiscard]] std::uint64_t boot() const noexcept { return boot_; }
+    /// Returns the steady time. It also counts the time that the machine was suspended.
+    [[nodiscard]] virtual steady_time now() const = 0;
+    /// Returns the wall time of this machine.
+    [[nodiscard]] virtual wall_time wall_now() const { return system_clock().now(); }
+    /// Returns the wall time as a clock object, which refers to the host.
+    [[nodiscard]] auto wall_clock() const noexcept {
+        struct clock {
+            const host* on;
+            [[nodiscard]] wall_time now() const { return on->wall_now(); }
+        };
+        return clock{this};
+    }
+    /// Returns the random numbers for the program of the node.
+    [[nodiscard]] rng& random() noexcept { return random_; }
+
+    /// Returns the address where peers reach this node, as a text that you can pass on to them.
+    [[nodiscard]] virtual std::string address() const = 0;
+    /// Tells the host the address of a node. An address in the host's options wins over it.
+    /// Returns: false if the text is no address.
+    virtual bool learn(const std::string& peer, std::string_view address) = 0;
+    /// Sets the handler for peers. `handler(name)` is called when a node answers for the first time, and when it has
+    /// started again.
+    void on_peer(callback<void(const std::string&)> handler) {
+        peer_handler_.set(std::move(handler));
+    }
+
+    /// Adds a protocol, and restores it from its snapshot and records. Peers must use the same name for it. The host
+    /// starts it at its first call, or soon after the program has returned. The pointer is valid as long as the host.
+    /// Errors: host_errc.
+    template <hostable_protocol P>
+    std::expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p);
+
+    /// Returns the protocol with a name, or null. Requires: it is a P.
+    template <hostable_protocol P>
+    [[nodiscard]] hosted<P>* find(std::string_view protocol_name) const;
+
+    /// Calls `f()` at a time, or soon after.
+    void at(steady_time when, callback<void()> f) { set_timer(when, std::move(f)); }
+    /// Calls `f()` after a duration.
+    void after(std::chrono::nanoseconds d, callback<void()> f) { set_timer(d, std::move(f)); }
+    /// Does what `at` or `after` does, and returns the timer, so that you can cancel it. Complexity: logarithmic in the
+    /// pending timers.
+    host_timer set_timer(steady_time when, callback<void()> f);
+    host_timer set_timer(saturated_nanoseconds d, callback<void()> f) {
+        return set_timer(saturating_add(now(), d), std::move(f));
+    }
+    /// Destroys the function of a timer without calling it. Returns: false if it has fired, or was cancelled before.
+    bool cancel_timer(host_timer timer);
+
+    /// Returns the counters of the host.
+    [[nodiscard]] host_status status() const noexcept;
+    /// Returns why the host has stopped by itself; empty if it has not. It stops when its disk fails, or a protocol
+    /// throws. Then end the process.
+    [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
+    /// Returns why records are not written now, as "data/raft/segment.new: the disk is full". It is empty if they are.
+    [[nodiscard]] std::string storage_problem() const;
+    /// Returns the status of the host and of each protocol, one line for each.
+    [[nodiscard]] std::string status_text() const;
+
+protected:
+    host(std::string name, std::uint64_t boot, rng random)
+        : name_(std::move(name)), boot_(boot), random_(random) {}
+
+    // What a derived host calls:
+
+    /// Takes a message from the network. Errors are counted.
+    /// Returns: false if too much waits for the disk. A stream must then break.
+    bool receive(const std::string& from, channel via, std::span<const std::byte> packet,
+                 const decode_limits& limits = {});
+    /// Call it at the time that `set_alarm` named. Calling it earlier is allowed.
+    void on_alarm();
+    /// Reports a change of the stream to a peer.
+    void change_stream(const std::string& peer, stream_state state);
+    /// Reports that a node has answered for the first time since one of both was started.
+    void meet(const std::string& peer);
+    /// Returns true if all records of the protocols are durable.
+    [[nodiscard]] bool is_durable() const noexcept;
+    /// Refuses all calls from now on. Those in flight may still get their results.
+    void refuse_calls(std::string reason);
+    /// Ends the work of the host. It completes the calls in flight, and runs no timer and no protocol any more. It
+    /// still sets the alarm, to complete later calls.
+    void halt(std::string reason);
+    /// Returns true after `halt`, or a failure.
+    [[nodiscard]] bool is_halted() const noexcept { return is_halted_; }
+    /// Does what `halt` does, for a destructor: it drops the callbacks of calls that were made without a timeout.
+    void halt_in_destructor();
+    /// Calls `work()`, which may call the functions above. What users' code throws meanwhile is thrown at its end.
+    template <class Work>
+    void enter(Work&& work);
+    /// Calls users' code. If that throws, it returns, and the exception comes out of the event loop later.
+    template <class UserCode>
+    void run_guarded(UserCode&& code) {
+        detail::try_catch(code, [this] { keep_exception(); });
+    }
+    /// Destroys the protocols. A derived host calls it before it is destroyed itself. Requires: no write is under way.
+    void end_protocols() noexcept;
+
+    /// Tells the log, if there is one, that something from or for a peer was dropped.
+    void log_drop(const detail::any_hosted* p, detail::host_drop why, const std::string& peer,
+                  const char* reason = nullptr) {
+        if (observer_ != nullptr) observer_->dropped(p, why, peer, reason);
+    }
+    /// Returns true if the host has a log.
+    [[nodiscard]] bool has_log() const noexcept { return observer_ != nullptr; }
+
+    /// True if `transmit` gets a description of each message.
+    bool wants_labels_ = false;
+
+private:
+    template <hostable_protocol P>
+    friend class hosted;
+    friend detail::any_hosted;
+    friend detail::call_access;
+    friend detail::call_table;
+    friend detail::host_access;
+
+    // What a derived host does:
+
+    /// Sends bytes to a node, which may be this one. It may call `change_stream`, but not `receive`.
+    virtual void transmit(const std::string& to, channel via, std::span<const std::byte> packet,
+                          std::string_view label) = 0;
+    /// Sets the only time at which `on_alarm` is called next, or none.
+    virtual void set_alarm(std::optional<steady_time> when) = 0;
+    /// Opens the log of a protocol, made by `new`.
+    virtual std::expected<any_record_log*, host_error> open_log(
+        const std::string& protocol_name) = 0;
+    /// Calls `group.write()`, and then `group.sync()` if that succeeds, in another thread. Then it calls `done` on the
+    /// host's thread with the first error or none. It never calls `done` before it returns.
+    virtual void write_group(group_commit& group,
+                             callback<void(const std::expected<void, record_log_error>&)> done) = 0;
+    /// Reports that the disk has failed. Records that are not durable yet may be lost: the process must end.
+    virtual void on_storage_failure(const record_log_error& error) = 0;
+    /// Returns the boot number and the limits of this host. Its `max_message` counts a whole packet. `add` subtracts the
+    /// packet's header, and takes `max_record` from the log.
+    [[nodiscard]] virtual host_traits traits() const { return {.boot = boot_}; }
+    /// Appends name=value for each counter of the derived host.
+    virtual void append_status(std::string& /*out*/) const {}
+    /// Reports that a protocol has thrown, and that the host has halted for this reason: the process must end.
+    virtual void on_protocol_failure() {}
+    /// Takes a function that throws what users' code has thrown. By default the outermost call into the host calls it.
+    virtual void rethrow_later(callback<void()> rethrow);
+    /// Breaks a precondition if this thread may not call the host now.
+    virtual void assert_own_thread() const {}
+
+    /// Counts, logs and passes on the current exception.
+    void keep_exception();
+    void rethrow_if_outermost();
+    void halt_on_failure(std::string reason);
+    void defer_calls(detail::call_table& calls, std::chrono::nanoseconds delay);
+    void complete_deferred_calls();
+    void run_timers(steady_time time);
+    void wake_protocols(steady_time time);
+    [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log) const;
+    void store(detail::any_hosted& p);
+    void write(detail::any_hosted& p);
+    void finish_store(detail::any_hosted& p, const std::expected<void, record_log_error>& result);
+    void schedule(detail::any_hosted& p);
+    void arm();
+    [[nodiscard]] detail::any_hosted* find_any(std::string_view protocol_name) const noexcept;
+
+    static constexpr std::chrono::milliseconds disk_full_retry{100};
+
+    std::string name_;
+    std::uint64_t boot_;
+    rng random_;
+    host_status status_;
+    std::vector<detail::any_hosted*> protocols_;
+    // With these two, a message or an alarm costs nearly the same however many protocols there are.
+    std::map<std::string_view, detail::any_hosted*> names_;
+    std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
+    std::vector<detail::any_hosted*> due_;
+    std::map<host_timer, callback<void()>> timers_;
+    std::uint64_t last_timer_ = 0;
+    callback_slot<const std::string&> peer_handler_;
+    std::optional<steady_time> alarm_;
+    detail::host_observer* observer_ = nullptr;  // set by adapt::on_log
+
+    // Callbacks that could not run at once. They need no timer, because they also run after `halt`.
+    std::vector<detail::call_table*> deferring_;
+    steady_time deferred_until_ = steady_time::max();
+
+    int depth_ = 0;                           // calls into the host that are on the stack
+    std::vector<callback<void()>> thrown_;    // Each of them throws an exception of users' code.
+    std::optional<std::string> stop_reason_;  // why calls are refused
+    std::string failure_;
+    bool is_halted_ = false;
+};
+
+}  // namespace coterie::inline v0

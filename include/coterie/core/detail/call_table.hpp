@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The calls in flight of one hosted protocol. Each leaves the table once: with its response, at its deadline, when it is
+// cancelled, or when the node stops. The functions are defined in core/impl/call_table.hpp.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <coterie/core/call_error.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/host_timer.hpp>
+
+namespace coterie::inline v0 {
+class host;
+}  // namespace coterie::inline v0
+
+namespace coterie::inline v0::detail {
+
+class any_hosted;
+
+/// A call with its callback, whatever its protocol is.
+class any_call {
+public:
+    any_call() = default;
+    any_call(const any_call&) = delete;
+    any_call& operator=(const any_call&) = delete;
+    virtual ~any_call() = default;
+
+    /// Asks the protocol. Returns: the response to wait for, or nothing if the call has its result already.
+    virtual std::optional<call_id> begin() = 0;
+    /// Takes an event of the protocol. Returns: whether the call has its result now.
+    virtual bool take(const void* event) = 0;
+    /// Looks at the protocol. Returns: whether the call has its result now.
+    virtual bool poll() = 0;
+    [[nodiscard]] virtual bool has_succeeded() const noexcept = 0;
+    virtual abandoned abandon(std::uint64_t number) = 0;
+    /// Makes an error the result.
+    virtual void fail(call_errc code, bool may_be_sent, const std::string& reason) = 0;
+    /// Passes the result to the callback.
+    virtual void complete() = 0;
+};
+
+class call_table {
+public:
+    call_table(host& on, any_hosted& owner) noexcept : host_(&on), owner_(&owner) {}
+
+    /// Takes a call that `new` has made, and begins it. A call without a deadline is of a form that b52dca7c released: only
+    /// its protocol bounds those. Requires: it is called within `hosted::call`.
+    call_id begin(any_call* call, std::optional<steady_time> deadline);
+    /// Passes an event to the calls that wait for it. Returns: true if nobody else is to get it.
+    bool respond(const responses& to, const void* event);
+    bool cancel(call_id id);
+    /// Completes all calls, since the node has stopped.
+    void stop();
+    /// Forgets the calls without a deadline, whose callbacks no destructor may call.
+    void drop_released_forms() noexcept;
+    /// Calls the callbacks that were deferred.
+    void complete_deferred();
+
+    /// While it is above 0, a caller's stack is in the middle of beginning a call, and callbacks are deferred.
+    int beginnings = 0;
+
+private:
+    struct entry {
+        entry(any_call* owned, std::optional<steady_time> until) noexcept
+            : call(owned), deadline(until) {}
+        entry(const entry&) = delete;
+        entry& operator=(const entry&) = delete;
+        ~entry() { delete call; }
+
+        any_call*
+            call;  // Null stands for a call that was given up, and keeps its response from the event handler.
+        std::optional<steady_time> deadline;
+        host_timer timer;
+    };
+    using entries = std::map<call_id, entry>;
+    /// Owns a call that is not in the table. Users' code runs only on such calls, so it may change the table.
+    using taken_call = entries::node_type;
+
+    static constexpr std::chrono::milliseconds poll_interval{10};
+    // Without a delay, a callback that retries a refused call at once would stop simulated time.
+    static constexpr std::chrono::milliseconds refusal_delay{1};
+
+    void wait(taken_call taken);
+    void on_timer(call_id id);
+    taken_call give_up(entries::iterator at, call_errc why);
+    void complete(taken_call taken);
+    void defer(taken_call taken, std::chrono::nanoseconds delay);
+
+    host* host_;
+    any_hosted* owner_;
+    entries waiting_;
+    std::vector<taken_call> deferred_;
+    std::uint64_t last_serial_ = 0;
+};
+
+}  // namespace coterie::inline v0::detail

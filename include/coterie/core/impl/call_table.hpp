@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How the calls of a hosted protocol complete (core/detail/call_table.hpp). core/host.hpp includes this header.
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/basic_host.hpp>
+#include <coterie/core/call_error.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/detail/call_table.hpp>
+#include <coterie/core/detail/counted_scope.hpp>
+#include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/hosted.hpp>
+
+namespace coterie::inline v0::detail {
+
+inline call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
+    const std::uint64_t serial = ++last_serial_;
+    taken_call taken =
+        waiting_.extract(waiting_.try_emplace({.serial = serial}, call, deadline).first);
+    std::optional<call_id> awaited;
+    if (host_->stop_reason_.has_value()) {
+        call->fail(call_errc::stopped, false, *host_->stop_reason_);
+    } else if (deadline.has_value() && *deadline <= host_->now()) {
+        call->fail(call_errc::timed_out, false, {});
+    } else if (deadline.has_value() && waiting_.size() >= host_->traits().max_calls) {
+        call->fail(call_errc::overloaded, false, {});
+    } else {
+        awaited = call->begin();
+    }
+    if (!awaited.has_value()) {
+        defer(std::move(taken),
+              call->has_succeeded() ? std::chrono::milliseconds(0) : refusal_delay);
+        return {};
+    }
+    awaited->serial = serial;
+    taken.key() = *awaited;
+    wait(std::move(taken));
+    return *awaited;
+}
+
+inline void call_table::wait(taken_call taken) {
+    const call_id id = taken.key();
+    entry& e = taken.mapped();
+    steady_time wake_at = e.deadline.value_or(steady_time::max());
+    if (id.series == static_cast<std::uint8_t>(call_series::polled))
+        wake_at = std::min(wake_at, saturating_add(host_->now(), poll_interval));
+    if (wake_at != steady_time::max())
+        e.timer = host_->set_timer(wake_at, [this, id] { on_timer(id); });
+    waiting_.insert(std::move(taken));
+}
+
+inline bool call_table::respond(const responses& to, const void* event) {
+    const auto series = static_cast<std::uint8_t>(to.series);
+    // Callbacks may begin calls, and this event is no response to those.
+    const std::uint64_t last_serial = last_serial_;
+    bool is_taken = false;
+    call_id id{.series = series, .number = to.first};
+    for (auto at = waiting_.upper_bound(id); at != waiting_.end(); at = waiting_.upper_bound(id)) {
+        id = at->first;
+        if (id.series != series || id.number > to.last) break;
+        if (id.serial > last_serial) continue;
+        taken_call taken = waiting_.extract(at);
+        any_call* const call = taken.mapped().call;
+        bool has_result = true;
+        const auto fail = [&] {
+            call->fail(call_errc::exception, true, current_exception_text());
+            host_->keep_exception();
+        };
+        if (call != nullptr) try_catch([&] { has_result = call->take(event); }, fail);
+        if (!has_result) {
+            waiting_.insert(std::move(taken));
+            continue;
+        }
+        is_taken = true;
+        if (call != nullptr) complete(std::move(taken));
+    }
+    return is_taken && !to.is_shared;
+}
+
+inline void call_table::on_timer(call_id id) {
+    // The call stays in the table until the protocol has responded. If that throws, `stop` finds it there.
+    const auto at = waiting_.find(id);
+    if (at == waiting_.end()) return;
+    taken_call taken;
+    owner_->step([&] {
+        const bool is_polled = id.series == static_cast<std::uint8_t>(call_series::polled);
+        if (is_polled && at->second.call->poll())
+            taken = waiting_.extract(at);
+        else if (at->second.deadline <= host_->now())
+            taken = give_up(at, call_errc::timed_out);
+        else
+            wait(waiting_.extract(at));
+    });
+    if (!taken.empty()) complete(std::move(taken));
+}
+
+inline bool call_table::cancel(call_id id) {
+    const auto at = waiting_.find(id);
+    if (at == waiting_.end() || at->second.call == nullptr) return false;
+    // What the protocol does about it may complete other calls, which must not happen within this one.
+    const counted_scope inside(beginnings);
+    owner_->step([&] { defer(give_up(at, call_errc::cancelled), {}); });
+    return true;
+}
+
+inline auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
+    const call_id id = at->first;
+    const abandoned outcome = at->second.call->abandon(id.number);
+    at->second.call->fail(why, outcome != abandoned::never_sent, {});
+    taken_call taken = waiting_.extract(at);
+    // The protocol still works on it, so it also keeps its place within `max_calls`.
+    if (outcome == abandoned::in_flight) waiting_.try_emplace(id, nullptr, std::nullopt);
+    return taken;
+}
+
+inline void call_table::stop() {
+    for (auto at = waiting_.begin(); at != waiting_.end(); at = waiting_.begin()) {
+        taken_call taken = waiting_.extract(at);
+        if (taken.mapped().call == nullptr) continue;
+        taken.mapped().call->fail(call_errc::stopped, true, host_->stop_reason_.value_or(""));
+        deferred_.push_back(std::move(taken));
+    }
+    complete_deferred();
+}
+
+inline void call_table::drop_released_forms() noexcept {
+    std::erase_if(waiting_, [](const auto& w) { return !w.second.deadline.has_value(); });
+    std::erase_if(deferred_, [](const taken_call& t) { return !t.mapped().deadline.has_value(); });
+}
+
+inline void call_table::complete(taken_call taken) {
+    if (beginnings > 0) return defer(std::move(taken), {});
+    host_->cancel_timer(taken.mapped().timer);
+    host_->run_guarded([&] { taken.mapped().call->complete(); });
+}
+
+inline void call_table::defer(taken_call taken, std::chrono::nanoseconds delay) {
+    host_->cancel_timer(taken.mapped().timer);
+    deferred_.push_back(std::move(taken));
+    if (deferred_.size() == 1) host_->defer_calls(*this, delay);
+}
+
+inline void call_table::complete_deferred() {
+    for (const taken_call& taken : std::exchange(deferred_, {}))
+        host_->run_guarded([&] { taken.mapped().call->complete(); });
+}
+
+}  // namespace coterie::inline v0::detail

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How a host stops, and how it passes on the exceptions of users' code. core/host.hpp includes this header.
+
+#include <cstddef>
+#include <exception>
+#include <string>
+#include <utility>
+
+#include <coterie/core/basic_host.hpp>
+#include <coterie/core/callback.hpp>
+#include <coterie/core/detail/counted_scope.hpp>
+#include <coterie/core/detail/try_catch.hpp>
+
+namespace coterie::inline v0 {
+
+template <class Work>
+void host::enter(Work&& work) {
+    {
+        const detail::counted_scope inside(depth_);
+        work();
+    }
+    if (!thrown_.empty()) rethrow_if_outermost();
+}
+
+inline void host::keep_exception() {
+    ++status_.exceptions;
+#ifdef __cpp_exceptions
+    rethrow_later([thrown = std::current_exception()] { std::rethrow_exception(thrown); });
+#endif
+    if (has_log()) observer_->threw(nullptr, detail::current_exception_text());
+}
+
+inline void host::rethrow_later(callback<void()> rethrow) {
+    thrown_.push_back(std::move(rethrow));
+    arm();
+}
+
+// Only one exception can be in flight. The alarm is due at once while there are more.
+inline void host::rethrow_if_outermost() {
+    if (depth_ > 0) return;
+    callback<void()> rethrow = std::move(thrown_.front());
+    thrown_.erase(thrown_.begin());
+    arm();
+    rethrow();
+}
+
+inline void host::refuse_calls(std::string reason) {
+    if (!is_halted_) stop_reason_ = std::move(reason);
+}
+
+inline void host::halt(std::string reason) {
+    refuse_calls(std::move(reason));
+    if (std::exchange(is_halted_, true)) return;
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->calls_.stop();
+    arm();
+}
+
+inline void host::halt_on_failure(std::string reason) {
+    failure_ = reason;
+    halt(std::move(reason));
+}
+
+inline void host::halt_in_destructor() {
+    for (detail::any_hosted* p : protocols_) p->calls_.drop_released_forms();
+    if (is_halted_)
+        complete_deferred_calls();
+    else
+        halt("the host was destroyed");
+}
+
+}  // namespace coterie::inline v0

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How a host adds its protocols, finds them, and reports their status. core/host.hpp includes this header.
+
+#include <cstddef>
+#include <expected>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <coterie/core/assert.hpp>
+#include <coterie/core/basic_host.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/detail/type_tag.hpp>
+#include <coterie/core/group_commit.hpp>
+#include <coterie/core/host_status.hpp>
+#include <coterie/core/host_traits.hpp>
+#include <coterie/core/hosted.hpp>
+#include <coterie/core/protocol.hpp>
+#include <coterie/core/record_log_error.hpp>
+#include <coterie/core/text.hpp>
+#include <coterie/core/wire.hpp>
+
+namespace coterie::inline v0 {
+
+inline host_status host::status() const noexcept {
+    host_status all = status_;
+    for (const detail::any_hosted* p : protocols_)
+        if (const auto& why = p->problem_;
+            why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
+            all.is_disk_full = true;
+    return all;
+}
+
+inline std::string host::storage_problem() const {
+    for (const detail::any_hosted* p : protocols_)
+        if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
+    return {};
+}
+
+inline std::string host::status_text() const {
+    std::string text = "host ";
+    status().append_to(text);
+    append_status(text);
+    for (const detail::any_hosted* p : protocols_) {
+        ((text += '\n') += p->name_) += ' ';
+        p->append_status(text);
+    }
+    return text;
+}
+
+inline host_traits host::traits_for(std::string_view protocol_name, group_commit* log) const {
+    const auto less = [](std::size_t limit, std::size_t header) {
+        return limit < header ? 0 : limit - header;
+    };
+    host_traits told = traits();
+    told.limits.written_by = wire_release::commit_ec43dc4;  // `receive` decodes so.
+    // A packet begins with the name, its length and two versions. A record begins with one version.
+    told.max_message = less(told.max_message, protocol_name.size() + 3);
+    if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
+    return told;
+}
+
+template <hostable_protocol P>
+std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
+    assert_own_thread();
+    if (protocol_name.empty() || protocol_name.size() > max_protocol_name)
+        return std::unexpected(host_error{host_errc::bad_name, std::string(protocol_name)});
+    if (find_any(protocol_name) != nullptr)
+        return std::unexpected(host_error{host_errc::name_taken, std::string(protocol_name)});
+    group_commit* log = nullptr;
+    if constexpr (persistent_protocol<P>) {
+        const auto opened = open_log(std::string(protocol_name));
+        if (!opened.has_value()) return std::unexpected(opened.error());
+        log = new group_commit(*opened);
+    }
+    if constexpr (requires { p.run_on(host_traits()); }) {
+        host_traits told = traits_for(protocol_name, log);
+        for (const auto* other : protocols_) told.instance += detail::is_tag_of<P>(*other->type_);
+        detail::on_exception([&] { p.run_on(told); }, [&] { delete log; });
+    }
+    auto* const added = detail::on_exception(
+        [&] { return new hosted<P>(*this, std::string(protocol_name), std::move(p)); },
+        [&] { delete log; });
+    added->log_ = log;
+    if constexpr (persistent_protocol<P>) {
+        // The log holds its directory, so an exception must not leave it open.
+        auto recovered =
+            detail::on_exception([&] { return added->recover(log->log()); }, [&] { delete added; });
+        if (!recovered.has_value()) {
+            delete added;
+            return std::unexpected(std::move(recovered.error()));
+        }
+    }
+    added->turn_ = {steady_time::min(), protocols_.size()};
+    protocols_.push_back(added);
+    names_.emplace(added->name_, added);
+    deadlines_.emplace(added->turn_, added);
+    arm();
+    return added;
+}
+
+template <hostable_protocol P>
+hosted<P>* host::find(std::string_view protocol_name) const {
+    detail::any_hosted* const found = find_any(protocol_name);
+    if (found == nullptr) return nullptr;
+    COTERIE_ASSERT(detail::is_tag_of<P>(*found->type_));
+    return static_cast<hosted<P>*>(found);
+}
+
+inline detail::any_hosted* host::find_any(std::string_view protocol_name) const noexcept {
+    const auto found = names_.find(protocol_name);
+    return found == names_.end() ? nullptr : found->second;
+}
+
+inline void host::end_protocols() noexcept {
+    names_.clear();
+    deadlines_.clear();
+    deferring_.clear();
+    for (detail::any_hosted* p : std::exchange(protocols_, {})) delete p;
+    // What dies with a timer may cancel another one.
+    std::exchange(timers_, {});
+}
+
+inline bool host::is_durable() const noexcept {
+    for (const detail::any_hosted* p : protocols_)
+        if (p->log_ != nullptr && !p->log_->is_idle()) return false;
+    return true;
+}
+
+}  // namespace coterie::inline v0

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How one alarm serves the timers of a program, the deadlines of its protocols, and deferred callbacks. core/host.hpp
+// includes this header.
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <utility>
+
+#include <coterie/core/basic_host.hpp>
+#include <coterie/core/callback.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_table.hpp>
+#include <coterie/core/host_timer.hpp>
+#include <coterie/core/hosted.hpp>
+
+namespace coterie::inline v0 {
+
+inline host_timer host::set_timer(steady_time when, callback<void()> f) {
+    assert_own_thread();
+    const host_timer timer{when, ++last_timer_};
+    // Timeouts of one length come in order, and then the hint saves the search.
+    timers_.emplace_hint(timers_.end(), timer, std::move(f));
+    arm();
+    return timer;
+}
+
+inline bool host::cancel_timer(host_timer timer) {
+    if (timer.serial == 0) return false;
+    assert_own_thread();
+    // The function is destroyed outside of the map, since its captures may cancel timers too.
+    const auto cancelled = timers_.extract(timer);
+    arm();
+    return !cancelled.empty();
+}
+
+inline void host::on_alarm() {
+    assert_own_thread();
+    enter([this] {
+        const steady_time time = now();
+        alarm_.reset();
+        if (deferred_until_ <= time || is_halted_) complete_deferred_calls();
+        run_timers(time);
+        wake_protocols(time);
+        if (has_log()) observer_->woke();
+        arm();
+    });
+}
+
+// What these timers set for now comes with the next alarm, so that nothing else waits for ever.
+inline void host::run_timers(steady_time time) {
+    std::size_t due = 0;
+    for (auto at = timers_.begin(); at != timers_.end() && at->first.when <= time; ++at) ++due;
+    for (; due > 0 && !is_halted_; --due) {
+        if (timers_.empty() || timers_.begin()->first.when > time) return;
+        const auto timer = timers_.extract(timers_.begin());
+        run_guarded(timer.mapped());
+    }
+}
+
+inline void host::wake_protocols(steady_time time) {
+    due_.clear();
+    for (auto at = deadlines_.begin(); at != deadlines_.end() && at->first.first <= time; ++at)
+        due_.push_back(at->second);
+    for (detail::any_hosted* p : due_)
+        if (!is_halted_) p->wake();
+}
+
+inline void host::defer_calls(detail::call_table& calls, std::chrono::nanoseconds delay) {
+    deferring_.push_back(&calls);
+    deferred_until_ = std::min(deferred_until_, saturating_add(now(), delay));
+    arm();
+}
+
+inline void host::complete_deferred_calls() {
+    deferred_until_ = steady_time::max();
+    for (detail::call_table* calls : std::exchange(deferring_, {})) calls->complete_deferred();
+}
+
+inline void host::schedule(detail::any_hosted& p) {
+    const steady_time due = p.next_deadline().value_or(steady_time::max());
+    if (due == p.turn_.first || deadlines_.empty()) return;
+    auto entry = deadlines_.extract(p.turn_);
+    entry.key().first = p.turn_.first = due;
+    deadlines_.insert(std::move(entry));
+}
+
+inline void host::arm() {
+    steady_time due = thrown_.empty() ? deferred_until_ : now();
+    if (!is_halted_ && !timers_.empty()) due = std::min(due, timers_.begin()->first.when);
+    if (!is_halted_ && !deadlines_.empty()) due = std::min(due, deadlines_.begin()->first.first);
+    const auto next = due == steady_time::max() ? std::nullopt : std::optional(due);
+    if (next == alarm_) return;
+    alarm_ = next;
+    set_alarm(next);
+}
+
+}  // namespace coterie::inline v0
