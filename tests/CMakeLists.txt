@@ -84,7 +84,7 @@ endif()
 # All translation units of a program must use the same Asio, so the tests on Boost.Asio are a program of their own.
 if(TARGET coterie::boost_asio)
     coterie_add_test_program(
-        adapt_boost_tests adapt SOURCES adapt/asio_retry_test.cpp adapt/boost/host_test.cpp
+        adapt_boost_tests adapt SOURCES adapt/asio_handle_test.cpp adapt/asio_retry_test.cpp adapt/boost/host_test.cpp
         LIBRARIES coterie_test_support coterie_warnings coterie::boost_asio
     )
     coterie_add_test(adapt.boost_asio adapt adapt_boost_tests)

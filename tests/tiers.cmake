@@ -34,6 +34,7 @@ set(slow_files
     check/all_orders
     compat/.*
     consensus/backup
+    consensus/calls
     consensus/large_commands
     consensus/options
     consensus/raft_hostile
@@ -47,6 +48,7 @@ set(slow_files
     consensus/swarm
     consensus/verify
     coordinate/.*
+    coordination/calls
     coordination/holders
     coordination/mistakes
     coordination/session
@@ -100,6 +102,7 @@ set(slow_files
     retry/contention
     retry/payments
     retry/shared_types
+    sim/host_calls
     sim/scripted_faults
     trace/shiviz
 )

@@ -113,6 +113,7 @@ TEST_CASE("options of a host on sockets") {
     SET_ALONE(good, reconnect) = {.cap = milliseconds(50)};
     SET_ALONE(good, reconnect) = {.multiplier = 1};
     SET_ALONE(good, disk_threads) = 4;
+    SET_ALONE(good, max_calls) = 1;
     test::check_good(good, [](const asio_host_options& o) {
         asio::io_context io;
         auto b =
@@ -157,6 +158,7 @@ TEST_CASE("options of a host on sockets") {
     SET_ALONE(bad, reconnect) = {.base = seconds(2), .cap = seconds(1)};
     SET_ALONE(bad, reconnect) = {.multiplier = 0.5};
     SET_ALONE(bad, disk_threads) = 0;
+    SET_ALONE(bad, max_calls) = 0;
     bad.add("advertise").listen = "0.0.0.0:0";
     bad.add("advertise").listen = "[::]:0";
     test::check_bad(bad, [](const asio_host_options& o, const std::string& text) {

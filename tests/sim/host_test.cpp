@@ -25,6 +25,7 @@
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 
+#include "sim/world_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/host_suite.hpp"
 #include "support/seed.hpp"
@@ -35,34 +36,9 @@ using test::own_version;
 using test::parcel;
 using test::postbox;
 using test::promiser;
+using test::world_cluster;
 
 namespace {
-
-/// The nodes of a simulated world.
-class world_cluster final : public test::host_cluster {
-public:
-    explicit world_cluster(std::uint64_t seed = test::seed(), const sim::host_limits& limits = {})
-        : world_(seed), net_(world_, limits) {}
-
-    void start(const std::string& name, callback<void(host&)> program) override {
-        net_.add(name, std::move(program));
-    }
-    void restart(const std::string& name) override { world_.restart(id(name)); }
-    host& at(const std::string& name) override { return *world_.program<sim::host>(id(name)); }
-    bool run_until(callback<bool()> condition) override {
-        // A condition may send something, and then waits for what comes of it.
-        for (int i = 0; i < 100'000 && !condition(); ++i) world_.run_for(1ms);
-        return condition();
-    }
-
-    [[nodiscard]] trace::node_id id(const std::string& name) const { return *world_.find(name); }
-    [[nodiscard]] sim::world& world() { return world_; }
-    [[nodiscard]] sim::disk& disk(const std::string& name) { return world_.at(id(name)).disk(); }
-
-private:
-    sim::world world_;
-    sim::host_network net_;
-};
 
 void add_promiser(host& node) { (void)node.add("promises", promiser()); }
 

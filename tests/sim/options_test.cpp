@@ -75,6 +75,7 @@ TEST_CASE("limits of simulated hosts") {
     SET_ALONE(good, max_message) = test::no_size_limit;
     SET_ALONE(good, max_queue) = 100;
     SET_ALONE(good, max_queue) = test::no_size_limit;
+    SET_ALONE(good, max_calls) = 1;
     test::check_good(good, [](const sim::host_limits& o) {
         sim::world w(1);
         sim::host_network net(w, o);

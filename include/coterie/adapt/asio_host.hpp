@@ -348,7 +348,7 @@ asio_handle<P> basic_asio_host<Seal>::handle(hosted<P>& target) {
         };
         mailbox = std::make_shared<detail::call_mailbox>(network_.on(), target, in_one_call,
                                                          network_.options().max_calls);
-        if (is_halted()) mailbox->close(failure().empty() ? stopped_text : failure());
+        if (is_stopped()) mailbox->close(failure().empty() ? stopped_text : failure());
     }
     return asio_handle<P>(mailbox, target);
 }
@@ -505,7 +505,7 @@ void basic_asio_host<Seal>::write_group(
 template <packet_seal Seal>
 void basic_asio_host<Seal>::stop(std::chrono::nanoseconds limit, callback<void(bool)> done) {
     assert_own_thread();
-    if (is_closed_ || is_halted()) {
+    if (is_closed_ || is_stopped()) {
         if (done) run_guarded([&] { done(failure().empty()); });
         return;
     }

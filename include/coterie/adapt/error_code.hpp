@@ -61,6 +61,7 @@ template <class E>
 #define COTERIE_DETAIL_ERROR_STRUCT(space, type) COTERIE_DETAIL_ERROR(struct type, space, type)
 // NOLINTEND(bugprone-macro-parentheses)
 
+COTERIE_DETAIL_ERROR_ENUM(, call_errc)
 COTERIE_DETAIL_ERROR_ENUM(, decode_errc)
 COTERIE_DETAIL_ERROR_ENUM(, entropy_errc)
 COTERIE_DETAIL_ERROR_ENUM(, file_errc)

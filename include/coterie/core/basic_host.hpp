@@ -113,6 +113,8 @@ public:
 
     /// Returns the counters of the host.
     [[nodiscard]] host_status status() const noexcept;
+    /// Returns true once the host has stopped, by a call or by a failure. Then it runs no timer and no protocol.
+    [[nodiscard]] bool is_stopped() const noexcept { return is_halted_; }
     /// Returns why the host has stopped by itself; empty if it has not. It stops when its disk fails, or a protocol
     /// throws. Then end the process.
     [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
@@ -144,8 +146,6 @@ protected:
     /// Ends the work of the host. It completes the calls in flight, and runs no timer and no protocol any more. It
     /// still sets the alarm, to complete later calls.
     void halt(std::string reason);
-    /// Returns true after `halt`, or a failure.
-    [[nodiscard]] bool is_halted() const noexcept { return is_halted_; }
     /// Does what `halt` does, for a destructor: it drops the callbacks of calls that were made without a timeout.
     void halt_in_destructor();
     /// Calls `work()`, which may call the functions above. What users' code throws meanwhile is thrown at its end.

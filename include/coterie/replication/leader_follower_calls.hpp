@@ -39,7 +39,7 @@ public:
 
     [[nodiscard]] std::optional<result> take(const auto& /*hosted*/,
                                              const leader_follower_event& e) const {
-        if (e.what == leader_follower_event::acknowledged) return index_;
+        if (e.what == leader_follower_event::kind::acknowledged) return index_;
         return indeterminate(call_errc::failed, leader_follower_errc::not_leader);
     }
 
@@ -70,8 +70,8 @@ public:
 protected:
     [[nodiscard]] static std::optional<coterie::detail::responses> responses_in(
         const leader_follower_event& e) {
-        if (e.what != leader_follower_event::acknowledged &&
-            e.what != leader_follower_event::unknown)
+        if (e.what != leader_follower_event::kind::acknowledged &&
+            e.what != leader_follower_event::kind::unknown)
             return std::nullopt;
         return {{.first = e.first, .last = e.index, .is_shared = true}};
     }

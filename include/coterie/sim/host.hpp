@@ -272,7 +272,7 @@ inline void host::take(trace::node_id from, const packet& p) {
     const std::string& peer = self_.world().at(from).name();
     if (p.position == refusal) return break_stream(from, p.stream);
     if (p.stream != 0 && !take_in_order(from, p)) return;
-    if (p.stream != 0 && is_halted()) return refuse(from, p.stream);
+    if (p.stream != 0 && is_stopped()) return refuse(from, p.stream);
     if (met_.size() <= from) met_.resize(self_.world().node_count());
     const channel via = p.stream == 0 ? channel::datagram : channel::stream;
     enter([&] {
@@ -313,7 +313,7 @@ inline void host::break_stream(trace::node_id to, std::uint64_t stream) {
 inline void host::transmit(const std::string& to, channel via, std::span<const std::byte> bytes,
                            std::string_view label) {
     const std::optional<trace::node_id> peer = net_.find(to);
-    if (!peer.has_value() || is_halted()) return;
+    if (!peer.has_value() || is_stopped()) return;
     packet p{.bytes = {bytes.begin(), bytes.end()}, .label = std::string(label), .boot = boot()};
     if (via == channel::datagram && bytes.size() <= net_.limits_.max_datagram) {
         net_.datagrams_.send(self_, *peer, std::move(p));

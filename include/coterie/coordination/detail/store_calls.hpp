@@ -35,12 +35,12 @@ struct store_call : coterie::detail::call_type<client_event, store_errc, Effect>
             return std::unexpected(call_error<store_errc>{code, is_indeterminate, why, e.reason});
         };
         switch (e.what) {
-            case client_event::failed: return fail(call_errc::failed, e.error);
-            case client_event::refused: return fail(call_errc::failed, store_errc::refused);
-            case client_event::lost: return fail(call_errc::failed, store_errc::no_lease);
-            case client_event::timed_out: return fail(call_errc::timed_out, store_errc::timed_out);
+            case client_event_kind::failed: return fail(call_errc::failed, e.error);
+            case client_event_kind::refused: return fail(call_errc::failed, store_errc::refused);
+            case client_event_kind::lost: return fail(call_errc::failed, store_errc::no_lease);
+            case client_event_kind::timed_out: return fail(call_errc::timed_out, store_errc::timed_out);
             // Somebody has ended the wait by its number.
-            case client_event::released: return fail(call_errc::cancelled, store_errc::cancelled);
+            case client_event_kind::released: return fail(call_errc::cancelled, store_errc::cancelled);
             default: return e;
         }
     }
@@ -76,7 +76,7 @@ public:
     }
     [[nodiscard]] static std::optional<result> take(const auto& hosted, const client_event& e) {
         if (!e.is_last) return std::nullopt;
-        if (e.what == client_event::released) return e;
+        if (e.what == client_event_kind::released) return e;
         return store_call::take(hosted, e);
     }
 
