@@ -85,7 +85,7 @@ public:
     /// Sends a message to a node.
     ///
     /// A message to the node itself takes no time and always arrives. A message is dropped if the sender has crashed,
-    /// or if the receiver was not added yet.
+    /// or if the receiver was not added yet. The message of a paused or suspended sender leaves at the resume.
     void send(node& from, trace::node_id to, Message m);
 
     /// Sends a message to all nodes except the sender.
@@ -139,6 +139,8 @@ private:
         bool arrived = false;
         /// Whether it comes back to its sender.
         bool returns = false;
+        /// Whether it waits for the resume of its sender. It has no number yet.
+        bool is_unsent = false;
     };
 
     /// Somebody who waits in a coroutine.
@@ -220,7 +222,13 @@ void flip_bit(Bytes& bytes, G& random) {
 
 template <class Message>
 void network<Message>::send(node& from, trace::node_id to, Message m) {
-    if (!from.is_up() || to >= world_->node_count()) return;
+    if (!from.is_alive() || to >= world_->node_count()) return;
+    if (!from.is_up()) {
+        if (is_stream_) pipes_[{from.id(), to}].waiting += size_of(m);
+        flight unsent{
+            .from = from.id(), .to = to, .number = 0, .message = std::move(m), .is_unsent = true};
+        return from.unsent_.push_back({this, flights_.put(std::move(unsent))});
+    }
     const trace::message_number number = world_->events_.next_message();
     if (world_->recorder() != nullptr) tell(trace::trace_kind::send, from.id(), to, number, m);
     if (to == from.id()) {
@@ -285,6 +293,12 @@ void network<Message>::take_back(flight f) {
 template <class Message>
 void network<Message>::on_event(std::uint64_t token) {
     const auto slot = static_cast<std::uint32_t>(token);
+    if (flights_[slot].is_unsent) {
+        // The sender has resumed, or it has crashed and `send` drops the message.
+        flight unsent = flights_.take(slot);
+        if (is_stream_) pipes_[{unsent.from, unsent.to}].waiting -= size_of(unsent.message);
+        return send(world_->at(unsent.from), unsent.to, std::move(unsent.message));
+    }
     if (flights_[slot].returns) {
         node& home = world_->at(flights_[slot].from);
         if (home.defer(*this, token)) return;

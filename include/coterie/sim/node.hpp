@@ -92,6 +92,7 @@ public:
     [[nodiscard]] sim::world& world() const noexcept { return *world_; }
 
     /// Calls `f()` at a time of the steady clock, unless the node crashes before. Returns: the timer, for cancel().
+    /// No timer fires while the node is paused or suspended; those that are due fire at the resume.
     timer_id at(steady_time when, callback<void()> f);
     /// Calls `f()` after a time by the steady clock, unless the node crashes before.
     timer_id after(std::chrono::nanoseconds d, callback<void()> f) {
@@ -162,6 +163,7 @@ private:
     void halt(node_state how);
     void resume();
     [[nodiscard]] bool is_up() const noexcept { return state_ == node_state::up && !doomed_; }
+    [[nodiscard]] bool is_alive() const noexcept { return state_ != node_state::down && !doomed_; }
 
     void on_event(std::uint64_t token) override;
     [[nodiscard]] bool is_set(timer_id id) const noexcept {
@@ -198,6 +200,8 @@ private:
     /// The true times at which the world will wake the node, the earliest last.
     std::vector<steady_time> wakes_;
     std::vector<detail::event> deferred_;
+    /// The messages that the program was made to send while it stood still.
+    std::vector<detail::event> unsent_;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -271,6 +275,7 @@ inline void node::crash() {
     std::exchange(timers_, {});
     running_ = doomed_ = false;
     disk_.crash();
+    for (const detail::event& e : std::exchange(unsent_, {})) e.target->on_event(e.token);
     for (const detail::event& e : std::exchange(deferred_, {})) e.target->on_event(e.token);
 }
 
@@ -284,12 +289,14 @@ inline void node::resume() {
     if (state_ == node_state::up || state_ == node_state::down) return;
     state_ = node_state::up;
     events_->tell(trace::trace_kind::resume, id_, {});
+    // These leave at once, or a message that is sent right after the resume would overtake them in a stream.
+    for (const detail::event& e : std::exchange(unsent_, {})) e.target->on_event(e.token);
     for (const detail::event& e : std::exchange(deferred_, {})) events_->push(events_->now(), e);
     arm();
 }
 
 inline timer_id node::at(steady_time when, callback<void()> f) {
-    if (!is_up()) return {};
+    if (!is_alive()) return {};
     if (++generation_ == 0) ++generation_;
     const timer_id id{timers_.put({std::move(f), generation_}), generation_};
     deadlines_.push(when, id);

@@ -164,7 +164,8 @@ public:
     void crash(trace::node_id id);
     /// Starts a new program on a node. Crashes the old one first if it runs.
     void restart(trace::node_id id);
-    /// Pauses a program until `resume`: it handles nothing, but the clocks of its machine go on.
+    /// Pauses a program until `resume`: it handles nothing, but the clocks of its machine go on. If the test calls
+    /// the program meanwhile, the timers, messages and syncs of that call wait for the resume.
     void pause(trace::node_id id);
     /// Puts the whole machine to sleep until `resume`. Its clocks go on, as CLOCK_BOOTTIME does, and late timers fire
     /// at the end.
@@ -285,8 +286,11 @@ inline world::~world() {
 inline void world::forget(const detail::any_network& c) {
     std::erase(networks_, &c);
     events_.forget(c);
-    for (node* n : nodes_)
-        std::erase_if(n->deferred_, [&c](const detail::event& e) { return e.target == &c; });
+    const auto is_its = [&c](const detail::event& e) { return e.target == &c; };
+    for (node* n : nodes_) {
+        std::erase_if(n->deferred_, is_its);
+        std::erase_if(n->unsent_, is_its);
+    }
 }
 
 // Nodes

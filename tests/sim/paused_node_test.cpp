@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: BSL-1.0
+//
+// A test may call a node while it is paused or suspended. Nothing that the call asks for is lost, and nothing leaves the
+// node before the resume.
+#include <chrono>
+#include <expected>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include <coterie/core/channel.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/file_system.hpp>
+#include <coterie/core/protocol.hpp>
+#include <coterie/core/wire.hpp>
+#include <coterie/sim/network.hpp>
+#include <coterie/sim/node.hpp>
+#include <coterie/sim/protocol_host.hpp>
+#include <coterie/sim/task.hpp>
+#include <coterie/sim/world.hpp>
+#include <coterie/trace/node_id.hpp>
+
+#include "support/catch.hpp"
+
+using namespace coterie;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// A node that the test halts, and a peer that notes what it gets.
+struct halted_pair {
+    explicit halted_pair(channel kind = channel::datagram) : net(world, "network", kind) {
+        world.add("halted", [](sim::node&) {});
+        world.add("peer", [this](sim::node& self) {
+            net.on_message(self, [this](trace::node_id, int number) { got.push_back(number); });
+        });
+    }
+    void halt(bool suspends) { suspends ? world.suspend(halted) : world.pause(halted); }
+    sim::node& node() { return world.at(halted); }
+
+    static constexpr trace::node_id halted = 0;
+    static constexpr trace::node_id peer = 1;
+    sim::world world{1};
+    sim::network<int> net;
+    std::vector<int> got;
+};
+
+sim::task<> send_after_sleep(halted_pair& nodes) {
+    co_await nodes.node().sleep(1s);
+    nodes.net.send(nodes.node(), halted_pair::peer, 1);
+}
+
+sim::task<> send_after_timeout(halted_pair& nodes) {
+    const auto message = co_await nodes.net.receive(nodes.node(), 1s);
+    if (!message.has_value()) nodes.net.send(nodes.node(), halted_pair::peer, 1);
+}
+
+/// Stores a number, sends it to the peer, and sends the next one at its deadline.
+struct storing_sender {
+    using address = trace::node_id;
+    using message = int;
+    using event = int;
+    using record = int;
+    using error = int;
+    using output = protocol_output<address, message, event, record>;
+
+    void begin(steady_time now, output& out) {
+        out.records.push_back({.token = 1, .record = 1});
+        out.messages.push_back({.to = halted_pair::peer, .message = 1});
+        due = now + 10s;
+    }
+    static void start(steady_time /*now*/, output& /*out*/) {}
+    static std::expected<void, error> receive(address /*from*/, message /*m*/, steady_time /*now*/,
+                                              output& /*out*/) {
+        return {};
+    }
+    void tick(steady_time /*now*/, output& out) {
+        out.messages.push_back({.to = halted_pair::peer, .message = 2});
+        due.reset();
+    }
+    static void persisted(persist_token /*token*/, steady_time /*now*/, output& /*out*/) {}
+    [[nodiscard]] std::optional<steady_time> next_deadline() const { return due; }
+
+    std::optional<steady_time> due;
+};
+
+}  // namespace
+
+TEST_CASE("timers that are set on a halted node fire from the resume on") {
+    halted_pair nodes;
+    nodes.halt(GENERATE(false, true));
+    std::vector<steady_time> fired;
+    const auto note = [&] { fired.push_back(nodes.world.now()); };
+    nodes.node().after(1s, note);
+    nodes.node().after(7s, note);
+    nodes.node().cancel(nodes.node().after(2s, note));
+    nodes.world.run_for(5s);
+    CHECK(fired.empty());
+    nodes.world.resume(halted_pair::halted);
+    nodes.world.run_for(5s);
+    CHECK(fired == std::vector{steady_time(5s), steady_time(7s)});
+}
+
+TEST_CASE("a datagram of a halted node leaves at the resume, by the links of that time") {
+    halted_pair nodes;
+    nodes.halt(GENERATE(false, true));
+    nodes.world.cut(halted_pair::halted, halted_pair::peer);
+    nodes.net.send(nodes.node(), halted_pair::peer, 1);
+    nodes.world.heal();
+    nodes.world.run_for(5s);
+    CHECK(nodes.got.empty());
+    nodes.world.resume(halted_pair::halted);
+    nodes.world.run_for(5s);
+    CHECK(nodes.got == std::vector{1});
+    CHECK(nodes.net.in_flight() == 0);
+}
+
+TEST_CASE("a stream keeps its order and counts its bytes across a pause of the sender") {
+    halted_pair nodes(channel::stream);
+    nodes.net.send(nodes.node(), halted_pair::peer, 1);
+    nodes.halt(GENERATE(false, true));
+    nodes.net.send(nodes.node(), halted_pair::peer, 2);
+    nodes.net.send(nodes.node(), halted_pair::peer, 3);
+    nodes.world.run_for(5s);
+    CHECK(nodes.got == std::vector{1});
+    CHECK(nodes.net.waiting(halted_pair::halted, halted_pair::peer) ==
+          encode(2).size() + encode(3).size());
+    nodes.world.resume(halted_pair::halted);
+    nodes.net.send(nodes.node(), halted_pair::peer, 4);
+    nodes.world.run_for(5s);
+    CHECK(nodes.got == std::vector{1, 2, 3, 4});
+    CHECK(nodes.net.waiting(halted_pair::halted, halted_pair::peer) == 0);
+}
+
+TEST_CASE("a crash in the pause drops the timers and messages that waited for the resume") {
+    halted_pair nodes(GENERATE(channel::datagram, channel::stream));
+    nodes.halt(false);
+    bool has_fired = false;
+    nodes.node().after(1s, [&] { has_fired = true; });
+    nodes.net.send(nodes.node(), halted_pair::peer, 1);
+    nodes.world.restart(halted_pair::halted);
+    nodes.halt(false);
+    nodes.world.resume(halted_pair::halted);
+    nodes.world.run_for(5s);
+    CHECK_FALSE(has_fired);
+    CHECK(nodes.got.empty());
+    CHECK(nodes.net.in_flight() == 0);
+    CHECK(nodes.net.waiting(halted_pair::halted, halted_pair::peer) == 0);
+}
+
+TEST_CASE("a network may end while a paused node holds a message for it") {
+    halted_pair nodes;
+    nodes.halt(false);
+    {
+        sim::network<int> brief(nodes.world, "brief");
+        brief.send(nodes.node(), halted_pair::peer, 1);
+    }
+    nodes.net.send(nodes.node(), halted_pair::peer, 2);
+    nodes.world.resume(halted_pair::halted);
+    nodes.world.run_for(5s);
+    CHECK(nodes.got == std::vector{2});
+}
+
+TEST_CASE("a sync that is asked of a halted node ends after the resume") {
+    halted_pair nodes;
+    nodes.halt(GENERATE(false, true));
+    REQUIRE(nodes.node().disk().append("log", encode(1)).has_value());
+    bool is_synced = false;
+    nodes.node().sync("log",
+                      [&](std::expected<void, file_errc> done) { is_synced = done.has_value(); });
+    nodes.world.run_for(5s);
+    CHECK_FALSE(is_synced);
+    nodes.world.resume(halted_pair::halted);
+    nodes.world.run_for(5s);
+    CHECK(is_synced);
+}
+
+TEST_CASE("a task that begins on a paused node goes on after the resume") {
+    halted_pair nodes;
+    nodes.halt(false);
+    const bool sleeps = GENERATE(false, true);
+    const sim::task<> task = sleeps ? send_after_sleep(nodes) : send_after_timeout(nodes);
+    nodes.world.run_for(5s);
+    CHECK_FALSE(task.done());
+    nodes.world.resume(halted_pair::halted);
+    nodes.world.run_for(5s);
+    CHECK(task.done());
+    CHECK(nodes.got == std::vector{1});
+}
+
+TEST_CASE("a call of a paused protocol_host stores, sends and ticks after the resume") {
+    using sender_host = sim::protocol_host<storing_sender>;
+    sim::journal<int> journal;
+    halted_pair nodes;
+    const auto make = [](sim::node&, std::span<const int>) { return storing_sender(); };
+    const auto id = nodes.world.add<sender_host>("sender", nodes.net, journal, make);
+    nodes.world.pause(id);
+    nodes.world.program<sender_host>(id)->call(
+        [](storing_sender& sender, steady_time now, auto& out) { sender.begin(now, out); });
+    nodes.world.run_for(5s);
+    CHECK(journal.synced() == 0);
+    CHECK(nodes.got.empty());
+    nodes.world.resume(id);
+    nodes.world.run_for(10s);
+    CHECK(journal.synced() == 1);
+    CHECK(nodes.got == std::vector{1, 2});
+}
