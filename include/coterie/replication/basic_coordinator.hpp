@@ -219,15 +219,18 @@ public:
                       const coordinator_options& options = {}, any_wall_clock clock = {});
 
     /// Reads a key. Returns: the number of the request, which its event `answered` repeats. Errors: not_sent.
+    /// If the code of the key or the value throws, no request has begun, and `out` is as it was.
     std::expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
                                                 steady_time now, output& out) {
-        return begin_read(key, nullptr, options, now, out);
+        return begin_request(key, options.timeout, now, out,
+                             [&](request& q) { return begin_read(q, nullptr, options, now, out); });
     }
     /// Reads a key for a client that has seen the value `seen`. The read waits for replicas that know no less.
     std::expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
                                                       const read_options& options, steady_time now,
                                                       output& out) {
-        return begin_read(key, &seen, options, now, out);
+        return begin_request(key, options.timeout, now, out,
+                             [&](request& q) { return begin_read(q, &seen, options, now, out); });
     }
     /// Writes a key. Returns: as `read`.
     std::expected<std::uint64_t, not_sent> write(const Key& key,
@@ -299,6 +302,7 @@ private:
         bool has_state = false;  // some replica has sent its value
         bool has_seen = false;
         bool is_atomic = false;
+        bool is_cleared = true;  // it holds no values of an earlier request
         read_repair repair = read_repair::none;
         std::chrono::nanoseconds max_age{0};  // 0: a quorum must answer
         wanted_answers answers;               // of a write
@@ -330,14 +334,23 @@ private:
 
     template <class T>
     std::expected<void, not_sent> check_payload(const Key& key, const T& x);
-    std::expected<std::uint64_t, not_sent> begin_read(const Key& key, const Value* seen,
+    std::expected<std::uint64_t, not_sent> begin_read(request& q, const Value* seen,
                                                       const read_options& options, steady_time now,
                                                       output& out);
     std::expected<std::uint64_t, not_sent> begin_write(request& q,
                                                        const typename Value::update& update,
                                                        const write_options& options, output& out);
+    template <class Begin>
+    std::expected<std::uint64_t, not_sent> begin_request(const Key& key,
+                                                         std::chrono::nanoseconds timeout,
+                                                         steady_time now, output& out, Begin begin);
     request* open(const Key& key, std::chrono::nanoseconds timeout, steady_time now);
-    void close(request& q);
+    void release(request& q);
+    static void clear(request& q);
+    void close(request& q) {
+        release(q);
+        clear(q);
+    }
     std::unexpected<not_sent> refuse(request& q, not_sent why);
 
     unsigned add_node(request& q, std::uint32_t node) {

@@ -19,6 +19,7 @@
 #include <coterie/core/detail/snapshot_transfer.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
+#include <coterie/replication/detail/integrity.hpp>
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/leader_follower_calls.hpp>  // IWYU pragma: export
 #include <coterie/replication/leader_follower_event.hpp>
@@ -85,7 +86,7 @@ public:
     result<std::uint64_t> append(std::span<const std::byte> command, steady_time now, output& out);
     /// Calls `f(index, std::span<const std::byte> command)` for each entry that can be applied and was not, in order.
     /// Indexes have gaps where epochs begin. `f` must not call this object. Its result is ignored: each entry counts as
-    /// applied.
+    /// applied. If `f` throws, the entry is not offered again, and `is_intact()` is false.
     template <std::invocable<std::uint64_t, std::span<const std::byte>> F>
     void apply(F&& f);
     /// Tells, after `state_lost`, that the application's state is now that after the entry `index`. The application has
@@ -103,6 +104,7 @@ public:
     /// Loads the state that `snapshot_ready` has announced. Calls `load(std::span<const std::byte> state)`, which makes
     /// it the application's state and returns whether it could. Returns: false if `load` could not, or if the state is
     /// not needed any more. If `load` could not, the log stays as it is, and a follower asks its leader for a state.
+    /// If `load` throws, `is_intact()` is false.
     template <std::predicate<std::span<const std::byte>> F>
     bool install_snapshot(output& out, F&& load);
 
@@ -123,6 +125,9 @@ public:
     [[nodiscard]] std::uint64_t applied() const noexcept { return applied_; }
     /// Returns the entries in memory.
     [[nodiscard]] const epoch_log& log() const noexcept { return log_; }
+    /// Returns false once the function given to `apply` or `install_snapshot` has thrown. Nobody knows how much of the
+    /// application's state it has changed, so start the node again from its disk. A host stops.
+    [[nodiscard]] bool is_intact() const noexcept { return integrity_.is_intact(); }
     /// Returns the state of this node and its counters.
     [[nodiscard]] leader_follower_status status() const;
 
@@ -293,6 +298,7 @@ private:
     bool is_state_lost_ = false;  // the state holds entries that were discarded, or was unreadable
     bool is_unreadable_ = false;  // This node's own snapshot could not be loaded.
     bool is_length_told_ = false;
+    detail::integrity integrity_;
     arriving_state arriving_;
 
     // Of a leader.

@@ -24,6 +24,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/replication/coordinator.hpp>
+#include <coterie/replication/detail/integrity.hpp>
 #include <coterie/replication/map_calls.hpp>     // IWYU pragma: export
 #include <coterie/replication/map_requests.hpp>  // IWYU pragma: export
 #include <coterie/replication/replica.hpp>
@@ -121,11 +122,11 @@ public:
 
     /// Takes the results of a store: see basic_replica. A driver calls these functions.
     void done(store_result<Key, Value>& result, steady_time now, output& out) {
-        copies_.done(result, now, out);
+        integrity_.guard([&] { copies_.done(result, now, out); });
     }
     /// \copydoc done
     void synced(std::expected<void, store_errc> result, steady_time now, output& out) {
-        copies_.synced(result, now, out);
+        integrity_.guard([&] { copies_.synced(result, now, out); });
     }
 
     /// Tells whether a node is in reach. membership/swim.hpp knows it, for example.
@@ -145,15 +146,21 @@ public:
     void accept_loss(const std::string& node, steady_time now) { copies_.accept_loss(node, now); }
     /// Reads a page of this node's own keys: see basic_replica.
     std::optional<std::uint64_t> scan(std::uint64_t first, std::size_t max_keys, output& out) {
-        return copies_.scan(first, max_keys, out);
+        return integrity_.guard([&] { return copies_.scan(first, max_keys, out); });
     }
     /// \copydoc scan
-    scanned_page<Key, Value> take_page(std::uint64_t request) { return copies_.take_page(request); }
+    scanned_page<Key, Value> take_page(std::uint64_t request) {
+        return integrity_.guard([&] { return copies_.take_page(request); });
+    }
     /// Takes note of a step of the ring.
     void set_ring(const ring_view& view) {
         requests_.set_ring(view);
-        copies_.set_ring(view);
+        integrity_.guard([&] { copies_.set_ring(view); });
     }
+
+    /// Returns false once an exception of a key's or a value's code has left the state unknown. Then discard the map; a
+    /// host stops. An exception out of `read`, `read_since` or `write` leaves the map intact, and nothing is sent.
+    [[nodiscard]] bool is_intact() const noexcept { return integrity_.is_intact(); }
 
     /// Returns the secret that `carry_out` needs.
     [[nodiscard]] const hash_key& secret() const noexcept { return copies_.secret(); }
@@ -166,19 +173,21 @@ public:
     /// As core/protocol.hpp asks.
     void start(steady_time now, output& out) {
         requests_.start(now, out);
-        copies_.start(now, out);
+        integrity_.guard([&] { copies_.start(now, out); });
     }
     std::expected<void, error> receive(const address& from, const message& m, steady_time now,
                                        output& out) {
         // What is written here next is later than what is here.
         if (const auto* w = std::get_if<write_request<Key, Value>>(&m.what))
             requests_.observe(w->value.changed());
-        if (m.is_for_replica()) return copies_.receive(from, m, now, out);
-        return requests_.receive(from, m, now, out);
+        return integrity_.guard([&] {
+            if (m.is_for_replica()) return copies_.receive(from, m, now, out);
+            return requests_.receive(from, m, now, out);
+        });
     }
     void tick(steady_time now, output& out) {
-        requests_.tick(now, out);
-        copies_.tick(now, out);
+        integrity_.guard([&] { requests_.tick(now, out); });
+        integrity_.guard([&] { copies_.tick(now, out); });
     }
     [[nodiscard]] std::optional<steady_time> next_deadline() const {
         const auto a = requests_.next_deadline(), b = copies_.next_deadline();
@@ -191,6 +200,7 @@ public:
 private:
     basic_coordinator<Key, Value, Mistakes> requests_;
     basic_replica<Key, Value, Mistakes> copies_;
+    detail::integrity integrity_;
 };
 
 }  // namespace coterie::inline v0::replication

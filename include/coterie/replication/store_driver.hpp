@@ -7,12 +7,17 @@
 //   map.on_event(store_driver(map, memory_store<std::string, value>()));
 //
 // It uses the store on the host's thread. `wait_for_sync` decides how it waits for a sync.
+//
+// If the store throws, the operation or the sync ends with store_errc::failed. Then the exception goes on to the host.
 
+#include <cstdint>
+#include <expected>
 #include <utility>
 #include <variant>
 
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/replication/detail/leaderless/event_dispatcher.hpp>
 #include <coterie/replication/store_event.hpp>
@@ -42,9 +47,7 @@ public:
 
     /// Carries out what the event asks for.
     void operator()(const event& e) {
-        dispatch_(
-            e, [this](const operation& o) { perform(o); },
-            [this] { wait_for_sync_ ? wait_for_sync_([this] { sync(); }) : sync(); });
+        dispatch_(e, [this](const operation& o) { perform(o); }, [this] { begin_sync(); });
     }
 
     /// Returns the store.
@@ -52,17 +55,41 @@ public:
 
 private:
     void perform(const operation& o) {
-        carry_out(store_, o, map_->protocol().secret(), result_);
+        const auto fail = [this] {
+            result_.outcome = std::unexpected(store_errc::failed);
+            report_result();
+        };
+        coterie::detail::on_exception(
+            [&] { carry_out(store_, o, map_->protocol().secret(), result_); }, fail);
+        report_result();
+    }
+    void report_result() {
         map_->call([this](Map& m, steady_time now, auto& out) { m.done(result_, now, out); });
     }
-    void sync() {
-        const auto done = store_.sync();
+    void begin_sync() {
+        const std::uint64_t number = ended_syncs_;
+        if (!wait_for_sync_) return sync(number);
+        coterie::detail::on_exception([&] { wait_for_sync_([this, number] { sync(number); }); },
+                                      [&] { fail_sync(number); });
+    }
+    // A `wait_for_sync` that throws may have called its argument, or may still call it. Each sync ends once, by its number.
+    void sync(std::uint64_t number) {
+        if (number != ended_syncs_) return;
+        report_sync(coterie::detail::on_exception([this] { return store_.sync(); },
+                                                  [&] { fail_sync(number); }));
+    }
+    void fail_sync(std::uint64_t number) {
+        if (number == ended_syncs_) report_sync(std::unexpected(store_errc::failed));
+    }
+    void report_sync(std::expected<void, store_errc> done) {
+        ++ended_syncs_;
         map_->call([&](Map& m, steady_time now, auto& out) { m.synced(done, now, out); });
     }
 
     hosted<Map>* map_;
     Store store_;
     result result_;
+    std::uint64_t ended_syncs_ = 0;
     detail::event_dispatcher<event> dispatch_;
     callback<void(callback<void()>)> wait_for_sync_;
 };

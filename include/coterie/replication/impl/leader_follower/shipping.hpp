@@ -290,7 +290,8 @@ void basic_leader_follower<M>::apply(F&& f) {
     if (is_state_lost_ || arriving_.is_own) return;
     while (applied_ < commit_) {
         ++applied_;
-        if (!log_.begins_epoch(applied_)) f(applied_, log_.command(applied_));
+        if (!log_.begins_epoch(applied_))
+            integrity_.guard([&] { f(applied_, log_.command(applied_)); });
     }
 }
 

@@ -246,7 +246,9 @@ bool basic_leader_follower<M>::install_snapshot(output& out, F&& load) {
     const bool is_known = has(arriving_.starts);
     // The log has got there by itself.
     const bool is_needed = is_own || is_state_lost_ || !is_known;
-    const bool is_loaded = is_needed && load(std::span<const std::byte>(arriving_.bytes));
+    const bool is_loaded = is_needed && integrity_.guard([&] {
+        return load(std::span<const std::byte>(arriving_.bytes));
+    });
     if (is_needed && !is_loaded) ++unreadable_snapshots_;
     if (is_own && !is_loaded) {
         is_state_lost_ = is_unreadable_ = true;

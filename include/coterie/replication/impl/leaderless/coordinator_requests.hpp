@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <optional>
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/quorum/consistency_level.hpp>
 #include <coterie/quorum/tally.hpp>
@@ -38,6 +40,24 @@ std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::check_pay
     return std::unexpected(is_large ? not_sent::too_large : not_sent::unreadable);
 }
 
+/// Opens a request and returns `begin(request)`. Users' code runs up to the last message, which copies the key, so an
+/// exception takes back the request with the messages that it has made so far.
+template <class Key, replicated_value Value, class Mistakes>
+template <class Begin>
+std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_request(
+    const Key& key, std::chrono::nanoseconds timeout, steady_time now, output& out, Begin begin) {
+    request* const opened = open(key, timeout, now);
+    if (opened == nullptr) return std::unexpected(not_sent::overloaded);
+    const std::size_t sent = out.messages.size();
+    const coordinator_status counted = counts_;
+    const auto take_back = [&] {
+        while (out.messages.size() > sent) out.messages.pop_back();
+        counts_ = counted;
+        if (opened->id != 0) release(*opened);
+    };
+    return coterie::detail::on_exception([&] { return begin(*opened); }, take_back);
+}
+
 /// Returns: a request, or null where there are too many.
 template <class Key, replicated_value Value, class Mistakes>
 auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::nanoseconds timeout,
@@ -53,16 +73,19 @@ auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::
             ++counts_.unavailable;
             return nullptr;
         }
-        free_.push_back(static_cast<std::uint32_t>(requests_.size()));
         requests_.emplace_back();
+        free_.push_back(static_cast<std::uint32_t>(requests_.size() - 1));
     }
     request& q = requests_[free_.back()];
+    // Users' code may throw, so it runs while the request is still free.
+    if (!q.is_cleared) clear(q);
+    q.key = key;
+    q.token = detail::token_for(identity_, key);
+    q.is_cleared = false;
     // 46 bits, and 16 for its place.
     sequence_ = (sequence_ + 1) & ((std::uint64_t{1} << 46) - 1);
     q.id = (sequence_ + 1) << 16 | free_.back();
     free_.pop_back();
-    q.key = key;
-    q.token = detail::token_for(identity_, key);
     q.began = now;
     q.due = q.deadline = saturating_add(now, timeout.count() > 0 ? timeout : options_.timeout);
     q.has_state = q.has_seen = q.by_fingerprint = false;
@@ -74,12 +97,17 @@ auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::close(request& q) {
+void basic_coordinator<Key, Value, Mistakes>::release(request& q) {
     free_.push_back(static_cast<std::uint32_t>(q.id & 0xFFFF));
     q.id = 0;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::clear(request& q) {
     q.value = q.seen = Value();
     q.update.reset();
     q.fingerprints.clear();
+    q.is_cleared = true;
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -92,11 +120,8 @@ std::unexpected<not_sent> basic_coordinator<Key, Value, Mistakes>::refuse(reques
 
 template <class Key, replicated_value Value, class Mistakes>
 std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_read(
-    const Key& key, const Value* seen, const read_options& options, steady_time now, output& out) {
-    request* const opened = open(key, options.timeout, now);
-    if (opened == nullptr) return std::unexpected(not_sent::overloaded);
-    request& q = *opened;
-    if (const auto fits = check_payload(key, nothing()); !fits.has_value())
+    request& q, const Value* seen, const read_options& options, steady_time now, output& out) {
+    if (const auto fits = check_payload(q.key, nothing()); !fits.has_value())
         return refuse(q, fits.error());
     q.is_read = true;
     q.at = phase::reading;
@@ -139,16 +164,16 @@ template <class Key, replicated_value Value, class Mistakes>
 std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::write(
     const Key& key, const typename Value::update& update, const write_options& options,
     steady_time now, output& out) {
-    request* const opened = open(key, options.timeout, now);
-    if (opened == nullptr) return std::unexpected(not_sent::overloaded);
-    request& q = *opened;
-    const auto begun = begin_write(q, update, options, out);
-    if (!begun.has_value()) return refuse(q, begun.error());
-    ++counts_.writes;
-    if (options_.hint_after.count() > 0)
-        q.due = std::min(q.deadline, saturating_add(now, options_.hint_after));
-    wake(q.due);
-    return begun;
+    return begin_request(
+        key, options.timeout, now, out, [&](request& q) -> std::expected<std::uint64_t, not_sent> {
+            const auto begun = begin_write(q, update, options, out);
+            if (!begun.has_value()) return refuse(q, begun.error());
+            ++counts_.writes;
+            if (options_.hint_after.count() > 0)
+                q.due = std::min(q.deadline, saturating_add(now, options_.hint_after));
+            wake(q.due);
+            return begun;
+        });
 }
 
 template <class Key, replicated_value Value, class Mistakes>
