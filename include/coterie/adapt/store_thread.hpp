@@ -8,9 +8,14 @@
 //
 // Changes that wait are done together, with one sync. With a store that never waits, such as memory_store,
 // replication/store_driver.hpp is faster.
+//
+// If the store throws, the operation or the sync ends with store_errc::failed. Then the host's executor throws the
+// exception again, so that it comes out of io_context::run.
 
 #include <condition_variable>
+#include <exception>
 #include <expected>
+#include <list>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -28,6 +33,7 @@
 #include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/replication/detail/leaderless/event_dispatcher.hpp>
@@ -75,8 +81,10 @@ public:
         dispatch_(
             e,
             [this](const operation& o) {
-                link_->asked.push_back(o);
+                // The replica matches results by their order, so the job is there even if the copy throws.
+                job& next = link_->asked.emplace_back();
                 link_->hand_over_soon();
+                next.asked.emplace(o);
             },
             [this] {
                 link_->is_sync_asked = true;
@@ -85,6 +93,14 @@ public:
     }
 
 private:
+    /// An operation and its result. Either is empty if users' code has thrown while it was made.
+    struct job {
+        std::optional<operation> asked;
+        std::optional<result> done;
+    };
+    /// Jobs pass between the threads by splicing, since a move of a key or a value may throw.
+    using jobs = std::list<job>;
+
     /// What the two threads share. What was posted to the host may outlive the map.
     struct link : std::enable_shared_from_this<link> {
         link(hosted<Map>& m, Executor e, callback<void(outcome)> f)
@@ -98,26 +114,31 @@ private:
 
         // Called by the thread.
         void run(Store& store);
-        void tell(std::vector<result>& results, std::optional<outcome> sync);
+        void perform(Store& store, job& j);
+        outcome sync_store(Store& store);
+        void tell(jobs& ended, std::optional<outcome> sync);
 
         // The host's.
         hosted<Map>* map;
         Executor on;
         callback<void(outcome)> on_disk;
         outcome disk;
-        std::vector<result> collected;
-        std::vector<operation> asked;
+        result failure{.outcome = std::unexpected(replication::store_errc::failed)};
+        jobs asked;
         bool is_sync_asked = false;
         bool is_handing_over = false;
+
+        // The thread's.
+        std::vector<std::exception_ptr> thrown;
 
         const hash_key secret;
 
         std::mutex mutex;  // of the rest
         std::condition_variable wake;
-        std::vector<operation> waiting;
+        jobs waiting;
         bool wants_sync = false;
         bool is_stopping = false;
-        std::vector<result> done;
+        jobs done;
         std::optional<outcome> synced;
         bool is_told = false;  // that something is there to collect
     };
@@ -143,13 +164,9 @@ void store_thread<Map, Store, Executor>::link::hand_over() {
     is_handing_over = false;
     {
         const std::lock_guard lock(mutex);
-        if (waiting.empty())
-            std::swap(waiting, asked);
-        else
-            for (operation& o : asked) waiting.push_back(std::move(o));
+        waiting.splice(waiting.end(), asked);
         wants_sync = std::exchange(is_sync_asked, false) || wants_sync;
     }
-    asked.clear();
     wake.notify_one();
 }
 
@@ -164,8 +181,7 @@ void store_thread<Map, Store, Executor>::link::stop() {
 
 template <class Map, class Store, class Executor>
 void store_thread<Map, Store, Executor>::link::run(Store& store) {
-    std::vector<operation> todo;
-    std::vector<result> results;
+    jobs todo;
     std::unique_lock lock(mutex);
     for (;;) {
         wake.wait(lock, [this] { return !waiting.empty() || wants_sync || is_stopping; });
@@ -173,48 +189,67 @@ void store_thread<Map, Store, Executor>::link::run(Store& store) {
         std::swap(todo, waiting);
         const bool syncs = std::exchange(wants_sync, false);
         lock.unlock();
-        for (const operation& o : todo) carry_out(store, o, secret, results.emplace_back());
-        todo.clear();
+        for (job& j : todo) perform(store, j);
         // Reads need not wait for the sync.
-        if (!results.empty()) tell(results, std::nullopt);
-        if (syncs) tell(results, store.sync());
+        if (!todo.empty()) tell(todo, std::nullopt);
+        if (syncs) tell(todo, sync_store(store));
         lock.lock();
     }
     lock.unlock();
-    (void)store.sync();
+    // Nobody is left to hear of a failure or an exception.
+    [[maybe_unused]] const outcome last = sync_store(store);
 }
 
 template <class Map, class Store, class Executor>
-void store_thread<Map, Store, Executor>::link::tell(std::vector<result>& results,
-                                                    std::optional<outcome> sync) {
+void store_thread<Map, Store, Executor>::link::perform(Store& store, job& j) {
+    if (!j.asked.has_value()) return;
+    const auto fail = [&] {
+        j.done.reset();
+        thrown.push_back(std::current_exception());
+    };
+    coterie::detail::try_catch([&] { carry_out(store, *j.asked, secret, j.done.emplace()); }, fail);
+    j.asked.reset();
+}
+
+template <class Map, class Store, class Executor>
+auto store_thread<Map, Store, Executor>::link::sync_store(Store& store) -> outcome {
+    outcome reported = std::unexpected(replication::store_errc::failed);
+    coterie::detail::try_catch([&] { reported = store.sync(); },
+                               [this] { thrown.push_back(std::current_exception()); });
+    return reported;
+}
+
+template <class Map, class Store, class Executor>
+void store_thread<Map, Store, Executor>::link::tell(jobs& ended, std::optional<outcome> sync) {
     const std::lock_guard lock(mutex);
-    if (done.empty())
-        std::swap(done, results);
-    else
-        for (result& r : results) done.push_back(std::move(r));
-    results.clear();
+    done.splice(done.end(), ended);
     if (sync.has_value()) synced = sync;
-    if (std::exchange(is_told, true)) return;
-    asio::post(on, [self = this->shared_from_this()] { self->collect(); });
+    if (!std::exchange(is_told, true))
+        asio::post(on, [self = this->shared_from_this()] { self->collect(); });
+    // Each exception gets a handler of its own, after the one that reports the failure.
+    for (std::exception_ptr& exception : thrown) {
+        asio::post(on, [self = this->shared_from_this(), exception = std::move(exception)] {
+            if (self->map != nullptr) std::rethrow_exception(exception);
+        });
+    }
+    thrown.clear();
 }
 
 template <class Map, class Store, class Executor>
 void store_thread<Map, Store, Executor>::link::collect() {
     if (map == nullptr) return;
-    std::vector<result> results = std::move(collected);
+    jobs ended;
     std::optional<outcome> sync;
     {
         const std::lock_guard lock(mutex);
-        std::swap(results, done);
+        std::swap(ended, done);
         sync = std::exchange(synced, std::nullopt);
         is_told = false;
     }
     map->call([&](Map& m, steady_time now, auto& out) {
-        for (result& r : results) m.done(r, now, out);
+        for (job& j : ended) m.done(j.done.has_value() ? *j.done : failure, now, out);
         if (sync.has_value()) m.synced(*sync, now, out);
     });
-    results.clear();
-    collected = std::move(results);
     if (map == nullptr || !sync.has_value()) return;
     // Comparing the std::expected as a whole would keep adapt/error_code.hpp from being included after this header.
     if (sync->has_value() ? disk.has_value() : !disk.has_value() && sync->error() == disk.error())
