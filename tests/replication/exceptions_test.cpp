@@ -14,9 +14,11 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
+#include <coterie/core/wire.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/leader_follower.hpp>
+#include <coterie/replication/leader_follower_options.hpp>
 #include <coterie/replication/memory_store.hpp>
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/siblings.hpp>
@@ -31,7 +33,6 @@
 #include "support/fragile.hpp"
 
 using namespace coterie;
-using namespace std::chrono_literals;
 
 namespace {
 
@@ -78,7 +79,7 @@ void check_all_or_nothing(auto begin) {
         // The next request gets the same slot, and must find no value in it.
         const auto later = map.read(fragile(2), {}, steady_time(), out);
         REQUIRE(later.has_value());
-        map.tick(steady_time(10s), out);
+        map.tick(steady_time(std::chrono::seconds(10)), out);
         std::vector<std::uint64_t> ended;
         for (const auto& e : out.events) {
             const auto* const answer = std::get_if<replication::answered<Value>>(&e.event);
@@ -150,7 +151,7 @@ struct driven_map {
                 }
             });
         });
-        world.run_for(5s);
+        world.run_for(std::chrono::seconds(5));
     }
     /// Returns the outcome of a durable write, if it ends before its timeout.
     std::optional<replication::outcome> write(const std::string& text) {
@@ -158,7 +159,7 @@ struct driven_map {
         map->write("key", text, {.w = 1, .dw = 1}, [this](const auto& written) {
             ended = written.has_value() ? replication::outcome::ok : written.error().result;
         });
-        world.run_for(10ms);
+        world.run_for(std::chrono::milliseconds(10));
         return ended;
     }
 
@@ -269,7 +270,7 @@ TEST_CASE("a leader_follower is not intact after apply has thrown") {
     cluster.set_applying("b", false);
     REQUIRE(cluster.lead("a", 1).has_value());
     for (const char* command : {"x", "y", "z"}) REQUIRE(cluster.append("a", command).has_value());
-    cluster.run(200ms);
+    cluster.run(std::chrono::milliseconds(200));
     replication::leader_follower follower = cluster["b"];
     const bool has_thrown = throws_at(n, [&] {
         follower.apply([](std::uint64_t, std::span<const std::byte>) { fragile::calls.use(); });

@@ -23,7 +23,6 @@
 #include "support/catch.hpp"
 
 using namespace coterie;
-using namespace std::chrono_literals;
 
 namespace {
 
@@ -46,12 +45,12 @@ struct halted_pair {
 };
 
 sim::task<> send_after_sleep(halted_pair& nodes) {
-    co_await nodes.node().sleep(1s);
+    co_await nodes.node().sleep(std::chrono::seconds(1));
     nodes.net.send(nodes.node(), halted_pair::peer, 1);
 }
 
 sim::task<> send_after_timeout(halted_pair& nodes) {
-    const auto message = co_await nodes.net.receive(nodes.node(), 1s);
+    const auto message = co_await nodes.net.receive(nodes.node(), std::chrono::seconds(1));
     if (!message.has_value()) nodes.net.send(nodes.node(), halted_pair::peer, 1);
 }
 
@@ -67,7 +66,7 @@ struct storing_sender {
     void begin(steady_time now, output& out) {
         out.records.push_back({.token = 1, .record = 1});
         out.messages.push_back({.to = halted_pair::peer, .message = 1});
-        due = now + 10s;
+        due = now + std::chrono::seconds(10);
     }
     static void start(steady_time /*now*/, output& /*out*/) {}
     static std::expected<void, error> receive(address /*from*/, message /*m*/, steady_time /*now*/,
@@ -91,14 +90,15 @@ TEST_CASE("timers that are set on a halted node fire from the resume on") {
     nodes.halt(GENERATE(false, true));
     std::vector<steady_time> fired;
     const auto note = [&] { fired.push_back(nodes.world.now()); };
-    nodes.node().after(1s, note);
-    nodes.node().after(7s, note);
-    nodes.node().cancel(nodes.node().after(2s, note));
-    nodes.world.run_for(5s);
+    nodes.node().after(std::chrono::seconds(1), note);
+    nodes.node().after(std::chrono::seconds(7), note);
+    nodes.node().cancel(nodes.node().after(std::chrono::seconds(2), note));
+    nodes.world.run_for(std::chrono::seconds(5));
     CHECK(fired.empty());
     nodes.world.resume(halted_pair::halted);
-    nodes.world.run_for(5s);
-    CHECK(fired == std::vector{steady_time(5s), steady_time(7s)});
+    nodes.world.run_for(std::chrono::seconds(5));
+    CHECK(fired ==
+          std::vector{steady_time(std::chrono::seconds(5)), steady_time(std::chrono::seconds(7))});
 }
 
 TEST_CASE("a datagram of a halted node leaves at the resume, by the links of that time") {
@@ -107,10 +107,10 @@ TEST_CASE("a datagram of a halted node leaves at the resume, by the links of tha
     nodes.world.cut(halted_pair::halted, halted_pair::peer);
     nodes.net.send(nodes.node(), halted_pair::peer, 1);
     nodes.world.heal();
-    nodes.world.run_for(5s);
+    nodes.world.run_for(std::chrono::seconds(5));
     CHECK(nodes.got.empty());
     nodes.world.resume(halted_pair::halted);
-    nodes.world.run_for(5s);
+    nodes.world.run_for(std::chrono::seconds(5));
     CHECK(nodes.got == std::vector{1});
     CHECK(nodes.net.in_flight() == 0);
 }
@@ -121,13 +121,13 @@ TEST_CASE("a stream keeps its order and counts its bytes across a pause of the s
     nodes.halt(GENERATE(false, true));
     nodes.net.send(nodes.node(), halted_pair::peer, 2);
     nodes.net.send(nodes.node(), halted_pair::peer, 3);
-    nodes.world.run_for(5s);
+    nodes.world.run_for(std::chrono::seconds(5));
     CHECK(nodes.got == std::vector{1});
     CHECK(nodes.net.waiting(halted_pair::halted, halted_pair::peer) ==
           encode(2).size() + encode(3).size());
     nodes.world.resume(halted_pair::halted);
     nodes.net.send(nodes.node(), halted_pair::peer, 4);
-    nodes.world.run_for(5s);
+    nodes.world.run_for(std::chrono::seconds(5));
     CHECK(nodes.got == std::vector{1, 2, 3, 4});
     CHECK(nodes.net.waiting(halted_pair::halted, halted_pair::peer) == 0);
 }
@@ -136,12 +136,12 @@ TEST_CASE("a crash in the pause drops the timers and messages that waited for th
     halted_pair nodes(GENERATE(channel::datagram, channel::stream));
     nodes.halt(false);
     bool has_fired = false;
-    nodes.node().after(1s, [&] { has_fired = true; });
+    nodes.node().after(std::chrono::seconds(1), [&] { has_fired = true; });
     nodes.net.send(nodes.node(), halted_pair::peer, 1);
     nodes.world.restart(halted_pair::halted);
     nodes.halt(false);
     nodes.world.resume(halted_pair::halted);
-    nodes.world.run_for(5s);
+    nodes.world.run_for(std::chrono::seconds(5));
     CHECK_FALSE(has_fired);
     CHECK(nodes.got.empty());
     CHECK(nodes.net.in_flight() == 0);
@@ -157,7 +157,7 @@ TEST_CASE("a network may end while a paused node holds a message for it") {
     }
     nodes.net.send(nodes.node(), halted_pair::peer, 2);
     nodes.world.resume(halted_pair::halted);
-    nodes.world.run_for(5s);
+    nodes.world.run_for(std::chrono::seconds(5));
     CHECK(nodes.got == std::vector{2});
 }
 
@@ -168,10 +168,10 @@ TEST_CASE("a sync that is asked of a halted node ends after the resume") {
     bool is_synced = false;
     nodes.node().sync("log",
                       [&](std::expected<void, file_errc> done) { is_synced = done.has_value(); });
-    nodes.world.run_for(5s);
+    nodes.world.run_for(std::chrono::seconds(5));
     CHECK_FALSE(is_synced);
     nodes.world.resume(halted_pair::halted);
-    nodes.world.run_for(5s);
+    nodes.world.run_for(std::chrono::seconds(5));
     CHECK(is_synced);
 }
 
@@ -180,10 +180,10 @@ TEST_CASE("a task that begins on a paused node goes on after the resume") {
     nodes.halt(false);
     const bool sleeps = GENERATE(false, true);
     const sim::task<> task = sleeps ? send_after_sleep(nodes) : send_after_timeout(nodes);
-    nodes.world.run_for(5s);
+    nodes.world.run_for(std::chrono::seconds(5));
     CHECK_FALSE(task.done());
     nodes.world.resume(halted_pair::halted);
-    nodes.world.run_for(5s);
+    nodes.world.run_for(std::chrono::seconds(5));
     CHECK(task.done());
     CHECK(nodes.got == std::vector{1});
 }
@@ -197,11 +197,11 @@ TEST_CASE("a call of a paused protocol_host stores, sends and ticks after the re
     nodes.world.pause(id);
     nodes.world.program<sender_host>(id)->call(
         [](storing_sender& sender, steady_time now, auto& out) { sender.begin(now, out); });
-    nodes.world.run_for(5s);
+    nodes.world.run_for(std::chrono::seconds(5));
     CHECK(journal.synced() == 0);
     CHECK(nodes.got.empty());
     nodes.world.resume(id);
-    nodes.world.run_for(10s);
+    nodes.world.run_for(std::chrono::seconds(10));
     CHECK(journal.synced() == 1);
     CHECK(nodes.got == std::vector{1, 2});
 }

@@ -27,7 +27,8 @@ public:
     /// Returns: the uses that were left until it would throw; 0 if it has thrown.
     int disarm() { return left_.exchange(0); }
     void use() {
-        if (left_ > 0 && --left_ == 0) throw blown_fuse();
+        if (left_ == 0) return;
+        if (--left_ == 0) throw blown_fuse();
     }
 
 private:
