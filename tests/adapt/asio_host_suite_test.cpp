@@ -4,6 +4,7 @@
 
 #include "adapt/socket_cluster.hpp"
 #include "support/catch.hpp"
+#include "support/exception_suite.hpp"
 #include "support/host_suite.hpp"
 
 using coterie::test::socket_cluster;
@@ -56,4 +57,29 @@ TEST_CASE("a host on sockets tells a protocol its true limits") {
 TEST_CASE("timers of a program on sockets") {
     socket_cluster nodes;
     check_timers(nodes);
+}
+
+TEST_CASE("cancelled timers on sockets") {
+    socket_cluster nodes;
+    check_cancelled_timers(nodes);
+}
+
+TEST_CASE("a node outlives handlers and timers that throw on sockets") {
+    socket_cluster nodes;
+    check_throwing_handlers(nodes);
+}
+
+TEST_CASE("a node outlives a decoder that throws on sockets") {
+    socket_cluster nodes;
+    check_throwing_decoder(nodes);
+}
+
+TEST_CASE("the caller of `call` gets its own exception on sockets") {
+    socket_cluster nodes;
+    check_throwing_call(nodes);
+}
+
+TEST_CASE("a node recovers after `add` has thrown on sockets") {
+    socket_cluster nodes;
+    check_throwing_recovery(nodes);
 }

@@ -18,6 +18,7 @@
 #include <coterie/coordination/client.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/server.hpp>
+#include <coterie/core/call_error.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/file_system.hpp>
@@ -107,6 +108,7 @@ TEST_CASE("error_code: every error enum has a category, and no error has the val
     check_enum("coterie::decode_errc", decode_errc::memory_exceeded);
     check_enum("coterie::entropy_errc", entropy_errc::out_of_memory);
     check_enum("coterie::file_errc", file_errc::io_error);
+    check_enum("coterie::call_errc", call_errc::exception);
     check_enum("coterie::host_errc", host_errc::bad_record);
     check_enum("coterie::id::id_errc", id::id_errc::no_memory);
     check_enum("coterie::mark_errc", mark_errc::exists);
@@ -208,6 +210,7 @@ TEST_CASE("error_code: codes compare equal to their POSIX counterparts") {
     CHECK(is(replication::not_sent::overloaded, resource_unavailable_try_again));
     CHECK(is(replication::outcome::timeout, timed_out));
     CHECK(is(coordination::store_errc::timed_out, timed_out));
+    CHECK(is(call_errc::timed_out, timed_out));
     CHECK(is(retry::stop_reason::deadline, timed_out));
     CHECK(is(retry::stop_reason::cancelled, operation_canceled));
 

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include <coterie/core/host.hpp>
 #include <coterie/core/text.hpp>
@@ -104,4 +106,36 @@ TEST_CASE("a request that is not sent passes the reason to its callback") {
     CHECK(!written.error().is_indeterminate());
     CHECK(std::string(describe(written.error())) ==
           describe(replication::not_sent::invalid_option));
+}
+
+TEST_CASE("a host that stops completes the requests of a map") {
+    cluster c;
+    c.on("a").write("sky", "blue", c.keep());
+    c.world.program<sim::host>(0)->stop();
+    REQUIRE(c.came.has_value());
+    const result in_flight = *std::exchange(c.came, std::nullopt);
+    CHECK(in_flight.error().is_indeterminate());
+    CHECK(to_string(in_flight.error()) == "this node has stopped");
+    c.on("a").write("sky", "red", c.keep());
+    const result late = c.wait();
+    CHECK(late.error().is_stopped);
+    CHECK(!late.error().is_indeterminate());
+}
+
+TEST_CASE("a read with a timeout gets the value, and is never indeterminate") {
+    cluster c;
+    c.on("a").write("sky", "blue", c.keep());
+    const text written = c.wait().value();
+    std::vector<std::string> seen;
+    const auto note = [&](const auto& r) {
+        seen.push_back(r.has_value() ? *r->value() : to_string(r.error()));
+    };
+    c.on("b").read("sky", std::chrono::seconds(1), note);
+    c.on("c").read_since("sky", written, {}, std::chrono::seconds(1), note);
+    c.world.run_for(std::chrono::seconds(2));
+    c.world.partition({{0}, {1, 2}});
+    c.on("a").read("sky", std::chrono::milliseconds(100), note);
+    c.world.run_for(std::chrono::minutes(1));
+    CHECK(seen == std::vector<std::string>{"blue", "blue", "timed out (not applied)"});
+    CHECK(c.events == 0);  // The late response to a call that was given up goes nowhere.
 }

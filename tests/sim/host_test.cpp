@@ -27,6 +27,7 @@
 
 #include "sim/world_cluster.hpp"
 #include "support/catch.hpp"
+#include "support/exception_suite.hpp"
 #include "support/host_suite.hpp"
 #include "support/seed.hpp"
 
@@ -601,4 +602,29 @@ TEST_CASE("the disk is full as long as one of the protocols waits for room") {
     nodes.disk("a").set_profile({});
     nodes.world().run_for(1s);
     CHECK_FALSE(nodes.at("a").status().is_disk_full);
+}
+
+TEST_CASE("cancelled timers in the world") {
+    world_cluster nodes;
+    check_cancelled_timers(nodes);
+}
+
+TEST_CASE("a node outlives handlers and timers that throw in the world") {
+    world_cluster nodes;
+    check_throwing_handlers(nodes);
+}
+
+TEST_CASE("a node outlives a decoder that throws in the world") {
+    world_cluster nodes;
+    check_throwing_decoder(nodes);
+}
+
+TEST_CASE("the caller of `call` gets its own exception in the world") {
+    world_cluster nodes;
+    check_throwing_call(nodes);
+}
+
+TEST_CASE("a node recovers after `add` has thrown in the world") {
+    world_cluster nodes;
+    check_throwing_recovery(nodes);
 }

@@ -34,7 +34,8 @@ public:
     host& at(const std::string& name) override { return *world_.program<sim::host>(id(name)); }
     bool run_until(callback<bool()> condition) override {
         // A condition may send something, and then waits for what comes of it.
-        for (int i = 0; i < 100'000 && !condition(); ++i) world_.run_for(std::chrono::milliseconds(1));
+        for (int i = 0; i < 100'000 && !condition(); ++i)
+            world_.run_for(std::chrono::milliseconds(1));
         return condition();
     }
 

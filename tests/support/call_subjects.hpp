@@ -47,8 +47,8 @@ struct raft_subject {
             // A candidate waits for the disks of its voters, however slow they are.
             if (added.protocol().log().role() != consensus::raft_role::candidate) {
                 added.call([](protocol& p, steady_time now, auto& out) {
-                    return p.with_log(now, out,
-                                      [&](auto& log) { return log.campaign(now, out).has_value(); });
+                    return p.with_log(
+                        now, out, [&](auto& log) { return log.campaign(now, out).has_value(); });
                 });
             }
             campaign_until_elected(node, added);
@@ -81,8 +81,9 @@ struct leader_follower_subject {
     using protocol = replication::leader_follower;
 
     static void run(host& node) {
-        auto& log = *node.add("subject", protocol({.name = node.name(), .members = {"a", "b", "c"}}))
-                         .value();
+        auto& log =
+            *node.add("subject", protocol({.name = node.name(), .members = {"a", "b", "c"}}))
+                 .value();
         if (node.name() != "a") return;
         log.call([](protocol& p, steady_time now, auto& out) { p.lead(1, now, out).value(); });
     }

@@ -49,18 +49,17 @@ template <class Value, class Cause>
 }
 
 /// Begins a write on node a, and returns a function that cancels it.
-using call_maker = callback<callback<void()>(std::chrono::nanoseconds timeout,
-                                             callback<void(call_ending)> done)>;
+using call_maker =
+    callback<callback<void()>(std::chrono::nanoseconds timeout, callback<void(call_ending)> done)>;
 
 /// Returns a maker that calls the protocol directly.
 template <class Subject>
 [[nodiscard]] call_maker calls_on_host(host_cluster& nodes) {
     return [&nodes](std::chrono::nanoseconds timeout, callback<void(call_ending)> done) {
         auto* const target = nodes.at("a").find<typename Subject::protocol>("subject");
-        const call_id id =
-            Subject::write(*target, timeout, [done = std::move(done)](const auto& result) mutable {
-                done(ending_of(result));
-            });
+        const call_id id = Subject::write(
+            *target, timeout,
+            [done = std::move(done)](const auto& result) mutable { done(ending_of(result)); });
         return callback<void()>([target, id] { target->cancel(id); });
     };
 }

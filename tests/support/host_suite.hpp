@@ -384,4 +384,27 @@ inline void check_timers(host_cluster& nodes) {
     CHECK(nodes.at("a").add("", postbox()).error().code == host_errc::bad_name);
 }
 
+/// A timer that is cancelled never fires, also if it is due together with the one that cancels it.
+inline void check_cancelled_timers(host_cluster& nodes) {
+    using namespace std::chrono_literals;
+    std::vector<int> fired;
+    nodes.start("a", [](host&) {});
+    host& node = nodes.at("a");
+    const steady_time due = node.now() + 10ms;
+    host_timer second;
+    const host_timer first = node.set_timer(due, [&] {
+        fired.push_back(1);
+        CHECK(node.cancel_timer(second));
+    });
+    second = node.set_timer(due, [&] { fired.push_back(2); });
+    const host_timer third = node.set_timer(1ms, [&] { fired.push_back(3); });
+    node.set_timer(due + 10ms, [&] { fired.push_back(4); });
+    CHECK(node.cancel_timer(third));
+    CHECK(!node.cancel_timer(third));
+    CHECK(!node.cancel_timer({}));
+    REQUIRE(nodes.run_until([&] { return fired.size() >= 2; }));
+    CHECK(fired == std::vector{1, 4});
+    CHECK(!node.cancel_timer(first));
+}
+
 }  // namespace coterie::test

@@ -133,7 +133,8 @@ protected:
     /// Returns: false if too much waits for the disk. A stream must then break.
     bool receive(const std::string& from, channel via, std::span<const std::byte> packet,
                  const decode_limits& limits = {});
-    /// Call it at the time that `set_alarm` named. Calling it earlier is allowed.
+    /// Call it at the time that `set_alarm` named. Calling it earlier is allowed. The exceptions of users' code come out of it,
+    /// one each time, after it has done its work.
     void on_alarm();
     /// Reports a change of the stream to a peer.
     void change_stream(const std::string& peer, stream_state state);
@@ -148,9 +149,6 @@ protected:
     void halt(std::string reason);
     /// Does what `halt` does, for a destructor: it drops the callbacks of calls that were made without a timeout.
     void halt_in_destructor();
-    /// Calls `work()`, which may call the functions above. What users' code throws meanwhile is thrown at its end.
-    template <class Work>
-    void enter(Work&& work);
     /// Calls users' code. If that throws, it returns, and the exception comes out of the event loop later.
     template <class UserCode>
     void run_guarded(UserCode&& code) {
@@ -201,14 +199,14 @@ private:
     virtual void append_status(std::string& /*out*/) const {}
     /// Reports that a protocol has thrown, and that the host has halted for this reason: the process must end.
     virtual void on_protocol_failure() {}
-    /// Takes a function that throws what users' code has thrown. By default the outermost call into the host calls it.
+    /// Takes a function that throws what users' code has thrown. By default the next `on_alarm` ends with it.
     virtual void rethrow_later(callback<void()> rethrow);
     /// Breaks a precondition if this thread may not call the host now.
     virtual void assert_own_thread() const {}
 
     /// Counts, logs and passes on the current exception.
     void keep_exception();
-    void rethrow_if_outermost();
+    void rethrow_next();
     void halt_on_failure(std::string reason);
     void defer_calls(detail::call_table& calls, std::chrono::nanoseconds delay);
     void complete_deferred_calls();
@@ -243,7 +241,6 @@ private:
     std::vector<detail::call_table*> deferring_;
     steady_time deferred_until_ = steady_time::max();
 
-    int depth_ = 0;                           // calls into the host that are on the stack
     std::vector<callback<void()>> thrown_;    // Each of them throws an exception of users' code.
     std::optional<std::string> stop_reason_;  // why calls are refused
     std::string failure_;

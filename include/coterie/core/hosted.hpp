@@ -180,8 +180,6 @@ private:
     /// Runs the protocol's own code. If that throws, the host stops.
     template <class Work>
     void guard(Work&& work);
-    void end_call();
-    void recover_from_exception();
     void tear_unless_intact();
 
     template <class Call>

@@ -151,9 +151,7 @@ public:
 
     /// Stops the node as a real host does whose limit has passed: each call in flight, and each later one, fails with
     /// `stopped`. The node is silent until the world restarts it. A crash, in contrast, calls no callback.
-    void stop() {
-        enter([this] { halt("the host was stopped"); });
-    }
+    void stop() { halt("the host was stopped"); }
 
 private:
     using packet = detail::host_packet;
@@ -198,6 +196,9 @@ private:
         // The disk is sound then, so nothing else in the trace explains the crash.
         if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
         self_.world().crash(self_.id());
+    }
+    void rethrow_later(callback<void()> rethrow) override {
+        self_.rethrow_later(std::move(rethrow));
     }
     void on_protocol_failure() override { self_.note(failure()); }
     [[nodiscard]] host_traits traits() const override {
@@ -274,11 +275,9 @@ inline void host::take(trace::node_id from, const packet& p) {
     if (p.stream != 0 && !take_in_order(from, p)) return;
     if (p.stream != 0 && is_stopped()) return refuse(from, p.stream);
     if (met_.size() <= from) met_.resize(self_.world().node_count());
+    if (std::exchange(met_[from], p.boot) != p.boot) meet(peer);
     const channel via = p.stream == 0 ? channel::datagram : channel::stream;
-    enter([&] {
-        if (std::exchange(met_[from], p.boot) != p.boot) meet(peer);
-        if (!receive(peer, via, p.bytes, traits().limits) && p.stream != 0) refuse(from, p.stream);
-    });
+    if (!receive(peer, via, p.bytes, traits().limits) && p.stream != 0) refuse(from, p.stream);
 }
 
 // What comes after a gap belongs to a broken stream: this program was started anew, or something was lost.

@@ -133,6 +133,10 @@ public:
     /// Writes a text into the trace, and adds it to the hash of the run.
     void note(std::string_view text);
 
+    /// Calls `rethrow()` outside the program, when the present event is over. So an exception that the program has survived
+    /// comes out of `world::run_for`, and does not crash the node.
+    void rethrow_later(callback<void()> rethrow) { events_->pass_on(name_, std::move(rethrow)); }
+
 private:
     friend class sim::world;
     template <class>

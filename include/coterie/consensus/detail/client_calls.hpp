@@ -68,7 +68,6 @@ public:
     }
 
     std::optional<typename read_call::result> take(const auto& hosted, const auto& e) {
-        using result = typename read_call::result;
         const auto& state = hosted.protocol();
         if (const std::optional<raft_errc> why = state.stopped_by())
             return this->not_applied(call_errc::stopped, *why);
@@ -76,9 +75,9 @@ public:
             return this->not_applied(call_errc::failed, raft_errc::no_leader);
         if constexpr (std::is_void_v<query_value<Machine, Query>>) {
             query_(state.machine());
-            return result();
+            return typename read_call::result();
         } else {
-            return result(std::in_place, query_(state.machine()));
+            return typename read_call::result(std::in_place, query_(state.machine()));
         }
     }
 

@@ -38,9 +38,11 @@ struct store_call : coterie::detail::call_type<client_event, store_errc, Effect>
             case client_event_kind::failed: return fail(call_errc::failed, e.error);
             case client_event_kind::refused: return fail(call_errc::failed, store_errc::refused);
             case client_event_kind::lost: return fail(call_errc::failed, store_errc::no_lease);
-            case client_event_kind::timed_out: return fail(call_errc::timed_out, store_errc::timed_out);
+            case client_event_kind::timed_out:
+                return fail(call_errc::timed_out, store_errc::timed_out);
             // Somebody has ended the wait by its number.
-            case client_event_kind::released: return fail(call_errc::cancelled, store_errc::cancelled);
+            case client_event_kind::released:
+                return fail(call_errc::cancelled, store_errc::cancelled);
             default: return e;
         }
     }

@@ -10,19 +10,9 @@
 
 #include <coterie/core/basic_host.hpp>
 #include <coterie/core/callback.hpp>
-#include <coterie/core/detail/counted_scope.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 
 namespace coterie::inline v0 {
-
-template <class Work>
-void host::enter(Work&& work) {
-    {
-        const detail::counted_scope inside(depth_);
-        work();
-    }
-    if (!thrown_.empty()) rethrow_if_outermost();
-}
 
 inline void host::keep_exception() {
     ++status_.exceptions;
@@ -38,8 +28,7 @@ inline void host::rethrow_later(callback<void()> rethrow) {
 }
 
 // Only one exception can be in flight. The alarm is due at once while there are more.
-inline void host::rethrow_if_outermost() {
-    if (depth_ > 0) return;
+inline void host::rethrow_next() {
     callback<void()> rethrow = std::move(thrown_.front());
     thrown_.erase(thrown_.begin());
     arm();

@@ -39,15 +39,14 @@ inline bool host::cancel_timer(host_timer timer) {
 
 inline void host::on_alarm() {
     assert_own_thread();
-    enter([this] {
-        const steady_time time = now();
-        alarm_.reset();
-        if (deferred_until_ <= time || is_halted_) complete_deferred_calls();
-        run_timers(time);
-        wake_protocols(time);
-        if (has_log()) observer_->woke();
-        arm();
-    });
+    const steady_time time = now();
+    alarm_.reset();
+    if (deferred_until_ <= time || is_halted_) complete_deferred_calls();
+    run_timers(time);
+    wake_protocols(time);
+    if (has_log()) observer_->woke();
+    arm();
+    if (!thrown_.empty()) rethrow_next();
 }
 
 // What these timers set for now comes with the next alarm, so that nothing else waits for ever.

@@ -25,31 +25,22 @@ template <hostable_protocol P>
 template <std::invocable<P&, steady_time, typename hosted<P>::output&> F>
 decltype(auto) hosted<P>::call(F&& f) {
     host_->assert_own_thread();
+    start();
     const auto invoke = [&]() -> decltype(auto) {
-        const detail::counted_scope inside(host_->depth_);
-        start();
         return std::forward<F>(f)(protocol_, now(), out_);
     };
+    const auto go_on = [this] {
+        tear_unless_intact();
+        carry_out();
+    };
     if constexpr (std::is_void_v<std::invoke_result_t<F, P&, steady_time, output&>>) {
-        detail::on_exception(invoke, [this] { recover_from_exception(); });
-        end_call();
+        detail::on_exception(invoke, go_on);
+        carry_out();
     } else {
-        auto result = detail::on_exception(invoke, [this] { recover_from_exception(); });
-        end_call();
+        auto result = detail::on_exception(invoke, go_on);
+        carry_out();
         return result;
     }
-}
-
-template <hostable_protocol P>
-void hosted<P>::end_call() {
-    host_->enter([this] { carry_out(); });
-}
-
-template <hostable_protocol P>
-void hosted<P>::recover_from_exception() {
-    const detail::counted_scope inside(host_->depth_);
-    tear_unless_intact();
-    carry_out();
 }
 
 // The host cannot tell whether the caller's own code or the protocol has thrown, so it asks the protocol.
@@ -135,9 +126,7 @@ inline steady_time detail::any_hosted::now() const { return host_->now(); }
 
 inline bool detail::any_hosted::cancel(call_id id) {
     host_->assert_own_thread();
-    bool is_cancelled = false;
-    host_->enter([&] { is_cancelled = calls_.cancel(id); });
-    return is_cancelled;
+    return calls_.cancel(id);
 }
 
 inline void detail::any_hosted::tear() {

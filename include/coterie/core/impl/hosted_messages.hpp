@@ -42,26 +42,21 @@ inline bool host::receive(const std::string& from, channel via, std::span<const 
         log_drop(p, detail::host_drop::overloaded, from);
         return false;
     } else {
-        enter([&] { p->receive(from, via, r); });
+        p->receive(from, via, r);
     }
     return true;
 }
 
 inline void host::meet(const std::string& peer) {
     if (is_halted_) return;
-    enter([&] {
-        if (has_log()) observer_->met(peer);
-        for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->met(peer);
-        run_guarded([&] { peer_handler_(peer); });
-    });
+    if (has_log()) observer_->met(peer);
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->met(peer);
+    run_guarded([&] { peer_handler_(peer); });
 }
 
 inline void host::change_stream(const std::string& peer, stream_state state) {
-    enter([&] {
-        if (has_log()) observer_->stream_changed(peer, state);
-        for (std::size_t i = 0; i < protocols_.size(); ++i)
-            protocols_[i]->stream_changed(peer, state);
-    });
+    if (has_log()) observer_->stream_changed(peer, state);
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->stream_changed(peer, state);
 }
 
 template <hostable_protocol P>

@@ -106,7 +106,7 @@ inline void host::store(detail::any_hosted& p) {
 
 inline void host::write(detail::any_hosted& p) {
     write_group(*p.log_, [this, &p](const auto& result) {
-        if (!is_halted_) enter([&] { finish_store(p, result); });
+        if (!is_halted_) finish_store(p, result);
     });
 }
 

@@ -11,8 +11,10 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/sim/duration_text.hpp>
@@ -72,7 +74,15 @@ public:
         ++count_;
         observe(static_cast<std::uint64_t>(now_.time_since_epoch().count()));
         next.what.target->on_event(next.what.token);
+        if (!survived_.empty()) rethrow_next();
         return true;
+    }
+    /// Says on stderr that a program has survived an exception, and calls `rethrow()` at the end of a step.
+    void pass_on(std::string_view whose, callback<void()> rethrow) {
+        tell_exception(whose);
+        survived_.push_back(std::move(rethrow));
+        // A step ends with one exception at most, so each gets a step of its own.
+        push(now_, {&idle_, 0});
     }
     /// Calls a part of a program, whose it is. Of an exception that comes out of it or of a task that it ended, says on
     /// stderr whose it is and when it was; then calls `end()`, and lets it go on.
@@ -120,6 +130,16 @@ public:
 private:
     static constexpr std::uint64_t max_events_at_once = 100'000'000;
 
+    struct idle_target final : event_target {
+        void on_event(std::uint64_t /*token*/) override {}
+    };
+
+    void rethrow_next() {
+        callback<void()> rethrow = std::move(survived_.front());
+        survived_.erase(survived_.begin());
+        rethrow();
+    }
+
     void tell_exception(std::string_view whose) const {
         std::string text = "exception out of ";
         text += whose;
@@ -138,6 +158,8 @@ private:
     /// How many have happened since the time changed.
     std::uint64_t at_once_ = 0;
     std::uint64_t messages_ = 0;
+    std::vector<callback<void()>> survived_;
+    idle_target idle_;
 };
 
 }  // namespace coterie::inline v0::sim::detail

@@ -105,12 +105,12 @@ public:
     explicit function_call(F f) : f_(std::move(f)) {}
 
     auto poll(P& protocol, steady_time now, typename P::output& out) {
-        using result = typename function_call::result;
+        using polled = std::optional<typename function_call::result>;
         if constexpr (std::is_void_v<function_value<P, F>>) {
             f_(protocol, now, out);
-            return std::optional<result>(std::in_place);
+            return polled(std::in_place);
         } else {
-            return std::optional<result>(std::in_place, std::in_place, f_(protocol, now, out));
+            return polled(std::in_place, std::in_place, f_(protocol, now, out));
         }
     }
 

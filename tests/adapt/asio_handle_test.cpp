@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: BSL-1.0
+// The completion tokens and the lifetime of a handle, and a host with its own thread. It also runs on Boost.Asio.
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <exception>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+// This header comes before Asio's, so that it can enable the coroutines of Asio 1.22 for clang.
+#include <coterie/adapt/asio_retry.hpp>  // IWYU pragma: keep
+
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/awaitable.hpp>
+#include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/cancellation_signal.hpp>
+#include <boost/asio/cancellation_type.hpp>
+#include <boost/asio/co_spawn.hpp>  // IWYU pragma: keep
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#else
+#include <asio/awaitable.hpp>
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/cancellation_signal.hpp>
+#include <asio/cancellation_type.hpp>
+#include <asio/co_spawn.hpp>  // IWYU pragma: keep
+#include <asio/io_context.hpp>
+#include <asio/post.hpp>
+#include <asio/use_awaitable.hpp>
+#endif
+
+#include <coterie/adapt/host_thread.hpp>
+#include <coterie/consensus/raft_options.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/core/text.hpp>
+
+#include "core/child.hpp"
+#include "support/catch.hpp"
+#include "support/tally.hpp"
+#include "support/temporary_folder.hpp"
+
+using namespace coterie;
+#ifdef COTERIE_BOOST_ASIO
+namespace asio = boost::asio;
+#endif
+
+namespace {
+
+using tally_handle = adapt::asio_handle<test::shared_tally>;
+using handle_texts = std::vector<std::string>;
+constexpr std::chrono::minutes ample(2);
+
+/// Returns a Raft node that leads by itself, or one that waits for a second voter in vain.
+test::shared_tally tally_node(bool is_alone) {
+    consensus::raft_identity identity{.name = "a", .first_voters = {"a"}};
+    if (!is_alone) identity.first_voters.emplace_back("b");
+    return test::shared_tally(identity);
+}
+
+adapt::asio_host_options options_in(const test::temporary_folder& folder) {
+    return {.name = "a", .listen = "127.0.0.1:0", .directory = folder.path()};
+}
+
+/// A host on an io_context of the test.
+struct handled_node {
+    explicit handled_node(bool is_alone)
+        : node(adapt::asio_host::open(io, options_in(folder)).value()),
+          shared(node->add("tally", tally_node(is_alone)).value()),
+          handle(node->handle(*shared)) {}
+
+    test::temporary_folder folder;
+    asio::io_context io;
+    std::unique_ptr<adapt::asio_host> node;
+    hosted<test::shared_tally>* shared;
+    tally_handle handle;
+};
+
+std::string text_of_call(const auto& result) {
+    return result.has_value() ? std::to_string(*result) : to_string(result.error());
+}
+
+std::uint64_t read_total(const test::tally& state) { return state.total; }
+
+void rethrow_any(const std::exception_ptr& thrown) {
+    if (thrown) std::rethrow_exception(thrown);
+}
+
+asio::awaitable<void> add_and_read(tally_handle handle, handle_texts* came,
+                                   std::unique_ptr<adapt::asio_host> owned) {
+    came->push_back(text_of_call(co_await handle.submit(5, ample, asio::use_awaitable)));
+    came->push_back(text_of_call(co_await handle.read(read_total, ample, asio::use_awaitable)));
+    owned.reset();
+    came->push_back(text_of_call(co_await handle.submit(1, ample, asio::use_awaitable)));
+}
+
+asio::awaitable<void> add_once(tally_handle handle, handle_texts* came) {
+    came->push_back(text_of_call(co_await handle.submit(5, ample, asio::use_awaitable)));
+}
+
+}  // namespace
+
+TEST_CASE("a coroutine awaits calls, and may destroy the host between them") {
+    handled_node n(true);
+    handle_texts came;
+    asio::co_spawn(n.io, add_and_read(n.handle, &came, std::move(n.node)), rethrow_any);
+    n.io.run();
+    CHECK(came ==
+          handle_texts{"5", "5", "this node has stopped: the host was destroyed (not applied)"});
+}
+
+TEST_CASE("a coroutine on another io_context resumes there", "[concurrent]") {
+    const test::temporary_folder folder;
+    const auto node = adapt::host_thread::open(options_in(folder)).value();
+    const tally_handle handle = node->add("tally", tally_node(true)).value();
+    node->start();
+    asio::io_context own;
+    handle_texts came;
+    std::thread::id resumed_on;
+    asio::co_spawn(own, add_once(handle, &came),
+                   [&](const std::exception_ptr&) { resumed_on = std::this_thread::get_id(); });
+    own.run();
+    CHECK(came == handle_texts{"5"});
+    CHECK(resumed_on == std::this_thread::get_id());
+}
+
+TEST_CASE("cancelling a coroutine ends its call") {
+    handled_node n(false);
+    handle_texts came;
+    asio::cancellation_signal signal;
+    asio::co_spawn(n.io, add_once(n.handle, &came),
+                   asio::bind_cancellation_slot(signal.slot(),
+                                                [&](const std::exception_ptr&) { n.io.stop(); }));
+    while (n.shared->protocol().status().under_way == 0) n.io.run_one();
+    signal.emit(asio::cancellation_type::terminal);
+    n.io.run();
+    CHECK(came == handle_texts{"cancelled (not applied)"});
+}
+
+TEST_CASE("a destructor completes the calls with a timeout, and no others", "[concurrent]") {
+    auto n = std::make_unique<handled_node>(false);
+    const tally_handle handle = n->handle;
+    handle_texts came;
+    const auto note = [&](const auto& result) { came.push_back(text_of_call(result)); };
+    n->shared->submit(1, [&](const auto&) { came.emplace_back("the released form"); });
+    n->shared->submit(1, ample, note);
+    auto begun = handle.submit(1, ample, asio::use_future);
+    while (n->shared->protocol().status().under_way < 3) n->io.run_one();
+    handle.submit(1, ample, note);
+    n.reset();
+    const std::string destroyed = "this node has stopped: the host was destroyed";
+    CHECK(came == handle_texts{destroyed + " (outcome unknown)", destroyed + " (not applied)"});
+    CHECK(text_of_call(begun.get()) == destroyed + " (outcome unknown)");
+    // The io_context is gone too.
+    CHECK(text_of_call(handle.submit(1, ample, asio::use_future).get()) ==
+          destroyed + " (not applied)");
+}
+
+TEST_CASE("stop completes the callbacks of a handle before it reports") {
+    handled_node n(false);
+    handle_texts came;
+    n.handle.submit(1, ample, [&](const auto&) { came.emplace_back("call"); });
+    while (n.shared->protocol().status().under_way == 0) n.io.run_one();
+    n.node->stop(ample, [&](bool) {
+        came.emplace_back("stop");
+        n.handle.submit(1, ample, [&](const auto&) { came.emplace_back("late call"); });
+    });
+    asio::post(n.io, [&] { n.node->stop(ample); });
+    n.io.run();
+    CHECK(came == handle_texts{"call", "stop", "late call"});
+}
+
+TEST_CASE("a host with its own thread serves request threads", "[concurrent]") {
+    const test::temporary_folder folder;
+    const auto node = adapt::host_thread::open(options_in(folder)).value();
+    const tally_handle handle = node->add("tally", tally_node(true)).value();
+    auto early = handle.submit(1'000, ample, asio::use_future);
+    node->start();
+    CHECK(text_of_call(early.get()) == "1000");
+    std::atomic<int> succeeded = 0;
+    const auto add_ones = [&, handle] {
+        for (int i = 0; i < 25; ++i)
+            if (handle.submit(1, ample, asio::use_future).get().has_value()) ++succeeded;
+    };
+    {
+        std::vector<std::jthread> callers(4);
+        for (std::jthread& caller : callers) caller = std::jthread(add_ones);
+    }
+    CHECK(succeeded == 100);
+    CHECK(text_of_call(handle.read(read_total, ample, asio::use_future).get()) == "1100");
+    const auto leader = [](const test::shared_tally& state, steady_time, const auto&) {
+        return state.log().leader();
+    };
+    CHECK(handle.call(leader, ample, asio::use_future).get().value() == "a");
+    CHECK(node->stop(ample));
+    CHECK(text_of_call(handle.submit(1, ample, asio::use_future).get()) ==
+          "this node has stopped: the host was stopped (not applied)");
+}
+
+TEST_CASE("a host with its own thread reports exceptions", "[concurrent]") {
+    const test::temporary_folder folder;
+    const auto node = adapt::host_thread::open(options_in(folder)).value();
+    const tally_handle handle = node->add("tally", tally_node(true)).value();
+    handle_texts caught;
+    node->on_exception([&] {
+        try {
+            throw;
+        } catch (const std::runtime_error& e) {
+            caught.emplace_back(e.what());
+        }
+    });
+    node->start();
+    const auto submit = [&](std::uint64_t amount) {
+        return text_of_call(handle.submit(amount, ample, asio::use_future).get());
+    };
+    CHECK(submit(test::tally_amount::fails_to_encode) ==
+          "an exception was thrown: cannot encode (not applied)");
+    CHECK(submit(1) == "1");
+    const std::string stopped =
+        "this node has stopped: an exception has left the state of tally unknown, and this node "
+        "has stopped: cannot apply";
+    CHECK(submit(test::tally_amount::fails_to_apply) == stopped + " (outcome unknown)");
+    CHECK(submit(1) == stopped + " (not applied)");
+    CHECK(!node->stop(ample));
+    CHECK(caught == handle_texts{"cannot encode", "cannot apply"});
+}
+
+TEST_CASE("a call from a thread that does not run the host names its cause") {
+    const test::temporary_folder folder;
+    const std::string broken = test::broken_precondition([&] {
+        const auto node = adapt::host_thread::open(options_in(folder)).value();
+        auto& shared = *node->host().add("tally", tally_node(true)).value();
+        const tally_handle handle = node->host().handle(shared);
+        node->start();
+        // The check can miss a call if the host's thread gets no processor for a while.
+        for (int attempt = 0; attempt < 100; ++attempt) {
+            handle.submit(1, ample, asio::use_future).wait();
+            node->host().after(ample, [] {});
+        }
+    });
+    CHECK(broken.contains("call the host on its strand; other threads need a handle"));
+}
+
+TEST_CASE("any thread may call a host whose io_context nobody runs", "[concurrent]") {
+    handled_node n(true);
+    handle_texts came;
+    const auto note = [&](const auto& result) { came.push_back(text_of_call(result)); };
+    n.shared->submit(1, ample, note);
+    std::jthread([&] {
+        while (came.empty()) n.io.run_one();
+    }).join();
+    n.shared->submit(2, ample, note);
+    while (came.size() < 2) n.io.run_one();
+    CHECK(came == handle_texts{"1", "3"});
+}
