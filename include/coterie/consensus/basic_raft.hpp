@@ -225,6 +225,11 @@ public:
         peers_[at].backoff = {};  // Its new process may load what the last one could not.
         wake(now, out);
     }
+    /// See `member_protocol`.
+    std::optional<std::vector<std::string>> take_changed_members() {
+        if (!std::exchange(has_changed_members_, false)) return std::nullopt;
+        return counted_members().members();
+    }
 
 private:
     friend detail::disk_state;
@@ -549,6 +554,7 @@ private:
     std::vector<std::uint64_t> acknowledged_;  // what each of them has
     quorum_config quorums_;
     bool has_unheard_ = false;  // a voter does not count yet
+    bool has_changed_members_ = false;
     std::size_t self_ = nobody;
     std::uint64_t pending_change_ = 0;  // none may begin before this entry is applied
 

@@ -319,6 +319,8 @@ public:
     void met(const std::string& peer, steady_time now, output& out) {
         if (!stopped_by_) raft_.met(peer, now, out);
     }
+    /// See `member_protocol`.
+    auto take_changed_members() { return raft_.take_changed_members(); }
 
 private:
     friend detail::disk_state;

@@ -197,6 +197,11 @@ private:
     [[nodiscard]] virtual host_traits traits() const { return {.boot = boot_}; }
     /// Appends name=value for each counter of the derived host.
     virtual void append_status(std::string& /*out*/) const {}
+    /// Takes the nodes to which a protocol may send from now on: see `member_protocol`.
+    virtual void take_members(const std::string& /*protocol*/,
+                              std::vector<std::string>&& /*names*/) {}
+    /// Reports that a protocol was added that tells the addresses of all nodes: see `member_protocol`.
+    virtual void expect_address_gossip() {}
     /// Reports that a protocol has thrown, and that the host has halted for this reason: the process must end.
     virtual void on_protocol_failure() {}
     /// Takes a function that throws what users' code has thrown. By default the next `on_alarm` ends with it.

@@ -256,4 +256,13 @@ concept peer_protocol =
     protocol<P> && requires(P& p, const typename P::address& peer, steady_time now,
                             typename P::output& out) { p.met(peer, now, out); };
 
+/// A protocol that names its members, so that its host can find their addresses before it needs them.
+///
+/// `take_changed_members()` returns all nodes to which the protocol may send, or nothing if they are the same as at the
+/// last call. A host looks up none if one of its protocols has `static constexpr bool gossips_addresses = true`.
+template <class P>
+concept member_protocol = protocol<P> && requires(P& p) {
+    { p.take_changed_members() } -> std::same_as<std::optional<std::vector<std::string>>>;
+};
+
 }  // namespace coterie::inline v0

@@ -92,6 +92,8 @@ public:
                                        output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
+    /// The host gets the addresses of all members in `out.addresses`, and need not look them up.
+    static constexpr bool gossips_addresses = true;
     /// See `peer_protocol`.
     void met(const std::string& peer, steady_time now, output& out);
 

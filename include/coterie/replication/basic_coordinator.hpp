@@ -247,6 +247,14 @@ public:
     /// Takes note of a step of the ring. Requests that are under way go on by the old ring. An older view than the
     /// known one changes nothing.
     void set_ring(const ring_view& view);
+    /// See `member_protocol`.
+    std::optional<std::vector<std::string>> take_changed_members() {
+        if (!std::exchange(has_changed_members_, false)) return std::nullopt;
+        std::vector<std::string> names;
+        for (const auto* ring : {&now_peers_, &next_peers_})
+            for (const std::uint32_t number : *ring) names.push_back(peers_[number].name);
+        return names;
+    }
 
     /// Adds the host's boot number to its own, and takes the limits of its messages.
     void run_on(const host_traits& host) noexcept {
@@ -426,6 +434,7 @@ private:
     ring_view view_;
     std::vector<peer> peers_;                                    // all that were ever in a ring
     std::map<std::string, std::uint32_t, std::less<>> numbers_;  // of the peers
+    bool has_changed_members_ = false;
     std::vector<std::string> zones_;
     std::vector<std::uint32_t> now_peers_, next_peers_;  // by their number in the ring
     std::deque<request> requests_;

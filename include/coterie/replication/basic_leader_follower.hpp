@@ -76,7 +76,10 @@ public:
     /// leader before you admit it. Errors: not_leader; unknown_node for this node itself.
     result<void> admit(const std::string& node, steady_time now, output& out);
     /// Sets the nodes that get the log when this node leads the next time.
-    void set_members(std::vector<std::string> members) { identity_.members = std::move(members); }
+    void set_members(std::vector<std::string> members) {
+        identity_.members = std::move(members);
+        has_changed_members_ = true;
+    }
 
     // The log.
 
@@ -145,6 +148,13 @@ public:
     void met(const std::string& peer, steady_time /*now*/, output& /*out*/) {
         // Its new process may load what the last one could not.
         if (follower* const f = find(peer)) f->backoff = {};
+    }
+    /// See `member_protocol`.
+    std::optional<std::vector<std::string>> take_changed_members() {
+        if (!std::exchange(has_changed_members_, false)) return std::nullopt;
+        std::vector<std::string> names = identity_.members;
+        for (const follower& f : followers_) names.push_back(f.name);
+        return names;
     }
 
 private:
@@ -285,6 +295,7 @@ private:
 
     std::string leader_;
     bool is_leader_ = false;
+    bool has_changed_members_ = true;
     // A leader's own, and on a follower those of the leader's last message.
     std::uint64_t tag_ = 0;
     std::uint64_t sequence_ = 0;

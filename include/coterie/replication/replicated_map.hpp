@@ -157,6 +157,8 @@ public:
         requests_.set_ring(view);
         integrity_.guard([&] { copies_.set_ring(view); });
     }
+    /// See `member_protocol`.
+    auto take_changed_members() { return requests_.take_changed_members(); }
 
     /// Returns false once an exception of a key's or a value's code has left the state unknown. Then discard the map; a
     /// host stops. An exception out of `read`, `read_since` or `write` leaves the map intact, and nothing is sent.

@@ -94,6 +94,7 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
             return std::unexpected(std::move(recovered.error()));
         }
     }
+    if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
     added->turn_ = {steady_time::min(), protocols_.size()};
     protocols_.push_back(added);
     names_.emplace(added->name_, added);

@@ -50,6 +50,11 @@ template <hostable_protocol P>
 void hosted<P>::carry_out() {
     guard([this] {
         persist();
+        // A request for the address of a new member must leave before the messages that acknowledge the change.
+        if constexpr (member_protocol<P>) {
+            if (auto names = protocol_.take_changed_members())
+                host_->take_members(name_, *std::move(names));
+        }
         host_->schedule(*this);
         if (carrying_out_ > 0) return;
         send_and_tell();

@@ -41,6 +41,7 @@ void basic_raft<C, E, M>::use_members(steady_time now) {
     const configuration& members = counted_members();
     update_members(peers_, members, std::max<std::uint64_t>(last_index(), 1), now);
     self_ = find(identity_.name);
+    has_changed_members_ = true;
     std::vector<std::string> names;
     acknowledged_.clear();
     for (const peer_progress& p : peers_) {

@@ -123,6 +123,7 @@ auto basic_leader_follower<M>::admit(const std::string& node, steady_time now, o
                               .progress_at = now,
                               .heard_at = now});
         f = &followers_.back();
+        has_changed_members_ = true;
     }
     f->is_admitted = true;
     f->is_doubted = false;

@@ -45,6 +45,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     if (view.number() < view_.number()) return;
     view_ = view;
+    has_changed_members_ = true;
     zones_.clear();
     for (peer& p : peers_) p.zone = no_zone;
     now_peers_ = know(view_.now());
