@@ -52,6 +52,7 @@
 #include <coterie/adapt/asio_handle.hpp>  // IWYU pragma: export
 #include <coterie/adapt/asio_host_options.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
+#include <coterie/adapt/detail/asio/address_lookup.hpp>
 #include <coterie/adapt/detail/asio/alarm.hpp>
 #include <coterie/adapt/detail/asio/call_mailbox.hpp>
 #include <coterie/adapt/detail/asio/datagram_links.hpp>
@@ -141,11 +142,15 @@ private:
                                     h.random()),
               self(h) {}
         bool deliver(peer_type& from, channel via, std::span<const std::byte> message) override {
-            return self.is_stopping_ || self.receive(from.name, via, message, self.traits().limits);
+            return self.is_stopping_ || self.addresses_.receive(from, message) ||
+                   self.receive(from.name, via, message, self.traits().limits);
         }
         void meet(peer_type& who, std::uint64_t boot) override {
-            if (std::exchange(who.boot, boot) != boot) self.host::meet(std::string(who.name));
+            if (std::exchange(who.boot, boot) == boot) return;
+            self.addresses_.meet(who);
+            self.host::meet(std::string(who.name));
         }
+        void miss(const peer_type& who) override { self.addresses_.miss(who); }
         void change_stream(peer_type& of, stream_state state) override {
             self.host::change_stream(std::string(of.name), state);
         }
@@ -194,6 +199,10 @@ private:
                 .max_calls = network_.options().max_calls};
     }
     void append_status(std::string& out) const override { network().append_to(out); }
+    void take_members(const std::string& protocol_name, std::vector<std::string>&& names) override {
+        addresses_.set_members(protocol_name, std::move(names));
+    }
+    void expect_address_gossip() override { addresses_.leave_to_gossip(); }
 
     void start();
     void send_to_self(channel via, std::span<const std::byte> packet);
@@ -209,6 +218,7 @@ private:
     network_of_host network_;
     detail::datagram_links<Seal> datagrams_;
     detail::stream_links<Seal> streams_;
+    detail::address_lookup<Seal> addresses_{network_, datagrams_, streams_};
     std::shared_ptr<detail::boottime_alarm> alarm_;
     std::shared_ptr<life> life_ = std::make_shared<life>(this);
     steady_time upkeep_at_ = steady_time::max();
@@ -289,11 +299,13 @@ auto basic_asio_host<Seal>::open(asio::io_context& io, asio_host_options options
         return fail(asio_host_errc::cannot_bind, options.listen + ": " + bound.error().message());
     detail::asio_error_code ignored;
     options.listen = detail::endpoint_text(bound->datagrams.local_endpoint(ignored));
+    const bool has_free_port = at.port() == 0 && options.advertise.empty();
     if (options.advertise.empty()) options.advertise = options.listen;
     std::unique_ptr<basic_asio_host> opened(new basic_asio_host(
         on, std::move(options), std::move(seal), random[0] == 0 ? 1 : random[0], random[1]));
     if (!opened->alarm_->open())
         return fail(asio_host_errc::cannot_bind, "no descriptor is left for a timer");
+    if (has_free_port) opened->addresses_.note_free_port();
     opened->datagrams_.open(std::move(bound->datagrams));
     opened->streams_.open(std::move(bound->acceptor));
     // The io_context may be running already.
@@ -370,6 +382,7 @@ bool basic_asio_host<Seal>::learn(const std::string& peer, std::string_view addr
     peer_type* const known = network_.find_or_add(peer);
     if (known == nullptr) return false;
     known->learned = address;
+    addresses_.learn(*known);
     return true;
 }
 
@@ -383,6 +396,7 @@ void basic_asio_host<Seal>::transmit(const std::string& to, channel via,
     peer_type* const peer = is_own ? nullptr : network_.find(to);
     if (peer == nullptr && !is_own) {
         ++network_.status().unknown_peer;
+        addresses_.miss_unknown(to);
         return log_drop(nullptr, drop::unknown_peer, to);
     }
     if (packet.size() > network_.options().max_message) {
@@ -445,6 +459,7 @@ void basic_asio_host<Seal>::upkeep() {
     upkeep_at_ = steady_time::max();
     datagrams_.upkeep(time);
     streams_.upkeep(time);
+    addresses_.upkeep(time);
 }
 
 template <packet_seal Seal>
@@ -473,6 +488,7 @@ std::expected<any_record_log*, host_error> basic_asio_host<Seal>::open_log(
         return std::unexpected(storage_error({.code = record_log_errc::files_failed,
                                               .file = options.directory,
                                               .cause = taken.error()}));
+    addresses_.use_directory(*disk_);
     auto files = std::make_unique<posix_files>();
     record_log_options deferred = options.log;
     deferred.defer_repair = true;
@@ -521,7 +537,7 @@ void basic_asio_host<Seal>::stop(std::chrono::nanoseconds limit, callback<void(b
 template <packet_seal Seal>
 void basic_asio_host<Seal>::continue_stop() {
     if (is_closed_) return;
-    const bool is_done = is_durable() && streams_.is_drained(stop_since_);
+    const bool is_done = is_durable() && addresses_.is_idle() && streams_.is_drained(stop_since_);
     if (!is_done && now() < stop_by_)
         return after(std::chrono::milliseconds(1), [this] { continue_stop(); });
     close();
@@ -555,6 +571,7 @@ void basic_asio_host<Seal>::close() {
     is_stopping_ = true;
     datagrams_.close();
     streams_.close();
+    addresses_.close();
     alarm_->close();
     writing_.reset();
     // The alarm may have been set for a callback that is due.

@@ -83,6 +83,17 @@ public:
         serve(to, now);
     }
 
+    /// Sends a message if that is possible at once, and drops it otherwise.
+    void try_send(peer_type& to, std::span<const std::byte> message) {
+        if (to.datagrams != nullptr) pass_on(*to.datagrams, message);
+    }
+
+    /// Begins a handshake with the node that is at an address.
+    void greet(const std::string& address) {
+        resolver_.resolve(address,
+                          [this](const std::vector<udp::endpoint>& found) { greet(found); });
+    }
+
     /// Does what is due. Never calls a protocol.
     void upkeep(steady_time now) {
         if (check_.is_due(now, net_.check_interval())) {
@@ -114,6 +125,8 @@ private:
 
     // A full socket has room again soon.
     static constexpr std::chrono::milliseconds full_socket_retry{1};
+    // The first greetings follow each other so closely that a distant peer may not have answered any of them.
+    static constexpr std::size_t patient_greetings = 4;
     // Of the addresses that one name stands for, so many are tried.
     static constexpr std::size_t most_endpoints = 8;
     // Of the addresses from which a peer has answered, so many are remembered.
@@ -217,9 +230,9 @@ private:
         }
         if (now >= p.reaching.next) {
             const std::string address = p.address(p.reaching.count);
+            if (p.reaching.count >= patient_greetings) net_.miss(p);
             p.reaching.begin(net_.options().reconnect, net_.random(), now);
-            resolver_.resolve(address,
-                              [this](const std::vector<udp::endpoint>& found) { greet(found); });
+            greet(address);
         }
         net_.wake_by(p.reaching.next);
     }

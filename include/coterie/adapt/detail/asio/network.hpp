@@ -89,6 +89,10 @@ struct peer {
     bool is_full = false;
     attempts dialing;
 
+    // Requests for addresses to this life of the peer: see address_lookup.hpp.
+    attempts unanswered_lookups;
+    bool has_answered_lookup = false;
+
     /// Whether there is no reason to remember it.
     [[nodiscard]] bool is_forgettable() const noexcept {
         return configured.empty() && addresses == 0 && stream == nullptr && dialed == nullptr &&
@@ -134,6 +138,8 @@ public:
     virtual void log_bad_packet(const udp::endpoint& from, session_errc why, bool is_foreign) = 0;
     /// Tells the host's log that datagrams were dropped because their peer did not respond.
     virtual void log_unreachable(const peer_type& who) = 0;
+    /// An attempt to reach a peer has failed. It does not change the peers.
+    virtual void miss(const peer_type& who) = 0;
     /// `upkeep` is to be called then, or earlier.
     virtual void wake_by(steady_time when) = 0;
 

@@ -128,6 +128,14 @@ public:
         if (by == nullptr) dial(to, boottime_clock::now());
     }
 
+    /// Sends a message if the stream is open and has room. Never calls a protocol. Returns: whether it was taken.
+    bool try_send(peer_type& to, std::span<const std::byte> message) {
+        if (to.stream == nullptr || to.stream->socket->waiting() >= batch) return false;
+        put(*to.stream, message);
+        flush_soon(*to.stream);
+        return true;
+    }
+
     /// Does what is due.
     void upkeep(steady_time now) {
         std::erase_if(links_, [](const auto& l) { return l->at == stage::over; });
@@ -206,6 +214,7 @@ private:
     void dial(peer_type& to, steady_time now) {
         if (to.dialed != nullptr || to.held != nullptr) return;
         if (now < to.dialing.next) return net_.wake_by(to.dialing.next);
+        if (to.dialing.count > 0) net_.miss(to);
         const std::string address = to.address(to.dialing.count);
         to.dialing.begin(net_.options().reconnect, net_.random(), now);
         const auto l = add(tcp_socket(net_.on()), to.name, true);
