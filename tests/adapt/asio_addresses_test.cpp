@@ -39,6 +39,7 @@
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/membership/swim.hpp>
+#include <coterie/membership/swim_options.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/leader_follower.hpp>
@@ -51,7 +52,7 @@
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::milliseconds;
 
 namespace {
 
@@ -66,7 +67,7 @@ struct added_up {
     int count = 0;
     COTERIE_FIELDS(count)
 };
-using shared_sum = consensus::replicated<added_up>;
+using shared_total = consensus::replicated<added_up>;
 
 /// Hosts with directories. A host that starts again keeps its options and, unless they are changed, its port.
 class seeded_hosts {
@@ -76,7 +77,7 @@ public:
         const bool is_first = own.name.empty();
         own.name = name;
         own.directory = (folder.path() / name).string();
-        own.reconnect = {.base = 20ms, .cap = 200ms};
+        own.reconnect = {.base = milliseconds(20), .cap = milliseconds(200)};
         if (is_first) own.listen = "127.0.0.1:0";
         hosts[name] = adapt::asio_host::open(io, own).value();
         own.listen = hosts[name]->address();
@@ -85,7 +86,8 @@ public:
     /// Stops a host as its user would.
     void stop(const std::string& name) {
         bool is_stopped = false;
-        hosts.at(name)->stop(10s, [&](bool /*in_time*/) { is_stopped = true; });
+        hosts.at(name)->stop(std::chrono::seconds(10),
+                             [&](bool /*in_time*/) { is_stopped = true; });
         REQUIRE(test::run_until(io, [&] { return is_stopped; }));
         hosts.erase(name);
     }
@@ -123,11 +125,12 @@ public:
     void run(const std::string& name) {
         consensus::raft_identity identity{.name = name};
         if (name < "d") identity.first_voters = {"a", "b", "c"};
-        const consensus::raft_options quick{.election_timeout = 300ms, .heartbeat_interval = 30ms};
-        REQUIRE(start(name).add("sum", shared_sum(identity, {.raft = quick})).has_value());
+        const consensus::raft_options quick{.election_timeout = milliseconds(300),
+                                            .heartbeat_interval = milliseconds(30)};
+        REQUIRE(start(name).add("sum", shared_total(identity, {.raft = quick})).has_value());
     }
-    hosted<shared_sum>& at(const std::string& name) {
-        return *hosts.at(name)->find<shared_sum>("sum");
+    hosted<shared_total>& at(const std::string& name) {
+        return *hosts.at(name)->find<shared_total>("sum");
     }
     /// Repeats the change until a leader accepts it.
     void change(consensus::change_kind what, const std::string& name) {
@@ -380,7 +383,7 @@ TEST_CASE("a host asks for nothing if it knows its members, or if SWIM tells it 
         REQUIRE(a.add("members", membership::swim(self)).has_value());
         add_idle_members(a, {"a", "b", "c"});
     }
-    test::run_for(cluster.io, 200ms);
+    test::run_for(cluster.io, milliseconds(200));
     const std::vector<peer_address> of_b{{.peer = "b", .address = b.host->address()}};
     CHECK(watcher.ask(cluster.io, "b").nodes == of_b);
     CHECK(watcher.requests.empty());
@@ -394,14 +397,14 @@ TEST_CASE("a host stops asking for a member that nobody knows") {
     CHECK(b.ask(cluster.io, "c").nodes.empty());
     add_idle_members(a, {"a", "b", "c"});
     REQUIRE(test::run_until(cluster.io, [&] { return b.requests.size() >= 8; }));
-    test::run_for(cluster.io, 500ms);
+    test::run_for(cluster.io, milliseconds(500));
     const address_message for_c{.is_response = false, .nodes = {{.peer = "c", .address = {}}}};
     CHECK(b.requests == std::vector(8, for_c));
 }
 
 TEST_CASE("a peer that never responds, as one of 0.2.0, gets few of the requests") {
     asio::io_context io;
-    test::node a(io, {.name = "a", .reconnect = {.base = 1ms, .cap = 2ms}});
+    test::node a(io, {.name = "a", .reconnect = {.base = milliseconds(1), .cap = milliseconds(2)}});
     silent_peer current(io, "current", a.host->address());
     silent_peer earlier(io, "earlier", a.host->address());
     (void)current.ask(io, "nobody");
@@ -456,7 +459,7 @@ TEST_CASE("a host that cannot write its addresses goes on, and writes them later
     adapt::asio_host& a = cluster.start("a");
     add_idle_members(a, {"a", "b"});
     REQUIRE(a.learn("b", "127.0.0.1:7102"));
-    test::run_for(cluster.io, 100ms);
+    test::run_for(cluster.io, milliseconds(100));
     CHECK(a.failure().empty());
     CHECK_FALSE(std::filesystem::exists(directory / ".addresses"));
     std::filesystem::remove(directory / ".addresses.new");
