@@ -6021,6 +6021,11 @@ concept peer_protocol =
     protocol<P> && requires(P& p, const typename P::address& peer, steady_time now,
                             typename P::output& out) { p.met(peer, now, out); };
 
+template <class P>
+concept member_protocol = protocol<P> && requires(P& p) {
+    { p.take_changed_members() } -> std::same_as<std::optional<std::vector<std::string>>>;
+};
+
 }
 
 // <coterie/core/record_log_error.hpp>
@@ -33529,72 +33534,6 @@ private:
 
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
 
-// <coterie/consensus/detail/replica_task.hpp>
-namespace coterie::inline v0::consensus {
-
-struct row_change;
-
-namespace detail {
-
-template <class R>
-class replica_task {
-public:
-
-    static constexpr std::chrono::seconds idle_limit{60};
-
-    static constexpr std::size_t step_bytes = std::size_t{64} << 10;
-    static constexpr std::chrono::milliseconds step_interval{1};
-
-    replica_task() = default;
-    replica_task(const replica_task&) = delete;
-    replica_task& operator=(const replica_task&) = delete;
-    virtual ~replica_task() = default;
-
-    virtual bool settle(R& r, steady_time now, typename R::output& out) = 0;
-
-    virtual void take(std::uint64_t  , std::uint64_t  ) {}
-
-    virtual void take_changes(const std::vector<row_change>&  ) {}
-
-    std::uint64_t number = 0;
-    steady_time wake_at = steady_time::max();
-    bool wants_changes = false;
-    bool is_state_replaced = false;
-};
-
-template <class R>
-struct replica_tasks {
-    replica_tasks() = default;
-    replica_tasks(const replica_tasks&  ) noexcept {}
-    replica_tasks(replica_tasks&& other) noexcept : all(std::exchange(other.all, {})) {}
-    replica_tasks& operator=(replica_tasks other) noexcept {
-        all.swap(other.all);
-        return *this;
-    }
-    ~replica_tasks() {
-        for (const replica_task<R>* task : all) delete task;
-    }
-
-    [[gnu::noinline]] void settle(R& r, steady_time now, typename R::output& out) {
-        std::erase_if(all, [&](replica_task<R>* task) {
-            if (task->settle(r, now, out)) return false;
-            delete task;
-            return true;
-        });
-    }
-    [[nodiscard]] replica_task<R>* find(std::uint64_t number) const noexcept {
-        for (replica_task<R>* task : all)
-            if (task->number == number) return task;
-        return nullptr;
-    }
-
-    std::vector<replica_task<R>*> all;
-};
-
-}
-
-}
-
 // <coterie/consensus/configuration.hpp>
 namespace coterie::inline v0::consensus {
 
@@ -34382,6 +34321,10 @@ enum class raft_errc : std::uint8_t {
     state_too_large,
 
     storage_failed,
+
+    node_stopped,
+
+    transfer_failed,
 };
 
 [[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
@@ -34407,6 +34350,8 @@ enum class raft_errc : std::uint8_t {
         case raft_errc::no_leader: return "no leader has confirmed the read";
         case raft_errc::state_too_large: return "the state in memory is above max_state_bytes";
         case raft_errc::storage_failed: return "the state store has failed";
+        case raft_errc::node_stopped: return "this node has stopped";
+        case raft_errc::transfer_failed: return "the leadership transfer has failed";
     }
     return "unknown raft error";
 }
@@ -34512,6 +34457,426 @@ struct raft_status {
         if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
     }
 };
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
+
+// <coterie/core/call_error.hpp>
+namespace coterie::inline v0 {
+
+enum class call_errc : std::uint8_t {
+
+    timed_out,
+
+    cancelled,
+
+    stopped,
+
+    overloaded,
+
+    failed,
+
+    exception,
+};
+
+[[nodiscard]] constexpr const char* describe(call_errc code) noexcept {
+    switch (code) {
+        case call_errc::timed_out: return "timed out";
+        case call_errc::cancelled: return "cancelled";
+        case call_errc::stopped: return "this node has stopped";
+        case call_errc::overloaded: return "too many calls in flight";
+        case call_errc::failed: return "the call has failed";
+        case call_errc::exception: return "an exception was thrown";
+    }
+    return "unknown call error";
+}
+
+template <class Cause>
+struct call_error {
+    call_errc code = call_errc::failed;
+
+    bool is_indeterminate = false;
+
+    std::optional<Cause> cause{};
+    std::string reason{};
+
+    void append_to(std::string& out) const {
+        const char* what = describe(code);
+        if constexpr (requires { describe(*cause); }) {
+            if (cause.has_value()) what = describe(*cause);
+        }
+        out += what;
+        if (!reason.empty()) out += ": " + reason;
+        out += is_indeterminate ? " (outcome unknown)" : " (not applied)";
+    }
+};
+
+template <class Value, class Cause>
+using call_result = std::expected<Value, call_error<Cause>>;
+
+struct call_id {
+    std::uint8_t series = 0;
+    std::uint64_t number = 0;
+    std::uint64_t serial = 0;
+
+    friend auto operator<=>(const call_id&, const call_id&) = default;
+};
+
+}
+
+// <coterie/core/detail/call_front.hpp>
+namespace coterie::inline v0::detail {
+
+enum class call_series : std::uint8_t {
+    polled,
+    requests,
+    reads
+};
+
+struct responses {
+    call_series series = call_series::requests;
+    std::uint64_t first = 0;
+    std::uint64_t last = 0;
+
+    bool is_shared = false;
+};
+
+enum class abandoned : std::uint8_t {
+    never_sent,
+    forgotten,
+    in_flight,
+};
+
+enum class call_effect : std::uint8_t {
+    none,
+    writes
+};
+
+template <class Value, class Cause, call_effect Effect, call_series Series = call_series::requests>
+struct call_type {
+    using error = call_error<Cause>;
+    using result = call_result<Value, Cause>;
+    static constexpr bool writes = Effect == call_effect::writes;
+    static constexpr call_series series = Series;
+
+    [[nodiscard]] static std::unexpected<error> not_applied(call_errc code, Cause cause,
+                                                            std::string reason = {}) {
+        return std::unexpected(error{code, false, std::move(cause), std::move(reason)});
+    }
+
+    [[nodiscard]] static std::unexpected<error> indeterminate(call_errc code, Cause cause,
+                                                              std::string reason = {}) {
+        return std::unexpected(error{code, true, std::move(cause), std::move(reason)});
+    }
+};
+
+template <class Front>
+class call_front {
+protected:
+
+    call_front() = default;
+
+    template <class Call, class Token>
+    auto make_call(Call call, saturated_nanoseconds timeout, Token&& token) const {
+        const auto& front = static_cast<const Front&>(*this);
+        return front.start_call(std::move(call), timeout, std::forward<Token>(token));
+    }
+};
+
+template <class P, class Front>
+struct calls_of {
+    struct type : call_front<Front> {};
+};
+template <class P, class Front>
+    requires requires { typename P::template hosted_calls<Front>; }
+struct calls_of<P, Front> {
+    using type = typename P::template hosted_calls<Front>;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
+
+// <coterie/consensus/detail/leader_calls.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+[[nodiscard]] constexpr call_errc call_code_of(raft_errc why) noexcept {
+    if (why == raft_errc::busy) return call_errc::overloaded;
+    if (why == raft_errc::storage_failed || why == raft_errc::node_stopped)
+        return call_errc::stopped;
+    return call_errc::failed;
+}
+
+template <class Derived, class Value>
+class leader_call
+    : public coterie::detail::call_type<Value, raft_errc, coterie::detail::call_effect::writes,
+                                        coterie::detail::call_series::polled> {
+public:
+
+    template <class P>
+    std::optional<call_result<Value, raft_errc>> poll(P& p, steady_time now,
+                                                      typename P::output& out) {
+        const auto poll_log = [&](auto& log) {
+            return static_cast<Derived&>(*this).poll_log(log, now, out);
+        };
+        if constexpr (requires { p.stopped_by(); }) {
+            if (const std::optional<raft_errc> why = p.stopped_by())
+                return std::unexpected(call_error<raft_errc>{call_errc::stopped, has_begun(), why});
+            return p.with_log(now, out, poll_log);
+        } else {
+            return poll_log(p);
+        }
+    }
+
+    [[nodiscard]] coterie::detail::abandoned abandon(const auto&...  ) const noexcept {
+        using enum coterie::detail::abandoned;
+        return has_begun() ? forgotten : never_sent;
+    }
+
+private:
+    friend Derived;
+    leader_call() = default;
+
+    [[nodiscard]] bool has_begun() const noexcept { return term_ != 0; }
+
+    [[nodiscard]] static auto refusal(raft_errc why, const std::string& leader) {
+        const bool names_leader = why == raft_errc::not_leader && !leader.empty();
+        return leader_call::not_applied(call_code_of(why), why,
+                                        names_leader ? leader + " leads" : "");
+    }
+
+    std::uint64_t term_ = 0;
+};
+
+class change_call : public leader_call<change_call, configuration> {
+public:
+    explicit change_call(std::vector<member_change> changes) : changes_(std::move(changes)) {}
+
+    template <class Raft>
+    std::optional<result> poll_log(Raft& raft, steady_time now, typename Raft::output& out) {
+        if (!has_begun()) {
+            const auto index = raft.change_members(changes_, change_path::shortest, now, out);
+            if (!index.has_value()) {
+                const raft_errc why = index.error();
+                if (why == raft_errc::change_pending || why == raft_errc::handing_over) return {};
+                return refusal(why, raft.leader());
+            }
+            index_ = *index;
+            term_ = raft.term();
+        }
+
+        const bool is_applied = raft.applied() >= index_;
+        const std::uint64_t term = raft.term_of(std::min(raft.applied(), index_));
+        if (term > term_ || (is_applied && term != 0 && term != term_))
+            return refusal(raft_errc::not_leader, raft.leader());
+        if (is_applied && is_in_effect(raft.members())) return raft.members();
+        return {};
+    }
+
+private:
+    [[nodiscard]] bool is_in_effect(const configuration& members) const {
+        if (members.is_joint()) return false;
+        for (auto c = changes_.begin(); c != changes_.end(); ++c) {
+            const auto is_of_same_node = [&](const member_change& x) { return x.node == c->node; };
+            const bool is_overridden = std::any_of(c + 1, changes_.end(), is_of_same_node);
+            if (!is_overridden && !has_role(members, *c)) return false;
+        }
+        return true;
+    }
+
+    [[nodiscard]] static bool has_role(const configuration& members, const member_change& c) {
+        if (c.what == change_kind::add_voter) return members.counts(c.node);
+        if (c.what == change_kind::add_learner) return members.is_learner(c.node);
+
+        if (has_rule(members) && members.is_voter(c.node)) return !members.counts(c.node);
+        return !members.contains(c.node);
+    }
+
+    std::vector<member_change> changes_;
+    std::uint64_t index_ = 0;
+};
+
+class transfer_call : public leader_call<transfer_call, void> {
+public:
+    explicit transfer_call(std::string successor) : successor_(std::move(successor)) {}
+
+    template <class Raft>
+    std::optional<result> poll_log(Raft& raft, steady_time now, typename Raft::output& out) {
+        if (!has_begun()) {
+            if (const auto begun = raft.transfer_to(successor_, now, out); !begun.has_value())
+                return refusal(begun.error(), raft.leader());
+            term_ = raft.term();
+        }
+        if (raft.leader() == successor_) return result();
+        if (raft.leader().empty() || raft.successor() == successor_) return {};
+
+        return indeterminate(call_errc::failed, raft_errc::transfer_failed,
+                             raft.leader() + " leads");
+    }
+
+private:
+    std::string successor_;
+};
+
+}
+
+// <coterie/consensus/detail/client_calls.hpp>
+namespace coterie::inline v0::consensus::detail {
+
+template <class Machine>
+class submit_call : public coterie::detail::call_type<typename Machine::answer, raft_errc,
+                                                      coterie::detail::call_effect::writes> {
+public:
+    explicit submit_call(typename Machine::command command) : command_(std::move(command)) {}
+
+    std::expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
+                                                              auto& out) const {
+        const auto number = state.submit(command_, now, out);
+        if (number.has_value()) return *number;
+        return this->not_applied(call_code_of(number.error()), number.error());
+    }
+
+    std::optional<typename submit_call::result> take(const auto& hosted, const auto& e) const {
+        if (e.what == e.answered) return typename submit_call::result(std::in_place, e.answer);
+        if (const std::optional<raft_errc> why = hosted.protocol().stopped_by())
+            return this->indeterminate(call_errc::stopped, *why);
+        return this->indeterminate(call_errc::failed, raft_errc::lost);
+    }
+
+    static coterie::detail::abandoned abandon(auto& state, std::uint64_t number,
+                                              steady_time  , auto&  ) {
+        return state.withdraw(number);
+    }
+
+private:
+    typename Machine::command command_;
+};
+
+template <class Machine, class Query>
+using query_value = std::remove_cvref_t<std::invoke_result_t<Query&, const Machine&>>;
+
+template <class Machine, class Query>
+class read_call : public coterie::detail::call_type<query_value<Machine, Query>, raft_errc,
+                                                    coterie::detail::call_effect::none,
+                                                    coterie::detail::call_series::reads> {
+public:
+    explicit read_call(Query query) : query_(std::move(query)) {}
+
+    std::expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
+                                                              auto& out) const {
+        const auto number = state.read(now, out);
+        if (number.has_value()) return *number;
+
+        const bool is_leaderless = number.error() == raft_errc::not_leader;
+        const raft_errc why = is_leaderless ? raft_errc::no_leader : number.error();
+        return this->not_applied(call_code_of(why), why);
+    }
+
+    std::optional<typename read_call::result> take(const auto& hosted, const auto& e) {
+        const auto& state = hosted.protocol();
+        if (const std::optional<raft_errc> why = state.stopped_by())
+            return this->not_applied(call_errc::stopped, *why);
+        if (e.what == e.read_failed)
+            return this->not_applied(call_errc::failed, raft_errc::no_leader);
+        if constexpr (std::is_void_v<query_value<Machine, Query>>) {
+            query_(state.machine());
+            return typename read_call::result();
+        } else {
+            return typename read_call::result(std::in_place, query_(state.machine()));
+        }
+    }
+
+private:
+    Query query_;
+};
+
+template <class Value, class Cause>
+struct task_call : coterie::detail::call_type<Value, Cause, coterie::detail::call_effect::none> {
+    template <class T>
+    [[nodiscard]] static call_result<T, Cause> with_call_error(std::expected<T, Cause> result) {
+        if (result.has_value()) return *std::move(result);
+        call_errc code = call_errc::failed;
+        if (result.error() == Cause::busy) code = call_errc::overloaded;
+        if (result.error() == Cause::node_stopped) code = call_errc::stopped;
+        return task_call::not_applied(code, result.error());
+    }
+};
+
+template <class Machine>
+class backup_call;
+template <class Machine>
+class verify_call;
+
+}
+
+// <coterie/consensus/detail/replica_task.hpp>
+namespace coterie::inline v0::consensus {
+
+struct row_change;
+
+namespace detail {
+
+template <class R>
+class replica_task {
+public:
+
+    static constexpr std::chrono::seconds idle_limit{60};
+
+    static constexpr std::size_t step_bytes = std::size_t{64} << 10;
+    static constexpr std::chrono::milliseconds step_interval{1};
+
+    replica_task() = default;
+    replica_task(const replica_task&) = delete;
+    replica_task& operator=(const replica_task&) = delete;
+    virtual ~replica_task() = default;
+
+    virtual bool settle(R& r, steady_time now, typename R::output& out) = 0;
+
+    virtual void take(std::uint64_t  , std::uint64_t  ) {}
+
+    virtual void take_changes(const std::vector<row_change>&  ) {}
+
+    std::uint64_t number = 0;
+    steady_time wake_at = steady_time::max();
+    bool wants_changes = false;
+    bool is_state_replaced = false;
+};
+
+template <class R>
+struct replica_tasks {
+    replica_tasks() = default;
+    replica_tasks(const replica_tasks&  ) noexcept {}
+    replica_tasks(replica_tasks&& other) noexcept : all(std::exchange(other.all, {})) {}
+    replica_tasks& operator=(replica_tasks other) noexcept {
+        all.swap(other.all);
+        return *this;
+    }
+    ~replica_tasks() {
+        for (const replica_task<R>* task : all) delete task;
+    }
+
+    [[gnu::noinline]] void settle(R& r, steady_time now, typename R::output& out) {
+        std::erase_if(all, [&](replica_task<R>* task) {
+            if (task->settle(r, now, out)) return false;
+            delete task;
+            return true;
+        });
+    }
+    [[nodiscard]] replica_task<R>* find(std::uint64_t number) const noexcept {
+        for (replica_task<R>* task : all)
+            if (task->number == number) return task;
+        return nullptr;
+    }
+
+    std::vector<replica_task<R>*> all;
+};
+
+}
 
 }
 
@@ -34983,6 +35348,8 @@ struct host_traits {
     decode_limits limits{};
 
     std::uint64_t instance = 0;
+
+    std::size_t max_calls = 65'536;
 };
 
 namespace detail {
@@ -35316,6 +35683,35 @@ inline quorum::expression quorum_config::elections() const {
 inline quorum::expression quorum_config::commits() const {
     return rules_.has_value() ? rules_->commits : majorities();
 }
+
+}
+
+// <coterie/consensus/raft_calls.hpp>
+namespace coterie::inline v0::consensus {
+
+template <class Front>
+class raft_calls : public coterie::detail::call_front<Front> {
+public:
+
+    template <class Token>
+    auto change_members(std::vector<member_change> changes, saturated_nanoseconds timeout,
+                        Token&& token) const {
+        return this->make_call(detail::change_call(std::move(changes)), timeout,
+                               std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto change_member(change_kind what, std::string node, saturated_nanoseconds timeout,
+                       Token&& token) const {
+        return change_members({{what, std::move(node)}}, timeout, std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto transfer_to(std::string node, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::transfer_call(std::move(node)), timeout,
+                               std::forward<Token>(token));
+    }
+};
 
 }
 
@@ -35830,6 +36226,9 @@ public:
     template <class T>
     using result = std::expected<T, raft_errc>;
 
+    template <class Front>
+    using hosted_calls = raft_calls<Front>;
+
     explicit basic_raft(raft_identity identity, raft_options options = {});
 
     [[nodiscard]] raft_role role() const noexcept { return role_; }
@@ -35839,6 +36238,8 @@ public:
     [[nodiscard]] const std::string& vote() const noexcept { return vote_; }
 
     [[nodiscard]] const std::string& leader() const noexcept { return leader_; }
+
+    [[nodiscard]] const std::string& successor() const noexcept { return successor_; }
 
     [[nodiscard]] std::uint64_t committed() const noexcept { return commit_; }
 
@@ -35934,6 +36335,11 @@ public:
         if (at == nobody) return;
         peers_[at].backoff = {};
         wake(now, out);
+    }
+
+    std::optional<std::vector<std::string>> take_changed_members() {
+        if (!std::exchange(has_changed_members_, false)) return std::nullopt;
+        return counted_members().members();
     }
 
 private:
@@ -36242,6 +36648,7 @@ private:
     std::vector<std::uint64_t> acknowledged_;
     quorum_config quorums_;
     bool has_unheard_ = false;
+    bool has_changed_members_ = false;
     std::size_t self_ = nobody;
     std::uint64_t pending_change_ = 0;
 
@@ -36642,118 +37049,57 @@ private:
 
 }
 
-#endif
+// <coterie/consensus/replicated_calls.hpp>
+namespace coterie::inline v0::consensus {
 
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION)
-#include <map>
-
-// <coterie/core/detail/request_callbacks.hpp>
-namespace coterie::inline v0::detail {
-
-struct request_id {
-    std::uint64_t number;
-    bool is_read = false;
-
-    friend bool operator<(const request_id& a, const request_id& b) noexcept {
-        return a.number != b.number ? a.number < b.number : b.is_read && !a.is_read;
-    }
-};
-
-template <class Hosted, class Event>
-class request_callbacks {
+template <class Front, class Machine>
+class replicated_calls : public raft_calls<Front> {
 public:
 
-    request_callbacks(const request_callbacks&) = delete;
-    request_callbacks& operator=(const request_callbacks&) = delete;
+    template <class Token>
+    auto submit(typename Machine::command command, saturated_nanoseconds timeout,
+                Token&& token) const {
+        return this->make_call(detail::submit_call<Machine>(std::move(command)), timeout,
+                               std::forward<Token>(token));
+    }
+
+    template <class Query, class Token>
+    auto read(Query query, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::read_call<Machine, Query>(std::move(query)), timeout,
+                               std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto backup(saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::backup_call<Machine>(std::nullopt), timeout,
+                               std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto continue_backup(std::uint64_t number, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::backup_call<Machine>(number), timeout,
+                               std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto verify_replicas(saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::verify_call<Machine>(), timeout, std::forward<Token>(token));
+    }
 
 protected:
-    request_callbacks() = default;
-
-    ~request_callbacks() { delete table_; }
-
-    template <class Result, class Begin, class ResultOf>
-    void request(bool is_read, callback<void(Result)> done, Begin begin, ResultOf result_of) {
-        if (table_ == nullptr) table_ = new table(static_cast<Hosted&>(*this));
-        table& t = static_cast<table&>(*table_);
-        const beginning scope(t.beginnings);
-        t.hosted.call([&](auto& protocol, steady_time now, auto& out) {
-            const auto number = begin(protocol, now, out);
-            if (number.has_value()) {
-                t.pending[{*number, is_read}] = [done = std::move(done),
-                                                 result_of](const Event& e) mutable {
-                    if (done) done(result_of(e));
-                };
-            } else if (done) {
-
-                t.defer(std::chrono::milliseconds(1),
-                        [done = std::move(done), why = number.error()]() mutable {
-                            done(Result(std::unexpect, why));
-                        });
-            }
-        });
+    template <class Event>
+    [[nodiscard]] static std::optional<coterie::detail::responses> responses_in(const Event& e) {
+        using enum coterie::detail::call_series;
+        if (e.what == Event::readable || e.what == Event::read_failed)
+            return {{reads, e.number, e.number}};
+        const bool is_task = e.what == Event::backup_ready || e.what == Event::verified;
+        if (is_task || e.what == Event::answered || e.what == Event::lost)
+            return {{requests, e.number, e.number}};
+        return std::nullopt;
     }
-
-    bool complete(request_id id, const Event& e) {
-        return table_ != nullptr && table_->complete(id, e);
-    }
-
-private:
-
-    struct any_table {
-        virtual ~any_table() = default;
-        virtual bool complete(request_id id, const Event& e) = 0;
-    };
-
-    struct table final : any_table {
-        explicit table(Hosted& h) noexcept : hosted(h) {}
-
-        bool complete(request_id id, const Event& e) override {
-            const auto found = pending.find(id);
-            if (found == pending.end()) return false;
-            callback<void(const Event&)> done = std::move(found->second);
-            pending.erase(found);
-            if (beginnings == 0)
-                done(e);
-            else
-                defer({}, [done = std::move(done), e]() mutable { done(e); });
-            return true;
-        }
-
-        void defer(std::chrono::nanoseconds delay, callback<void()> f) {
-            deferred.push_back(std::move(f));
-            if (deferred.size() > 1) return;
-            hosted.host_->after(delay, [this] {
-                std::vector<callback<void()>> due;
-                due.swap(deferred);
-                for (callback<void()>& next : due) next();
-            });
-        }
-
-        Hosted& hosted;
-        std::map<request_id, callback<void(const Event&)>> pending;
-        std::vector<callback<void()>> deferred;
-        int beginnings = 0;
-    };
-
-    class beginning {
-    public:
-        explicit beginning(int& count) noexcept : count_(++count) {}
-        beginning(const beginning&) = delete;
-        beginning& operator=(const beginning&) = delete;
-        ~beginning() { --count_; }
-
-    private:
-        int& count_;
-    };
-
-    any_table* table_ = nullptr;
 };
 
 }
-
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
 
 // <coterie/consensus/replicated_requests.hpp>
 namespace coterie::inline v0::consensus {
@@ -36764,8 +37110,13 @@ enum class backup_errc : std::uint8_t;
 enum class verify_errc : std::uint8_t;
 
 template <class Hosted, class Machine, class Event>
-class replicated_requests : public coterie::detail::request_callbacks<Hosted, Event> {
+class replicated_requests : public replicated_calls<Hosted, Machine> {
 public:
+    using replicated_calls<Hosted, Machine>::submit;
+    using replicated_calls<Hosted, Machine>::read;
+    using replicated_calls<Hosted, Machine>::backup;
+    using replicated_calls<Hosted, Machine>::continue_backup;
+    using replicated_calls<Hosted, Machine>::verify_replicas;
 
     using submit_result = std::expected<typename Machine::answer, raft_errc>;
 
@@ -36776,30 +37127,14 @@ public:
     using verify_result = std::expected<verification, verify_errc>;
 
     void submit(const typename Machine::command& command, callback<void(submit_result)> done) {
-        this->request(
-            false, std::move(done),
-            [&](auto& state, steady_time now, auto& out) {
-                return state.submit(command, now, out);
-            },
-            [](const Event& e) -> submit_result {
-                if (e.what == Event::lost) return std::unexpected(raft_errc::lost);
-                return e.answer;
-            });
+        request(detail::submit_call<Machine>(command), std::move(done), raft_errc::node_stopped,
+                raft_errc::lost);
     }
 
     void read(callback<void(read_result)> done) {
-        this->request(
-            true, std::move(done),
-            [](auto& state, steady_time now, auto& out) {
-                auto number = state.read(now, out);
-                if (!number.has_value() && number.error() == raft_errc::not_leader)
-                    number.error() = raft_errc::no_leader;
-                return number;
-            },
-            [this](const Event& e) -> read_result {
-                if (e.what == Event::read_failed) return std::unexpected(raft_errc::no_leader);
-                return &static_cast<Hosted&>(*this).protocol().machine();
-            });
+        const auto address_of = [](const Machine& state) { return &state; };
+        request(detail::read_call<Machine, decltype(address_of)>(address_of), std::move(done),
+                raft_errc::node_stopped, raft_errc::node_stopped);
     }
 
     void backup(callback<void(backup_result)> done);
@@ -36808,17 +37143,22 @@ public:
 
     void verify_replicas(callback<void(verify_result)> done);
 
-protected:
-    bool take_response(const Event& e) {
-        const bool is_read = e.what == Event::readable || e.what == Event::read_failed;
-        const bool is_task = e.what == Event::backup_ready || e.what == Event::verified;
-        return (is_read || is_task || e.what == Event::answered || e.what == Event::lost) &&
-               this->complete({e.number, is_read}, e);
-    }
-
 private:
     friend Hosted;
     replicated_requests() = default;
+
+    template <class Call, class Result, class Cause>
+    void request(Call call, callback<void(Result)> done, Cause if_not_applied, Cause if_unknown) {
+        auto pass_on = [=, done = std::move(done)](typename Call::result result) mutable {
+            if (!done) return;
+            if (result.has_value()) return done(Result(std::in_place, *std::move(result)));
+            const call_error<Cause>& error = result.error();
+            const Cause cause =
+                error.is_indeterminate ? if_unknown : error.cause.value_or(if_not_applied);
+            done(Result(std::unexpect, cause));
+        };
+        static_cast<Hosted&>(*this).call_once(std::move(call), std::nullopt, std::move(pass_on));
+    }
 };
 
 }
@@ -37030,6 +37370,58 @@ struct coterie::codec<coterie::consensus::session_table<Answer>> {
     }
 };
 
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
+
+// <coterie/core/detail/try_catch.hpp>
+namespace coterie::inline v0::detail {
+
+template <class Work, class Caught>
+void try_catch(Work&& work, [[maybe_unused]] Caught&& caught) {
+#ifdef __cpp_exceptions
+    try {
+        work();
+    } catch (...) {
+        caught();
+    }
+#else
+    work();
+#endif
+}
+
+template <class Work, class Caught>
+decltype(auto) on_exception(Work&& work, [[maybe_unused]] Caught&& caught) {
+#ifdef __cpp_exceptions
+    try {
+        return work();
+    } catch (...) {
+        caught();
+        throw;
+    }
+#else
+    return work();
+#endif
+}
+
+[[nodiscard]] inline std::string current_exception_text() {
+#ifdef __cpp_exceptions
+    try {
+        throw;
+    } catch (const std::exception& e) {
+        return e.what();
+    } catch (...) {
+    }
+#endif
+    return "an exception of an unknown type";
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
+
 // <coterie/consensus/basic_replicated.hpp>
 namespace coterie::inline v0::consensus {
 
@@ -37179,6 +37571,9 @@ public:
     template <class T>
     using result = std::expected<T, raft_errc>;
 
+    template <class Front>
+    using hosted_calls = replicated_calls<Front, Machine>;
+
     template <class Hosted>
     using hosted_requests = replicated_requests<Hosted, Machine, event>;
 
@@ -37189,6 +37584,10 @@ public:
 
     [[nodiscard]] const raft_type& log() const noexcept { return raft_; }
     [[nodiscard]] replicated_status status() const;
+
+    [[nodiscard]] std::optional<raft_errc> stopped_by() const noexcept { return stopped_by_; }
+
+    [[nodiscard]] bool is_intact() const noexcept { return stopped_by_ != raft_errc::node_stopped; }
 
     [[nodiscard]] std::string storage_problem() {
         if constexpr (is_stored)
@@ -37261,8 +37660,11 @@ public:
         if (!stopped_by_) raft_.met(peer, now, out);
     }
 
+    auto take_changed_members() { return raft_.take_changed_members(); }
+
 private:
     friend detail::disk_state;
+    friend detail::submit_call<Machine>;
     friend detail::backup_task<basic_replicated>;
     friend detail::verify_task<basic_replicated>;
     friend detail::replica_digest<basic_replicated>;
@@ -37282,11 +37684,25 @@ private:
         if constexpr (is_stored) return machine_.store() != nullptr;
         return false;
     }
-    void settle(steady_time now, output& out);
+
+    template <class Work>
+    decltype(auto) stop_on_exception(Work&& work) {
+        return coterie::detail::on_exception(work,
+                                             [this] { stopped_by_ = raft_errc::node_stopped; });
+    }
+    void settle(steady_time now, output& out) {
+        if (!stopped_by_) stop_on_exception([&] { settle_running(now, out); });
+    }
+    void settle_running(steady_time now, output& out);
     [[gnu::always_inline]] inline void settle_in_memory(steady_time now, output& out);
     void take(std::uint64_t index, const entry& e, output& out);
     void take_command(const entry& e, output& out);
 
+    result<std::uint64_t> enqueue(std::span<const typename Machine::command> commands,
+                                  std::size_t bytes, steady_time now, output& out);
+
+    coterie::detail::abandoned withdraw(std::uint64_t number);
+    void forget(request& r);
     [[nodiscard]] request* find(std::uint64_t number) noexcept;
     void finish(std::uint64_t number, const answer* a, output& out);
     void finish_known(output& out);
@@ -37349,6 +37765,7 @@ private:
     std::vector<request> requests_;
     std::size_t begin_ = 0;
     std::uint64_t first_ = 1;
+    std::uint64_t last_sent_ = 0;
     std::uint64_t session_ = 0;
     std::uint64_t session_base_ = 0;
     std::uint64_t asked_by_ = 0;
@@ -37989,6 +38406,7 @@ void basic_raft<C, E, M>::use_members(steady_time now) {
     const configuration& members = counted_members();
     update_members(peers_, members, std::max<std::uint64_t>(last_index(), 1), now);
     self_ = find(identity_.name);
+    has_changed_members_ = true;
     std::vector<std::string> names;
     acknowledged_.clear();
     for (const peer_progress& p : peers_) {
@@ -39636,7 +40054,6 @@ template <replicable_machine S, class M>
 auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
                                     output& out) -> result<std::uint64_t> {
     if (stopped_by_) return std::unexpected(*stopped_by_);
-    const std::size_t before = requests_.size();
     if (commands.size() > options_.max_under_way) return std::unexpected(raft_errc::too_large);
     if (snapshot_bytes_ > options_.max_state_bytes && !has_room_for(commands, now, out))
         return std::unexpected(raft_errc::state_too_large);
@@ -39648,9 +40065,18 @@ auto basic_replicated<S, M>::submit(std::span<const typename S::command> command
             return std::unexpected(good.error());
         bytes += size;
     }
-    if (before - begin_ + commands.size() > options_.max_under_way ||
+    if (requests_.size() - begin_ + commands.size() > options_.max_under_way ||
         (under_way_bytes_ > 0 && bytes > options_.raft.max_uncommitted_bytes))
         return std::unexpected(raft_errc::busy);
+
+    return stop_on_exception([&] { return enqueue(commands, bytes, now, out); });
+}
+
+template <replicable_machine S, class M>
+auto basic_replicated<S, M>::enqueue(std::span<const typename S::command> commands,
+                                     std::size_t bytes, steady_time now, output& out)
+    -> result<std::uint64_t> {
+    const std::size_t before = requests_.size();
     const std::uint64_t number = first_ + (before - begin_);
     for (const auto& c : commands) requests_.push_back({c});
     const auto take_back = [&](raft_errc why) {
@@ -39677,11 +40103,14 @@ auto basic_replicated<S, M>::pass_on(std::span<const entry> entries, steady_time
     -> std::optional<raft_errc> {
     if (retry_at_ == steady_time::max()) wait_for_answers(now);
     if (raft_.role() != raft_role::leader) {
-        const auto done = raft_.forward(entries, now, out);
-        return done.has_value() ? std::nullopt : std::optional(done.error());
+        if (const auto done = raft_.forward(entries, now, out); !done) return done.error();
+    } else {
+        if (const auto done = raft_.propose(entries, now, out); !done) return done.error();
     }
-    const auto done = raft_.propose(entries, now, out);
-    return done.has_value() ? std::nullopt : std::optional(done.error());
+
+    if (!entries.empty() && entries.back().client != 0)
+        last_sent_ = std::max(last_sent_, session_base_ + entries.back().sequence);
+    return std::nullopt;
 }
 
 template <replicable_machine S, class M>
@@ -39744,10 +40173,24 @@ template <replicable_machine S, class M>
 void basic_replicated<S, M>::finish(std::uint64_t number, const answer* a, output& out) {
     request* const r = find(number);
     if (r == nullptr || r->is_done) return;
-    r->is_done = true;
-    under_way_bytes_ -= bytes_of(r->command);
     out.events.push_back({a != nullptr ? event(event::kind::answered, number, *a)
                                        : event(event::kind::lost, number)});
+    forget(*r);
+}
+
+template <replicable_machine S, class M>
+coterie::detail::abandoned basic_replicated<S, M>::withdraw(std::uint64_t number) {
+    using enum coterie::detail::abandoned;
+    request* const r = find(number);
+    if (r == nullptr || r->is_done) return in_flight;
+    forget(*r);
+    return number > last_sent_ ? never_sent : forgotten;
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::forget(request& r) {
+    r.is_done = true;
+    under_way_bytes_ -= bytes_of(r.command);
     while (begin_ < requests_.size() && requests_[begin_].is_done) {
         ++begin_;
         ++first_;
@@ -39908,8 +40351,7 @@ auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::u
 namespace coterie::inline v0::consensus {
 
 template <replicable_machine S, class M>
-void basic_replicated<S, M>::settle(steady_time now, output& out) {
-    if (stopped_by_) return;
+void basic_replicated<S, M>::settle_running(steady_time now, output& out) {
     const std::uint64_t applied = raft_.applied();
     if constexpr (is_stored)
         if (is_on_disk()) disk_.settle(*this, now, out);
@@ -40280,13 +40722,23 @@ private:
     bool has_ended_ = false;
 };
 
-template <class Hosted>
-auto backup_part_taker(Hosted& hosted) {
-    return [&hosted](const auto& e) {
-        return hosted.call(
-            [&](auto& state, steady_time, auto&) { return state.take_backup_part(e.number); });
-    };
-}
+template <class Machine>
+class backup_call : public task_call<backup_part, backup_errc> {
+public:
+    explicit backup_call(std::optional<std::uint64_t> number) : number_(number) {}
+
+    std::expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) const {
+        return with_call_error(number_.has_value() ? state.continue_backup(*number_, now, out)
+                                                   : state.backup(now, out));
+    }
+    static std::optional<result> take(auto& hosted, const auto& e) {
+        return with_call_error(hosted.call(
+            [&](auto& state, steady_time, auto&) { return state.take_backup_part(e.number); }));
+    }
+
+private:
+    std::optional<std::uint64_t> number_;
+};
 
 }
 
@@ -40329,21 +40781,15 @@ auto basic_replicated<S, M>::take_backup_part(std::uint64_t number)
 
 template <class Hosted, class Machine, class Event>
 void replicated_requests<Hosted, Machine, Event>::backup(callback<void(backup_result)> done) {
-    this->request(
-        false, std::move(done),
-        [](auto& state, steady_time now, auto& out) { return state.backup(now, out); },
-        detail::backup_part_taker(static_cast<Hosted&>(*this)));
+    request(detail::backup_call<Machine>(std::nullopt), std::move(done), backup_errc::node_stopped,
+            backup_errc::node_stopped);
 }
 
 template <class Hosted, class Machine, class Event>
 void replicated_requests<Hosted, Machine, Event>::continue_backup(
     std::uint64_t number, callback<void(backup_result)> done) {
-    this->request(
-        false, std::move(done),
-        [number](auto& state, steady_time now, auto& out) {
-            return state.continue_backup(number, now, out);
-        },
-        detail::backup_part_taker(static_cast<Hosted&>(*this)));
+    request(detail::backup_call<Machine>(number), std::move(done), backup_errc::node_stopped,
+            backup_errc::node_stopped);
 }
 
 }
@@ -40885,6 +41331,8 @@ template <class R>
 void disk_state::stop(R& r, typename R::output& out) {
     using event = typename R::event;
     r.stopped_by_ = raft_errc::storage_failed;
+
+    for (auto& read : r.raft_.reads_) read.is_confirmed = false;
     r.raft_.fail_reads(out);
     for (auto& told : out.events) {
         event& e = told.event;
@@ -42032,6 +42480,7 @@ std::expected<backup_summary, backup_error> restore_backup(
 }
 
 }
+#include <map>
 
 // <coterie/consensus/detail/disk_digest.hpp>
 namespace coterie::inline v0::consensus::detail {
@@ -42573,6 +43022,18 @@ private:
     bool is_told_ = false;
 };
 
+template <class Machine>
+class verify_call : public task_call<verification, verify_errc> {
+public:
+    static std::expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) {
+        return with_call_error(state.verify_replicas(now, out));
+    }
+    static std::optional<result> take(auto& hosted, const auto& e) {
+        return with_call_error(hosted.call(
+            [&](auto& state, steady_time, auto&) { return state.take_verification(e.number); }));
+    }
+};
+
 }
 
 template <replicable_machine S, class M>
@@ -42600,13 +43061,8 @@ auto basic_replicated<S, M>::take_verification(std::uint64_t number)
 template <class Hosted, class Machine, class Event>
 void replicated_requests<Hosted, Machine, Event>::verify_replicas(
     callback<void(verify_result)> done) {
-    this->request(
-        false, std::move(done),
-        [](auto& state, steady_time now, auto& out) { return state.verify_replicas(now, out); },
-        [this](const Event& e) {
-            return static_cast<Hosted&>(*this).call(
-                [&](auto& state, steady_time, auto&) { return state.take_verification(e.number); });
-        });
+    request(detail::verify_call<Machine>(), std::move(done), verify_errc::node_stopped,
+            verify_errc::node_stopped);
 }
 
 }
@@ -42614,6 +43070,7 @@ void replicated_requests<Hosted, Machine, Event>::verify_replicas(
 #endif
 
 #if defined(COTERIE_WITH_COORDINATION)
+#include <map>
 #include <set>
 #include <variant>
 
@@ -43844,205 +44301,6 @@ struct task_context {
 
 }
 
-// <coterie/coordination/detail/registration.hpp>
-namespace coterie::inline v0::coordination::detail {
-
-class registration_task {
-public:
-    registration_task(std::string key, std::string value)
-        : key_(std::move(key)), value_(std::move(value)) {}
-
-    void advance(const task_context& c) {
-        const lease& own = c.store.own();
-        if (lease_ != 0 && own.number() != lease_) {
-
-            c.store.take_back(c.number);
-            lease_ = modified_ = 0;
-            retry_at_ = steady_time::max();
-            is_putting_ = false;
-        }
-        if (is_done_ || (is_ending_ && lease_ != 0)) return;
-        if (is_ending_) return finish({.what = client_event::released}, c);
-        if (lease_ == 0) retry_at_ = steady_time::max();
-        if (!own.is_held(c.now)) return c.store.want_lease(c.now);
-        if (lease_ != 0 && c.now < retry_at_) return;
-        lease_ = own.number();
-        is_putting_ = true;
-        retry_at_ = steady_time::max();
-        c.commit({.then = {put(key_, value_, own_lease)}});
-    }
-    void take(const session_result& r, const task_context& c);
-
-    void stop(const task_context& c) {
-        if (std::exchange(is_ending_, true)) return;
-        if (is_putting_ && c.store.take_back(c.number)) is_putting_ = false;
-        if (!is_putting_) give_back(c);
-    }
-
-    [[nodiscard]] bool is_done() const noexcept { return is_done_; }
-    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
-        return retry_at_ == steady_time::max() ? std::nullopt : std::optional(retry_at_);
-    }
-
-private:
-    void give_back(const task_context& c) {
-        retry_at_ = steady_time::max();
-        if (modified_ == 0) return finish({.what = client_event::released}, c);
-        c.give_back(
-            {.when = {{.key = key_, .modified = modified_}}, .then = {coordination::erase(key_)}});
-    }
-    void finish(client_event e, const task_context& c) {
-        is_done_ = true;
-        c.tell(std::move(e));
-    }
-
-    std::string key_;
-    std::string value_;
-    std::uint64_t lease_ = 0;
-    std::uint64_t modified_ = 0;
-    steady_time retry_at_ = steady_time::max();
-    bool is_putting_ = false;
-    bool was_put_ = false;
-    bool is_ending_ = false;
-    bool is_done_ = false;
-};
-
-inline void registration_task::take(const session_result& r, const task_context& c) {
-    const store_errc error = r.answer.error;
-    const bool is_refused = error != store_errc::none && error != store_errc::unavailable;
-    if (r.what == request_kind::grant) {
-        if (lease_ != 0) return;
-
-        if (!was_put_) return finish(failure(r.answer), c);
-        retry_at_ = saturating_add(c.now, std::chrono::seconds(1));
-        return;
-    }
-    if (lease_ != c.store.own().number()) return;
-    if (!std::exchange(is_putting_, false)) return finish({.what = client_event::released}, c);
-    if (error == store_errc::none) modified_ = r.answer.revision;
-    if (is_ending_) return give_back(c);
-    if (is_refused && !was_put_) return finish(failure(r.answer), c);
-    was_put_ = was_put_ || error == store_errc::none;
-    if (error != store_errc::none)
-        retry_at_ = saturating_add(c.now, std::chrono::seconds(1));
-    else
-        c.tell({.what = client_event::committed, .revision = modified_});
-}
-
-}
-
-// <coterie/coordination/detail/watch.hpp>
-namespace coterie::inline v0::coordination::detail {
-
-class watch_task {
-public:
-
-    watch_task(key_range keys, std::uint64_t after)
-        : keys_(std::move(keys)), seen_(after), wants_all_(after == 0) {}
-
-    void advance(const task_context& c) {
-        if (!std::exchange(has_begun_, true)) list(c);
-    }
-    void take(const session_result& r, const task_context& c) {
-        if (r.what == request_kind::grant) return;
-        const reply& a = r.answer;
-        const bool is_check = r.what == request_kind::list && !wants_all_;
-        if (a.error == store_errc::no_answer) return list(c);
-
-        if (is_check && a.error == store_errc::too_large) return poll(c);
-        if (a.error != store_errc::none) {
-            is_done_ = true;
-            return c.tell(failure(a));
-        }
-        if (r.what == request_kind::poll && !a.is_whole) return take_changes(a, c);
-        is_restored_ = is_restored_ || contradicts(a);
-        if (is_check && !is_restored_ && a.revision >= seen_)
-            resume(a);
-        else
-            tell_all(a, c);
-        poll(c);
-    }
-    void stop(const task_context& c) {
-        if (is_done_) return;
-        c.drop();
-        c.tell({.what = client_event::released});
-        is_done_ = true;
-    }
-    [[nodiscard]] bool is_done() const noexcept { return is_done_; }
-    [[nodiscard]] static std::optional<steady_time> next_deadline() noexcept { return {}; }
-
-private:
-    using fingerprints = std::map<std::string, std::uint64_t>;
-
-    void list(const task_context& c) const { c.ask({.what = request_kind::list, .keys = keys_}); }
-    void poll(const task_context& c) const {
-        c.ask({.what = request_kind::poll, .revision = seen_, .keys = keys_});
-    }
-    [[nodiscard]] static std::uint64_t fingerprint(const key_value& k) noexcept {
-
-        return k.modified + std::hash<std::string>()(k.value);
-    }
-
-    [[nodiscard]] bool contradicts(const reply& all) const {
-        if (all.revision < seen_ && !all.is_lower_bound) return true;
-        return knows_all_ && std::ranges::any_of(all.keys, [this](const key_value& k) {
-                   const auto at = known_.find(k.key);
-                   return k.modified <= seen_ &&
-                          (at == known_.end() || at->second != fingerprint(k));
-               });
-    }
-    void resume(const reply& all) {
-        missing_ = known_;
-        for (const key_value& k : all.keys) {
-            missing_.erase(k.key);
-            if (k.modified <= seen_) known_[k.key] = fingerprint(k);
-        }
-        checked_ = all.revision;
-        knows_all_ = true;
-    }
-    void tell_all(const reply& all, const task_context& c) {
-        seen_ = all.revision;
-        wants_all_ = false;
-        known_.clear();
-        resume(all);
-        c.tell({.what = client_event::listed,
-                .revision = seen_,
-                .keys = all.keys,
-                .is_restored = std::exchange(is_restored_, false)});
-    }
-    void take_changes(const reply& a, const task_context& c) {
-
-        seen_ = std::max(seen_, a.revision);
-        for (const key_value& k : a.keys) {
-            missing_.erase(k.key);
-            if (k.exists())
-                known_[k.key] = fingerprint(k);
-            else
-                known_.erase(k.key);
-        }
-        if (!missing_.empty() && (a.keys.empty() || seen_ >= checked_)) {
-            wants_all_ = is_restored_ = true;
-            return list(c);
-        }
-        c.tell({.what = client_event::changed, .revision = seen_, .keys = a.keys});
-        poll(c);
-    }
-
-    key_range keys_;
-    std::uint64_t seen_;
-    fingerprints known_;
-
-    fingerprints missing_;
-    std::uint64_t checked_ = 0;
-    bool wants_all_;
-    bool knows_all_ = false;
-    bool is_restored_ = false;
-    bool has_begun_ = false;
-    bool is_done_ = false;
-};
-
-}
-
 // <coterie/coordination/detail/held_keys.hpp>
 namespace coterie::inline v0::coordination::detail {
 
@@ -44352,6 +44610,358 @@ inline void lock_task::take(const session_result& r, const task_context& c) {
 }
 
 }
+
+}
+
+// <coterie/coordination/detail/store_calls.hpp>
+namespace coterie::inline v0::coordination::detail {
+
+using coterie::detail::abandoned;
+using coterie::detail::call_effect;
+
+template <call_effect Effect>
+struct store_call : coterie::detail::call_type<client_event, store_errc, Effect> {
+    using result = call_result<client_event, store_errc>;
+    using begun = std::expected<std::uint64_t, call_error<store_errc>>;
+
+    [[nodiscard]] static std::optional<result> take(const auto&  , const client_event& e) {
+        const auto fail = [&](call_errc code, store_errc why) {
+            const bool is_indeterminate = store_call::writes && why == store_errc::no_answer;
+            return std::unexpected(call_error<store_errc>{code, is_indeterminate, why, e.reason});
+        };
+        switch (e.what) {
+            case client_event_kind::failed: return fail(call_errc::failed, e.error);
+            case client_event_kind::refused: return fail(call_errc::failed, store_errc::refused);
+            case client_event_kind::lost: return fail(call_errc::failed, store_errc::no_lease);
+            case client_event_kind::timed_out:
+                return fail(call_errc::timed_out, store_errc::timed_out);
+
+            case client_event_kind::released:
+                return fail(call_errc::cancelled, store_errc::cancelled);
+            default: return e;
+        }
+    }
+};
+
+class lock_call : public store_call<call_effect::none> {
+public:
+    lock_call(std::vector<std::string> names, lock_options options)
+        : names_(std::move(names)), options_(std::move(options)) {}
+
+    begun begin(auto& client, steady_time now, auto& out) {
+        return client.lock_all(std::move(names_), std::move(options_), now, out);
+    }
+    static abandoned abandon(auto& client, std::uint64_t number, steady_time now, auto& out) {
+        client.end(number, now, out);
+        return abandoned::in_flight;
+    }
+
+private:
+    std::vector<std::string> names_;
+    lock_options options_;
+};
+
+class release_call : public store_call<call_effect::writes> {
+public:
+    explicit release_call(std::uint64_t lock) : lock_(lock) {}
+
+    begun begin(auto& client, steady_time now, auto& out) const {
+        if (!client.holds(lock_, now)) return not_applied(call_errc::failed, store_errc::refused);
+        client.end(lock_, now, out);
+        return lock_;
+    }
+    [[nodiscard]] static std::optional<result> take(const auto& hosted, const client_event& e) {
+        if (!e.is_last) return std::nullopt;
+        if (e.what == client_event_kind::released) return e;
+        return store_call::take(hosted, e);
+    }
+
+private:
+    std::uint64_t lock_;
+};
+
+class list_call : public store_call<call_effect::none> {
+public:
+    explicit list_call(key_range keys) : keys_(std::move(keys)) {}
+
+    begun begin(auto& client, steady_time now, auto& out) {
+        return client.read(std::move(keys_), now, out);
+    }
+
+private:
+    key_range keys_;
+};
+
+class commit_call : public store_call<call_effect::writes> {
+public:
+    commit_call(std::optional<std::uint64_t> lock, transaction t)
+        : lock_(lock), transaction_(std::move(t)) {}
+
+    begun begin(auto& client, steady_time now, auto& out) {
+        if (lock_.has_value()) return client.guarded(*lock_, std::move(transaction_), now, out);
+        return client.commit(std::move(transaction_), now, out);
+    }
+    static abandoned abandon(auto& client, std::uint64_t number, steady_time  ,
+                             auto&  ) {
+        return client.withdraw(number) ? abandoned::never_sent : abandoned::in_flight;
+    }
+
+private:
+    std::optional<std::uint64_t> lock_;
+    transaction transaction_;
+};
+
+}
+
+// <coterie/coordination/client_calls.hpp>
+namespace coterie::inline v0::coordination {
+
+template <class Front>
+class client_calls : public coterie::detail::call_front<Front> {
+public:
+
+    template <class Token>
+    auto lock(std::string name, lock_options options, saturated_nanoseconds timeout,
+              Token&& token) const {
+        return lock_all({std::move(name)}, std::move(options), timeout, std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto lock_all(std::vector<std::string> names, lock_options options,
+                  saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::lock_call(std::move(names), std::move(options)), timeout,
+                               std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto unlock(std::uint64_t lock, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::release_call(lock), timeout, std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto read(key_range keys, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::list_call(std::move(keys)), timeout,
+                               std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto commit(transaction t, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::commit_call(std::nullopt, std::move(t)), timeout,
+                               std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto guarded(std::uint64_t lock, transaction t, saturated_nanoseconds timeout,
+                 Token&& token) const {
+        return this->make_call(detail::commit_call(lock, std::move(t)), timeout,
+                               std::forward<Token>(token));
+    }
+
+protected:
+    [[nodiscard]] static std::optional<coterie::detail::responses> responses_in(
+        const client_event& e) {
+        return {{.first = e.number, .last = e.number}};
+    }
+};
+
+}
+
+// <coterie/coordination/detail/registration.hpp>
+namespace coterie::inline v0::coordination::detail {
+
+class registration_task {
+public:
+    registration_task(std::string key, std::string value)
+        : key_(std::move(key)), value_(std::move(value)) {}
+
+    void advance(const task_context& c) {
+        const lease& own = c.store.own();
+        if (lease_ != 0 && own.number() != lease_) {
+
+            c.store.take_back(c.number);
+            lease_ = modified_ = 0;
+            retry_at_ = steady_time::max();
+            is_putting_ = false;
+        }
+        if (is_done_ || (is_ending_ && lease_ != 0)) return;
+        if (is_ending_) return finish({.what = client_event::released}, c);
+        if (lease_ == 0) retry_at_ = steady_time::max();
+        if (!own.is_held(c.now)) return c.store.want_lease(c.now);
+        if (lease_ != 0 && c.now < retry_at_) return;
+        lease_ = own.number();
+        is_putting_ = true;
+        retry_at_ = steady_time::max();
+        c.commit({.then = {put(key_, value_, own_lease)}});
+    }
+    void take(const session_result& r, const task_context& c);
+
+    void stop(const task_context& c) {
+        if (std::exchange(is_ending_, true)) return;
+        if (is_putting_ && c.store.take_back(c.number)) is_putting_ = false;
+        if (!is_putting_) give_back(c);
+    }
+
+    [[nodiscard]] bool is_done() const noexcept { return is_done_; }
+    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
+        return retry_at_ == steady_time::max() ? std::nullopt : std::optional(retry_at_);
+    }
+
+private:
+    void give_back(const task_context& c) {
+        retry_at_ = steady_time::max();
+        if (modified_ == 0) return finish({.what = client_event::released}, c);
+        c.give_back(
+            {.when = {{.key = key_, .modified = modified_}}, .then = {coordination::erase(key_)}});
+    }
+    void finish(client_event e, const task_context& c) {
+        is_done_ = true;
+        c.tell(std::move(e));
+    }
+
+    std::string key_;
+    std::string value_;
+    std::uint64_t lease_ = 0;
+    std::uint64_t modified_ = 0;
+    steady_time retry_at_ = steady_time::max();
+    bool is_putting_ = false;
+    bool was_put_ = false;
+    bool is_ending_ = false;
+    bool is_done_ = false;
+};
+
+inline void registration_task::take(const session_result& r, const task_context& c) {
+    const store_errc error = r.answer.error;
+    const bool is_refused = error != store_errc::none && error != store_errc::unavailable;
+    if (r.what == request_kind::grant) {
+        if (lease_ != 0) return;
+
+        if (!was_put_) return finish(failure(r.answer), c);
+        retry_at_ = saturating_add(c.now, std::chrono::seconds(1));
+        return;
+    }
+    if (lease_ != c.store.own().number()) return;
+    if (!std::exchange(is_putting_, false)) return finish({.what = client_event::released}, c);
+    if (error == store_errc::none) modified_ = r.answer.revision;
+    if (is_ending_) return give_back(c);
+    if (is_refused && !was_put_) return finish(failure(r.answer), c);
+    was_put_ = was_put_ || error == store_errc::none;
+    if (error != store_errc::none)
+        retry_at_ = saturating_add(c.now, std::chrono::seconds(1));
+    else
+        c.tell({.what = client_event::committed, .revision = modified_});
+}
+
+}
+
+// <coterie/coordination/detail/watch.hpp>
+namespace coterie::inline v0::coordination::detail {
+
+class watch_task {
+public:
+
+    watch_task(key_range keys, std::uint64_t after)
+        : keys_(std::move(keys)), seen_(after), wants_all_(after == 0) {}
+
+    void advance(const task_context& c) {
+        if (!std::exchange(has_begun_, true)) list(c);
+    }
+    void take(const session_result& r, const task_context& c) {
+        if (r.what == request_kind::grant) return;
+        const reply& a = r.answer;
+        const bool is_check = r.what == request_kind::list && !wants_all_;
+        if (a.error == store_errc::no_answer) return list(c);
+
+        if (is_check && a.error == store_errc::too_large) return poll(c);
+        if (a.error != store_errc::none) {
+            is_done_ = true;
+            return c.tell(failure(a));
+        }
+        if (r.what == request_kind::poll && !a.is_whole) return take_changes(a, c);
+        is_restored_ = is_restored_ || contradicts(a);
+        if (is_check && !is_restored_ && a.revision >= seen_)
+            resume(a);
+        else
+            tell_all(a, c);
+        poll(c);
+    }
+    void stop(const task_context& c) {
+        if (is_done_) return;
+        c.drop();
+        c.tell({.what = client_event::released});
+        is_done_ = true;
+    }
+    [[nodiscard]] bool is_done() const noexcept { return is_done_; }
+    [[nodiscard]] static std::optional<steady_time> next_deadline() noexcept { return {}; }
+
+private:
+    using fingerprints = std::map<std::string, std::uint64_t>;
+
+    void list(const task_context& c) const { c.ask({.what = request_kind::list, .keys = keys_}); }
+    void poll(const task_context& c) const {
+        c.ask({.what = request_kind::poll, .revision = seen_, .keys = keys_});
+    }
+    [[nodiscard]] static std::uint64_t fingerprint(const key_value& k) noexcept {
+
+        return k.modified + std::hash<std::string>()(k.value);
+    }
+
+    [[nodiscard]] bool contradicts(const reply& all) const {
+        if (all.revision < seen_ && !all.is_lower_bound) return true;
+        return knows_all_ && std::ranges::any_of(all.keys, [this](const key_value& k) {
+                   const auto at = known_.find(k.key);
+                   return k.modified <= seen_ &&
+                          (at == known_.end() || at->second != fingerprint(k));
+               });
+    }
+    void resume(const reply& all) {
+        missing_ = known_;
+        for (const key_value& k : all.keys) {
+            missing_.erase(k.key);
+            if (k.modified <= seen_) known_[k.key] = fingerprint(k);
+        }
+        checked_ = all.revision;
+        knows_all_ = true;
+    }
+    void tell_all(const reply& all, const task_context& c) {
+        seen_ = all.revision;
+        wants_all_ = false;
+        known_.clear();
+        resume(all);
+        c.tell({.what = client_event::listed,
+                .revision = seen_,
+                .keys = all.keys,
+                .is_restored = std::exchange(is_restored_, false)});
+    }
+    void take_changes(const reply& a, const task_context& c) {
+
+        seen_ = std::max(seen_, a.revision);
+        for (const key_value& k : a.keys) {
+            missing_.erase(k.key);
+            if (k.exists())
+                known_[k.key] = fingerprint(k);
+            else
+                known_.erase(k.key);
+        }
+        if (!missing_.empty() && (a.keys.empty() || seen_ >= checked_)) {
+            wants_all_ = is_restored_ = true;
+            return list(c);
+        }
+        c.tell({.what = client_event::changed, .revision = seen_, .keys = a.keys});
+        poll(c);
+    }
+
+    key_range keys_;
+    std::uint64_t seen_;
+    fingerprints known_;
+
+    fingerprints missing_;
+    std::uint64_t checked_ = 0;
+    bool wants_all_;
+    bool knows_all_ = false;
+    bool is_restored_ = false;
+    bool has_begun_ = false;
+    bool is_done_ = false;
+};
 
 }
 
@@ -44689,6 +45299,9 @@ public:
     using error = client_errc;
     using output = protocol_output<address, message, event>;
 
+    template <class Front>
+    using hosted_calls = client_calls<Front>;
+
     client(client_options options, rng random)
         : session_(std::move(options), random), random_(random) {}
 
@@ -44749,6 +45362,7 @@ public:
     }
 
 private:
+    friend detail::commit_call;
 
     struct single_request {
         steady_time until = steady_time::max();
@@ -44784,6 +45398,10 @@ private:
         e.is_last = true;
         out.events.push_back({std::move(e)});
         return next_ - 1;
+    }
+
+    bool withdraw(std::uint64_t number) {
+        return session_.take_back(number) && tasks_.erase(number) > 0;
     }
     std::uint64_t begin(task t, steady_time now, output& out);
     template <class Use>
@@ -45823,6 +46441,102 @@ private:
 };
 
 }
+#include <map>
+
+// <coterie/core/host_timer.hpp>
+namespace coterie::inline v0 {
+
+struct host_timer {
+
+    steady_time when{};
+    std::uint64_t serial = 0;
+
+    friend auto operator<=>(const host_timer&, const host_timer&) = default;
+};
+
+}
+
+// <coterie/core/detail/call_table.hpp>
+namespace coterie::inline v0 {
+class host;
+}
+
+namespace coterie::inline v0::detail {
+
+class any_hosted;
+
+class any_call {
+public:
+    any_call() = default;
+    any_call(const any_call&) = delete;
+    any_call& operator=(const any_call&) = delete;
+    virtual ~any_call() = default;
+
+    virtual std::optional<call_id> begin() = 0;
+
+    virtual bool take(const void* event) = 0;
+
+    virtual bool poll() = 0;
+    [[nodiscard]] virtual bool has_succeeded() const noexcept = 0;
+    virtual abandoned abandon(std::uint64_t number) = 0;
+
+    virtual void fail(call_errc code, bool may_be_sent, const std::string& reason) = 0;
+
+    virtual void complete() = 0;
+};
+
+class call_table {
+public:
+    call_table(host& on, any_hosted& owner) noexcept : host_(&on), owner_(&owner) {}
+
+    call_id begin(any_call* call, std::optional<steady_time> deadline);
+
+    bool respond(const responses& to, const void* event);
+    bool cancel(call_id id);
+
+    void stop();
+
+    void drop_released_forms() noexcept;
+
+    void complete_deferred();
+
+    int beginnings = 0;
+
+private:
+    struct entry {
+        entry(any_call* owned, std::optional<steady_time> until) noexcept
+            : call(owned), deadline(until) {}
+        entry(const entry&) = delete;
+        entry& operator=(const entry&) = delete;
+        ~entry() { delete call; }
+
+        any_call*
+            call;
+        std::optional<steady_time> deadline;
+        host_timer timer;
+    };
+    using entries = std::map<call_id, entry>;
+
+    using taken_call = entries::node_type;
+
+    static constexpr std::chrono::milliseconds poll_interval{10};
+
+    static constexpr std::chrono::milliseconds refusal_delay{1};
+
+    void wait(taken_call taken);
+    void on_timer(call_id id);
+    taken_call give_up(entries::iterator at, call_errc why);
+    void complete(taken_call taken);
+    void defer(taken_call taken, std::chrono::nanoseconds delay);
+
+    host* host_;
+    any_hosted* owner_;
+    entries waiting_;
+    std::vector<taken_call> deferred_;
+    std::uint64_t last_serial_ = 0;
+};
+
+}
 
 // <coterie/core/detail/host_observer.hpp>
 namespace coterie::inline v0::detail {
@@ -45857,6 +46571,8 @@ public:
     virtual void took_snapshot(const any_hosted& p, std::size_t bytes) = 0;
 
     virtual void wrote(const any_hosted& p, const record_log_error* error) = 0;
+
+    virtual void threw(const any_hosted* stopped, const std::string& what) = 0;
     virtual void met(const std::string& peer) = 0;
     virtual void stream_changed(const std::string& peer, stream_state state) = 0;
 
@@ -46173,6 +46889,7 @@ struct host_status {
     std::uint64_t overloaded = 0;
     std::uint64_t groups = 0;
     bool is_disk_full = false;
+    std::uint64_t exceptions = 0;
 
     void append_to(std::string& out) const;
 
@@ -46188,10 +46905,10 @@ inline void host_status::append_to(std::string& out) const {
     append_field(out, "overloaded", overloaded);
     append_field(out, "groups", groups);
     append_field(out, "is_disk_full", is_disk_full);
+    append_field(out, "exceptions", exceptions);
 }
 
 }
-#include <map>
 
 // <coterie/core/hosted.hpp>
 namespace coterie::inline v0 {
@@ -46207,6 +46924,8 @@ concept hostable_protocol =
 
 namespace detail {
 
+struct call_access;
+
 class any_hosted {
 public:
     any_hosted(const any_hosted&) = delete;
@@ -46217,16 +46936,26 @@ public:
 
 protected:
     any_hosted(host& on, std::string name, const type_tag* type) noexcept
-        : host_(&on), name_(std::move(name)), type_(type) {}
+        : host_(&on), name_(std::move(name)), calls_(on, *this), type_(type) {}
+
+    [[nodiscard]] steady_time now() const;
+    bool cancel(call_id id);
+
+    void tear();
 
     host* host_;
     std::string name_;
     group_commit* log_ = nullptr;
+    call_table calls_;
+    bool is_torn_ = false;
 
 private:
     friend host;
+    friend call_access;
+    friend call_table;
     friend host_access;
 
+    virtual void step(callback<void()> work) = 0;
     virtual void wake() = 0;
     virtual void receive(const std::string& from, channel via, reader& r) = 0;
     virtual void persisted(persist_token token) = 0;
@@ -46251,17 +46980,15 @@ inline constexpr decode_limits own_limits = [] {
 }();
 
 template <class P, class Hosted>
-struct requests_of {
-    struct type {};
-};
+struct requests_of : calls_of<P, Hosted> {};
 template <class P, class Hosted>
     requires requires { typename P::template hosted_requests<Hosted>; }
 struct requests_of<P, Hosted> {
     using type = typename P::template hosted_requests<Hosted>;
 };
 
-template <class Hosted, class Event>
-class request_callbacks;
+template <class Hosted, class Call, class Done>
+class typed_call;
 
 }
 
@@ -46279,9 +47006,15 @@ public:
 
     void on_event(callback<void(const event&)> handler) { handler_.set(std::move(handler)); }
 
+    bool cancel(call_id id) { return any_hosted::cancel(id); }
+
 private:
     friend host;
-    friend detail::request_callbacks<hosted, event>;
+    friend detail::call_access;
+    friend detail::call_front<hosted>;
+    friend typename detail::requests_of<P, hosted>::type;
+    template <class Hosted, class Call, class Done>
+    friend class detail::typed_call;
     static constexpr bool is_persistent = persistent_protocol<P>;
     using codec_type = versioned_codec<message>;
 
@@ -46289,6 +47022,7 @@ private:
         : any_hosted(on, std::move(name), &detail::tag_of<P>), protocol_(std::move(p)) {}
 
     std::expected<void, host_error> recover(any_record_log& log);
+    void step(callback<void()> work) override;
     void wake() override;
     void receive(const std::string& from, channel via, reader& r) override;
     void persisted(persist_token token) override;
@@ -46303,16 +47037,34 @@ private:
     }
 
     void start();
+
+    template <class Work>
+    void guard(Work&& work);
+    void tear_unless_intact();
+
+    template <class Call>
+    call_id start_call(Call what, saturated_nanoseconds timeout,
+                       callback<void(typename Call::result)> done) const {
+
+        auto& self = const_cast<hosted&>(*this);
+        return self.call_once(std::move(what), saturating_add(now(), timeout),
+                              [done = std::move(done)](typename Call::result result) mutable {
+                                  if (done) done(std::move(result));
+                              });
+    }
+
+    template <class Call, class Done>
+    call_id call_once(Call what, std::optional<steady_time> deadline, Done done);
+
+    template <class Call, class Done>
+    call_id begin_call(Call what, std::optional<steady_time> deadline, Done done);
+
     void carry_out();
+    void send_and_tell();
     void persist();
     void send(const outgoing<std::string, message>& m);
     writer begin_packet(std::uint8_t version);
-    void tell(const outgoing_event<event>& e) {
-        if constexpr (requires { this->take_response(e.event); }) {
-            if (this->take_response(e.event)) return;
-        }
-        handler_(e.event);
-    }
+    void tell(const event& e);
     void refuse_version(const std::string& from, channel via);
     [[nodiscard]] std::uint8_t version_for(const std::string& peer) const;
     void remember_version(const std::string& peer, std::uint8_t newest);
@@ -46332,7 +47084,7 @@ private:
     static constexpr std::uint8_t no_message = 0;
     persist_token durable_ = 0;
     bool is_started_ = false;
-    bool is_carrying_out_ = false;
+    int carrying_out_ = 0;
 };
 
 }
@@ -46341,7 +47093,7 @@ private:
 
 #if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_SIM)
 
-// <coterie/core/host.hpp>
+// <coterie/core/basic_host.hpp>
 namespace coterie::inline v0 {
 
 class host {
@@ -46392,13 +47144,22 @@ public:
     template <hostable_protocol P>
     [[nodiscard]] hosted<P>* find(std::string_view protocol_name) const;
 
-    void at(steady_time when, callback<void()> f);
+    void at(steady_time when, callback<void()> f) { set_timer(when, std::move(f)); }
 
-    void after(std::chrono::nanoseconds d, callback<void()> f) {
-        at(saturating_add(now(), d), std::move(f));
+    void after(std::chrono::nanoseconds d, callback<void()> f) { set_timer(d, std::move(f)); }
+
+    host_timer set_timer(steady_time when, callback<void()> f);
+    host_timer set_timer(saturated_nanoseconds d, callback<void()> f) {
+        return set_timer(saturating_add(now(), d), std::move(f));
     }
 
+    bool cancel_timer(host_timer timer);
+
     [[nodiscard]] host_status status() const noexcept;
+
+    [[nodiscard]] bool is_stopped() const noexcept { return is_halted_; }
+
+    [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
 
     [[nodiscard]] std::string storage_problem() const;
 
@@ -46419,6 +47180,17 @@ protected:
 
     [[nodiscard]] bool is_durable() const noexcept;
 
+    void refuse_calls(std::string reason);
+
+    void halt(std::string reason);
+
+    void halt_in_destructor();
+
+    template <class UserCode>
+    void run_guarded(UserCode&& code) {
+        detail::try_catch(code, [this] { keep_exception(); });
+    }
+
     void end_protocols() noexcept;
 
     void log_drop(const detail::any_hosted* p, detail::host_drop why, const std::string& peer,
@@ -46433,6 +47205,9 @@ protected:
 private:
     template <hostable_protocol P>
     friend class hosted;
+    friend detail::any_hosted;
+    friend detail::call_access;
+    friend detail::call_table;
     friend detail::host_access;
 
     virtual void transmit(const std::string& to, channel via, std::span<const std::byte> packet,
@@ -46452,13 +47227,27 @@ private:
 
     virtual void append_status(std::string&  ) const {}
 
-    struct timer {
-        steady_time when;
-        callback<void()> f;
-    };
+    virtual void take_members(const std::string&  ,
+                              std::vector<std::string>&&  ) {}
 
+    virtual void expect_address_gossip() {}
+
+    virtual void on_protocol_failure() {}
+
+    virtual void rethrow_later(callback<void()> rethrow);
+
+    virtual void assert_own_thread() const {}
+
+    void keep_exception();
+    void rethrow_next();
+    void halt_on_failure(std::string reason);
+    void defer_calls(detail::call_table& calls, std::chrono::nanoseconds delay);
+    void complete_deferred_calls();
+    void run_timers(steady_time time);
+    void wake_protocols(steady_time time);
     [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log) const;
     void store(detail::any_hosted& p);
+    void write(detail::any_hosted& p);
     void finish_store(detail::any_hosted& p, const std::expected<void, record_log_error>& result);
     void schedule(detail::any_hosted& p);
     void arm();
@@ -46475,24 +47264,751 @@ private:
     std::map<std::string_view, detail::any_hosted*> names_;
     std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
     std::vector<detail::any_hosted*> due_;
-    std::vector<timer> timers_;
+    std::map<host_timer, callback<void()>> timers_;
+    std::uint64_t last_timer_ = 0;
     callback_slot<const std::string&> peer_handler_;
     std::optional<steady_time> alarm_;
     detail::host_observer* observer_ = nullptr;
+
+    std::vector<detail::call_table*> deferring_;
+    steady_time deferred_until_ = steady_time::max();
+
+    std::vector<callback<void()>> thrown_;
+    std::optional<std::string> stop_reason_;
+    std::string failure_;
+    bool is_halted_ = false;
 };
 
-namespace detail {
+}
 
-class flag_scope {
+// <coterie/core/detail/counted_scope.hpp>
+namespace coterie::inline v0::detail {
+
+class counted_scope {
 public:
-    explicit flag_scope(bool& flag) noexcept : flag_(&flag) { flag = true; }
-    flag_scope(const flag_scope&) = delete;
-    flag_scope& operator=(const flag_scope&) = delete;
-    ~flag_scope() { *flag_ = false; }
+    explicit counted_scope(int& count) noexcept : count_(&count) { ++count; }
+    counted_scope(const counted_scope&) = delete;
+    counted_scope& operator=(const counted_scope&) = delete;
+    ~counted_scope() { --*count_; }
 
 private:
-    bool* flag_;
+    int* count_;
 };
+
+}
+
+// <coterie/core/impl/call_table.hpp>
+namespace coterie::inline v0::detail {
+
+inline call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
+    const std::uint64_t serial = ++last_serial_;
+    taken_call taken =
+        waiting_.extract(waiting_.try_emplace({.serial = serial}, call, deadline).first);
+    std::optional<call_id> awaited;
+    if (host_->stop_reason_.has_value()) {
+        call->fail(call_errc::stopped, false, *host_->stop_reason_);
+    } else if (deadline.has_value() && *deadline <= host_->now()) {
+        call->fail(call_errc::timed_out, false, {});
+    } else if (deadline.has_value() && waiting_.size() >= host_->traits().max_calls) {
+        call->fail(call_errc::overloaded, false, {});
+    } else {
+        awaited = call->begin();
+    }
+    if (!awaited.has_value()) {
+        defer(std::move(taken),
+              call->has_succeeded() ? std::chrono::milliseconds(0) : refusal_delay);
+        return {};
+    }
+    awaited->serial = serial;
+    taken.key() = *awaited;
+    wait(std::move(taken));
+    return *awaited;
+}
+
+inline void call_table::wait(taken_call taken) {
+    const call_id id = taken.key();
+    entry& e = taken.mapped();
+    steady_time wake_at = e.deadline.value_or(steady_time::max());
+    if (id.series == static_cast<std::uint8_t>(call_series::polled))
+        wake_at = std::min(wake_at, saturating_add(host_->now(), poll_interval));
+    if (wake_at != steady_time::max())
+        e.timer = host_->set_timer(wake_at, [this, id] { on_timer(id); });
+    waiting_.insert(std::move(taken));
+}
+
+inline bool call_table::respond(const responses& to, const void* event) {
+    const auto series = static_cast<std::uint8_t>(to.series);
+
+    const std::uint64_t last_serial = last_serial_;
+    bool is_taken = false;
+    call_id id{.series = series, .number = to.first};
+    for (auto at = waiting_.upper_bound(id); at != waiting_.end(); at = waiting_.upper_bound(id)) {
+        id = at->first;
+        if (id.series != series || id.number > to.last) break;
+        if (id.serial > last_serial) continue;
+        taken_call taken = waiting_.extract(at);
+        any_call* const call = taken.mapped().call;
+        bool has_result = true;
+        const auto fail = [&] {
+            call->fail(call_errc::exception, true, current_exception_text());
+            host_->keep_exception();
+        };
+        if (call != nullptr) try_catch([&] { has_result = call->take(event); }, fail);
+        if (!has_result) {
+            waiting_.insert(std::move(taken));
+            continue;
+        }
+        is_taken = true;
+        if (call != nullptr) complete(std::move(taken));
+    }
+    return is_taken && !to.is_shared;
+}
+
+inline void call_table::on_timer(call_id id) {
+
+    const auto at = waiting_.find(id);
+    if (at == waiting_.end()) return;
+    taken_call taken;
+    owner_->step([&] {
+        const bool is_polled = id.series == static_cast<std::uint8_t>(call_series::polled);
+        if (is_polled && at->second.call->poll())
+            taken = waiting_.extract(at);
+        else if (at->second.deadline <= host_->now())
+            taken = give_up(at, call_errc::timed_out);
+        else
+            wait(waiting_.extract(at));
+    });
+    if (!taken.empty()) complete(std::move(taken));
+}
+
+inline bool call_table::cancel(call_id id) {
+    const auto at = waiting_.find(id);
+    if (at == waiting_.end() || at->second.call == nullptr) return false;
+
+    const counted_scope inside(beginnings);
+    owner_->step([&] { defer(give_up(at, call_errc::cancelled), {}); });
+    return true;
+}
+
+inline auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
+    const call_id id = at->first;
+    const abandoned outcome = at->second.call->abandon(id.number);
+    at->second.call->fail(why, outcome != abandoned::never_sent, {});
+    taken_call taken = waiting_.extract(at);
+
+    if (outcome == abandoned::in_flight) waiting_.try_emplace(id, nullptr, std::nullopt);
+    return taken;
+}
+
+inline void call_table::stop() {
+    for (auto at = waiting_.begin(); at != waiting_.end(); at = waiting_.begin()) {
+        taken_call taken = waiting_.extract(at);
+        if (taken.mapped().call == nullptr) continue;
+        taken.mapped().call->fail(call_errc::stopped, true, host_->stop_reason_.value_or(""));
+        deferred_.push_back(std::move(taken));
+    }
+    complete_deferred();
+}
+
+inline void call_table::drop_released_forms() noexcept {
+    std::erase_if(waiting_, [](const auto& w) { return !w.second.deadline.has_value(); });
+    std::erase_if(deferred_, [](const taken_call& t) { return !t.mapped().deadline.has_value(); });
+}
+
+inline void call_table::complete(taken_call taken) {
+    if (beginnings > 0) return defer(std::move(taken), {});
+    host_->cancel_timer(taken.mapped().timer);
+    host_->run_guarded([&] { taken.mapped().call->complete(); });
+}
+
+inline void call_table::defer(taken_call taken, std::chrono::nanoseconds delay) {
+    host_->cancel_timer(taken.mapped().timer);
+    deferred_.push_back(std::move(taken));
+    if (deferred_.size() == 1) host_->defer_calls(*this, delay);
+}
+
+inline void call_table::complete_deferred() {
+    for (const taken_call& taken : std::exchange(deferred_, {}))
+        host_->run_guarded([&] { taken.mapped().call->complete(); });
+}
+
+}
+
+// <coterie/core/impl/host_failures.hpp>
+namespace coterie::inline v0 {
+
+inline void host::keep_exception() {
+    ++status_.exceptions;
+#ifdef __cpp_exceptions
+    rethrow_later([thrown = std::current_exception()] { std::rethrow_exception(thrown); });
+#endif
+    if (has_log()) observer_->threw(nullptr, detail::current_exception_text());
+}
+
+inline void host::rethrow_later(callback<void()> rethrow) {
+    thrown_.push_back(std::move(rethrow));
+    arm();
+}
+
+inline void host::rethrow_next() {
+    callback<void()> rethrow = std::move(thrown_.front());
+    thrown_.erase(thrown_.begin());
+    arm();
+    rethrow();
+}
+
+inline void host::refuse_calls(std::string reason) {
+    if (!is_halted_) stop_reason_ = std::move(reason);
+}
+
+inline void host::halt(std::string reason) {
+    refuse_calls(std::move(reason));
+    if (std::exchange(is_halted_, true)) return;
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->calls_.stop();
+    arm();
+}
+
+inline void host::halt_on_failure(std::string reason) {
+    failure_ = reason;
+    halt(std::move(reason));
+}
+
+inline void host::halt_in_destructor() {
+    for (detail::any_hosted* p : protocols_) p->calls_.drop_released_forms();
+    if (is_halted_)
+        complete_deferred_calls();
+    else
+        halt("the host was destroyed");
+}
+
+}
+
+// <coterie/core/impl/host_protocols.hpp>
+namespace coterie::inline v0 {
+
+inline host_status host::status() const noexcept {
+    host_status all = status_;
+    for (const detail::any_hosted* p : protocols_)
+        if (const auto& why = p->problem_;
+            why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
+            all.is_disk_full = true;
+    return all;
+}
+
+inline std::string host::storage_problem() const {
+    for (const detail::any_hosted* p : protocols_)
+        if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
+    return {};
+}
+
+inline std::string host::status_text() const {
+    std::string text = "host ";
+    status().append_to(text);
+    append_status(text);
+    for (const detail::any_hosted* p : protocols_) {
+        ((text += '\n') += p->name_) += ' ';
+        p->append_status(text);
+    }
+    return text;
+}
+
+inline host_traits host::traits_for(std::string_view protocol_name, group_commit* log) const {
+    const auto less = [](std::size_t limit, std::size_t header) {
+        return limit < header ? 0 : limit - header;
+    };
+    host_traits told = traits();
+    told.limits.written_by = wire_release::commit_ec43dc4;
+
+    told.max_message = less(told.max_message, protocol_name.size() + 3);
+    if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
+    return told;
+}
+
+template <hostable_protocol P>
+std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
+    assert_own_thread();
+    if (protocol_name.empty() || protocol_name.size() > max_protocol_name)
+        return std::unexpected(host_error{host_errc::bad_name, std::string(protocol_name)});
+    if (find_any(protocol_name) != nullptr)
+        return std::unexpected(host_error{host_errc::name_taken, std::string(protocol_name)});
+    group_commit* log = nullptr;
+    if constexpr (persistent_protocol<P>) {
+        const auto opened = open_log(std::string(protocol_name));
+        if (!opened.has_value()) return std::unexpected(opened.error());
+        log = new group_commit(*opened);
+    }
+    if constexpr (requires { p.run_on(host_traits()); }) {
+        host_traits told = traits_for(protocol_name, log);
+        for (const auto* other : protocols_) told.instance += detail::is_tag_of<P>(*other->type_);
+        detail::on_exception([&] { p.run_on(told); }, [&] { delete log; });
+    }
+    auto* const added = detail::on_exception(
+        [&] { return new hosted<P>(*this, std::string(protocol_name), std::move(p)); },
+        [&] { delete log; });
+    added->log_ = log;
+    if constexpr (persistent_protocol<P>) {
+
+        auto recovered =
+            detail::on_exception([&] { return added->recover(log->log()); }, [&] { delete added; });
+        if (!recovered.has_value()) {
+            delete added;
+            return std::unexpected(std::move(recovered.error()));
+        }
+    }
+    if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
+    added->turn_ = {steady_time::min(), protocols_.size()};
+    protocols_.push_back(added);
+    names_.emplace(added->name_, added);
+    deadlines_.emplace(added->turn_, added);
+    arm();
+    return added;
+}
+
+template <hostable_protocol P>
+hosted<P>* host::find(std::string_view protocol_name) const {
+    detail::any_hosted* const found = find_any(protocol_name);
+    if (found == nullptr) return nullptr;
+    COTERIE_ASSERT(detail::is_tag_of<P>(*found->type_));
+    return static_cast<hosted<P>*>(found);
+}
+
+inline detail::any_hosted* host::find_any(std::string_view protocol_name) const noexcept {
+    const auto found = names_.find(protocol_name);
+    return found == names_.end() ? nullptr : found->second;
+}
+
+inline void host::end_protocols() noexcept {
+    names_.clear();
+    deadlines_.clear();
+    deferring_.clear();
+    for (detail::any_hosted* p : std::exchange(protocols_, {})) delete p;
+
+    std::exchange(timers_, {});
+}
+
+inline bool host::is_durable() const noexcept {
+    for (const detail::any_hosted* p : protocols_)
+        if (p->log_ != nullptr && !p->log_->is_idle()) return false;
+    return true;
+}
+
+}
+
+// <coterie/core/impl/host_timers.hpp>
+namespace coterie::inline v0 {
+
+inline host_timer host::set_timer(steady_time when, callback<void()> f) {
+    assert_own_thread();
+    const host_timer timer{when, ++last_timer_};
+
+    timers_.emplace_hint(timers_.end(), timer, std::move(f));
+    arm();
+    return timer;
+}
+
+inline bool host::cancel_timer(host_timer timer) {
+    if (timer.serial == 0) return false;
+    assert_own_thread();
+
+    const auto cancelled = timers_.extract(timer);
+    arm();
+    return !cancelled.empty();
+}
+
+inline void host::on_alarm() {
+    assert_own_thread();
+    const steady_time time = now();
+    alarm_.reset();
+    if (deferred_until_ <= time || is_halted_) complete_deferred_calls();
+    run_timers(time);
+    wake_protocols(time);
+    if (has_log()) observer_->woke();
+    arm();
+    if (!thrown_.empty()) rethrow_next();
+}
+
+inline void host::run_timers(steady_time time) {
+    std::size_t due = 0;
+    for (auto at = timers_.begin(); at != timers_.end() && at->first.when <= time; ++at) ++due;
+    for (; due > 0 && !is_halted_; --due) {
+        if (timers_.empty() || timers_.begin()->first.when > time) return;
+        const auto timer = timers_.extract(timers_.begin());
+        run_guarded(timer.mapped());
+    }
+}
+
+inline void host::wake_protocols(steady_time time) {
+    due_.clear();
+    for (auto at = deadlines_.begin(); at != deadlines_.end() && at->first.first <= time; ++at)
+        due_.push_back(at->second);
+    for (detail::any_hosted* p : due_)
+        if (!is_halted_) p->wake();
+}
+
+inline void host::defer_calls(detail::call_table& calls, std::chrono::nanoseconds delay) {
+    deferring_.push_back(&calls);
+    deferred_until_ = std::min(deferred_until_, saturating_add(now(), delay));
+    arm();
+}
+
+inline void host::complete_deferred_calls() {
+    deferred_until_ = steady_time::max();
+    for (detail::call_table* calls : std::exchange(deferring_, {})) calls->complete_deferred();
+}
+
+inline void host::schedule(detail::any_hosted& p) {
+    const steady_time due = p.next_deadline().value_or(steady_time::max());
+    if (due == p.turn_.first || deadlines_.empty()) return;
+    auto entry = deadlines_.extract(p.turn_);
+    entry.key().first = p.turn_.first = due;
+    deadlines_.insert(std::move(entry));
+}
+
+inline void host::arm() {
+    steady_time due = thrown_.empty() ? deferred_until_ : now();
+    if (!is_halted_ && !timers_.empty()) due = std::min(due, timers_.begin()->first.when);
+    if (!is_halted_ && !deadlines_.empty()) due = std::min(due, deadlines_.begin()->first.first);
+    const auto next = due == steady_time::max() ? std::nullopt : std::optional(due);
+    if (next == alarm_) return;
+    alarm_ = next;
+    set_alarm(next);
+}
+
+}
+
+// <coterie/core/detail/typed_call.hpp>
+namespace coterie::inline v0::detail {
+
+template <class Hosted, class Call, class Done>
+class typed_call final : public any_call {
+public:
+    typed_call(Hosted& hosted, Call call, Done done)
+        : hosted_(&hosted), call_(std::move(call)), done_(std::move(done)) {}
+
+    std::optional<call_id> begin() override {
+        call_id awaited{.series = static_cast<std::uint8_t>(Call::series)};
+        if constexpr (is_polled) {
+            if (poll()) return std::nullopt;
+        } else {
+            auto number = call_.begin(hosted_->protocol_, hosted_->now(), hosted_->out_);
+            if (!number.has_value()) {
+                result_.emplace(std::unexpect, std::move(number.error()));
+                return std::nullopt;
+            }
+            awaited.number = *number;
+        }
+        return awaited;
+    }
+
+    bool take([[maybe_unused]] const void* event) override {
+        if constexpr (!is_polled)
+            keep(call_.take(*hosted_, *static_cast<const typename Hosted::event*>(event)));
+        return result_.has_value();
+    }
+
+    bool poll() override {
+        if constexpr (is_polled)
+            keep(call_.poll(hosted_->protocol_, hosted_->now(), hosted_->out_));
+        return result_.has_value();
+    }
+
+    [[nodiscard]] bool has_succeeded() const noexcept override {
+        return result_.has_value() && result_->has_value();
+    }
+
+    abandoned abandon([[maybe_unused]] std::uint64_t number) override {
+        auto& protocol = hosted_->protocol_;
+        if constexpr (requires { call_.abandon(protocol, number, hosted_->now(), hosted_->out_); })
+            return call_.abandon(protocol, number, hosted_->now(), hosted_->out_);
+        else
+            return is_polled ? abandoned::forgotten : abandoned::in_flight;
+    }
+
+    void fail(call_errc code, bool may_be_sent, const std::string& reason) override {
+        const bool is_indeterminate = may_be_sent && Call::writes;
+        result_.emplace(
+            std::unexpect,
+            error{.code = code, .is_indeterminate = is_indeterminate, .reason = reason});
+    }
+
+    void complete() override {
+        if (result_.has_value()) done_(*std::move(result_));
+    }
+
+private:
+    using error = typename Call::error;
+    using result = typename Call::result;
+    static constexpr bool is_polled = Call::series == call_series::polled;
+
+    void keep(std::optional<result> found) {
+        if (found.has_value()) result_.emplace(*std::move(found));
+    }
+
+    Hosted* hosted_;
+    Call call_;
+    Done done_;
+    std::optional<result> result_;
+};
+
+}
+
+// <coterie/core/impl/hosted_calls.hpp>
+namespace coterie::inline v0 {
+
+template <hostable_protocol P>
+template <std::invocable<P&, steady_time, typename hosted<P>::output&> F>
+decltype(auto) hosted<P>::call(F&& f) {
+    host_->assert_own_thread();
+    start();
+    const auto invoke = [&]() -> decltype(auto) {
+        return std::forward<F>(f)(protocol_, now(), out_);
+    };
+    const auto go_on = [this] {
+        tear_unless_intact();
+        carry_out();
+    };
+    if constexpr (std::is_void_v<std::invoke_result_t<F, P&, steady_time, output&>>) {
+        detail::on_exception(invoke, go_on);
+        carry_out();
+    } else {
+        auto result = detail::on_exception(invoke, go_on);
+        carry_out();
+        return result;
+    }
+}
+
+template <hostable_protocol P>
+void hosted<P>::tear_unless_intact() {
+    if constexpr (requires { protocol_.is_intact(); }) {
+        if (!protocol_.is_intact()) tear();
+    }
+}
+
+template <hostable_protocol P>
+template <class Work>
+void hosted<P>::guard(Work&& work) {
+    if (is_torn_) return;
+    detail::try_catch(work, [this] {
+        host_->keep_exception();
+        tear();
+    });
+}
+
+template <hostable_protocol P>
+void hosted<P>::start() {
+    if (is_started_) return;
+    is_started_ = true;
+    guard([this] {
+        protocol_.start(now(), out_);
+        persist();
+    });
+}
+
+template <hostable_protocol P>
+void hosted<P>::step(callback<void()> work) {
+    start();
+    if (host_->is_halted_) return;
+    guard(work);
+    carry_out();
+}
+
+template <hostable_protocol P>
+void hosted<P>::wake() {
+    const steady_time time = now();
+    const std::optional<steady_time> due = next_deadline();
+    if (!due.has_value() || *due > time) return host_->schedule(*this);
+    step([this, time, ticks = is_started_] {
+        if (ticks) protocol_.tick(time, out_);
+    });
+}
+
+template <hostable_protocol P>
+void hosted<P>::stream_changed(const std::string& peer, stream_state state) {
+    if constexpr (stream_protocol<P>)
+        step([&] { protocol_.stream_changed(peer, state, now(), out_); });
+}
+
+template <hostable_protocol P>
+void hosted<P>::met(const std::string& peer) {
+    if constexpr (peer_protocol<P>) step([&] { protocol_.met(peer, now(), out_); });
+}
+
+template <hostable_protocol P>
+template <class Call, class Done>
+call_id hosted<P>::begin_call(Call what, std::optional<steady_time> deadline, Done done) {
+
+    if constexpr (is_persistent) {
+        if (out_.snapshot.has_value()) guard([this] { persist(); });
+    }
+    return calls_.begin(
+        new detail::typed_call<hosted, Call, Done>(*this, std::move(what), std::move(done)),
+        deadline);
+}
+
+template <hostable_protocol P>
+template <class Call, class Done>
+call_id hosted<P>::call_once(Call what, std::optional<steady_time> deadline, Done done) {
+    host_->assert_own_thread();
+    const detail::counted_scope beginning(calls_.beginnings);
+    return call([&](P&, steady_time, output&) {
+        return begin_call(std::move(what), deadline, std::move(done));
+    });
+}
+
+inline steady_time detail::any_hosted::now() const { return host_->now(); }
+
+inline bool detail::any_hosted::cancel(call_id id) {
+    host_->assert_own_thread();
+    return calls_.cancel(id);
+}
+
+inline void detail::any_hosted::tear() {
+    is_torn_ = true;
+    if (host_->is_halted_) return;
+    const std::string what = current_exception_text();
+    if (host_->has_log()) host_->observer_->threw(this, what);
+    host_->halt_on_failure("an exception has left the state of " + name_ +
+                           " unknown, and this node has stopped: " + what);
+    host_->on_protocol_failure();
+}
+
+}
+
+// <coterie/core/impl/hosted_messages.hpp>
+namespace coterie::inline v0 {
+
+inline bool host::receive(const std::string& from, channel via, std::span<const std::byte> packet,
+                          const decode_limits& limits) {
+    if (is_halted_) return true;
+    decode_limits named = limits;
+    named.written_by = wire_release::commit_ec43dc4;
+    reader r(packet, named);
+    const std::string_view protocol_name = r.string();
+    detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;
+    if (p == nullptr) {
+        ++(r.ok() ? status_.unknown_protocol : status_.undecodable);
+        log_drop(p, r.ok() ? detail::host_drop::unknown_protocol : detail::host_drop::undecodable,
+                 from);
+    } else if (p->log_ != nullptr && (p->log_->waiting_bytes() > max_waiting_records ||
+                                      p->held() > max_waiting_answers)) {
+        ++status_.overloaded;
+        log_drop(p, detail::host_drop::overloaded, from);
+        return false;
+    } else {
+        p->receive(from, via, r);
+    }
+    return true;
+}
+
+inline void host::meet(const std::string& peer) {
+    if (is_halted_) return;
+    if (has_log()) observer_->met(peer);
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->met(peer);
+    run_guarded([&] { peer_handler_(peer); });
+}
+
+inline void host::change_stream(const std::string& peer, stream_state state) {
+    if (has_log()) observer_->stream_changed(peer, state);
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->stream_changed(peer, state);
+}
+
+template <hostable_protocol P>
+void hosted<P>::receive(const std::string& from, channel via, reader& r) {
+    const std::uint8_t newest = r.version(0xFF);
+    const std::uint8_t version = r.version(0xFF);
+    if (r.ok() && (version < codec_type::oldest || version > codec_type::newest)) {
+        const std::uint8_t before = version_for(from);
+        remember_version(from, newest);
+        if (version != no_message) return refuse_version(from, via);
+
+        if (via == channel::stream && version_for(from) != before)
+            stream_changed(from, stream_state::broken);
+        return;
+    }
+
+    std::optional<std::expected<message, decode_error>> m;
+    if (r.ok()) host_->run_guarded([&] { m.emplace(codec_type::decode(r, version)); });
+    if (!m.has_value() || !m->has_value() || !r.finish()) {
+        ++host_->status_.undecodable;
+        return host_->log_drop(this, detail::host_drop::undecodable, from);
+    }
+    ++host_->status_.received;
+    remember_version(from, newest);
+    const message& decoded = **m;
+    step([&] {
+        const auto taken = protocol_.receive(from, decoded, now(), out_);
+        if (taken.has_value()) return;
+        ++host_->status_.refused;
+        const char* reason = nullptr;
+        if constexpr (described_enum<typename P::error>) reason = describe(taken.error());
+        host_->log_drop(this, detail::host_drop::refused, from, reason);
+    });
+}
+
+template <hostable_protocol P>
+void hosted<P>::refuse_version(const std::string& from, channel via) {
+    ++host_->status_.undecodable;
+    host_->log_drop(this, detail::host_drop::other_version, from);
+    {
+        const detail::counted_scope carrying(carrying_out_);
+        (void)begin_packet(no_message);
+        host_->transmit(from, via, packet_, host_->wants_labels_ ? name_ + " versions" : "");
+    }
+    carry_out();
+}
+
+template <hostable_protocol P>
+std::uint8_t hosted<P>::version_for(const std::string& peer) const {
+    if constexpr (codec_type::oldest < codec_type::newest) {
+        if (const auto known = versions_.find(peer); known != versions_.end()) return known->second;
+    }
+    return codec_type::oldest;
+}
+
+template <hostable_protocol P>
+void hosted<P>::remember_version(const std::string& peer, std::uint8_t newest) {
+    if constexpr (codec_type::oldest < codec_type::newest) {
+        if (newest <= codec_type::oldest) {
+            versions_.erase(peer);
+        } else {
+            if (versions_.size() >= most_versions) versions_.clear();
+            versions_[peer] = newest < codec_type::newest ? newest : codec_type::newest;
+        }
+    }
+}
+
+template <hostable_protocol P>
+writer hosted<P>::begin_packet(std::uint8_t version) {
+    packet_.clear();
+    writer w(packet_);
+    w.string(name_);
+    w.version(codec_type::newest);
+    w.version(version);
+    return w;
+}
+
+template <hostable_protocol P>
+void hosted<P>::send(const outgoing<std::string, message>& m) {
+    std::uint8_t version = version_for(m.to);
+    if constexpr (requires { codec_type::version_of(m.message); })
+        version = codec_type::version_of(m.message);
+    writer w = begin_packet(version);
+    codec_type::encode(w, m.message, version);
+    std::string label;
+    if (host_->wants_labels_) {
+        label = name_;
+        if constexpr (text_form<message>) (label += ' ') += to_string(m.message);
+    }
+    ++host_->status_.sent;
+    host_->transmit(m.to, m.via, packet_, label);
+}
+
+}
+
+// <coterie/core/impl/hosted_output.hpp>
+namespace coterie::inline v0 {
+
+namespace detail {
 
 template <class List, class T, class Use>
 void pass_or_hold(List& all, persist_token durable, std::vector<T>& held, Use use) {
@@ -46521,39 +48037,65 @@ void release(std::vector<T>& held, persist_token durable, Use use) {
 }
 
 template <hostable_protocol P>
-template <std::invocable<P&, steady_time, typename hosted<P>::output&> F>
-decltype(auto) hosted<P>::call(F&& f) {
-    start();
-    const steady_time now = host_->now();
-    if constexpr (std::is_void_v<std::invoke_result_t<F, P&, steady_time, output&>>) {
-        std::forward<F>(f)(protocol_, now, out_);
-        carry_out();
-    } else {
-        auto result = std::forward<F>(f)(protocol_, now, out_);
-        carry_out();
-        return result;
+void hosted<P>::carry_out() {
+    guard([this] {
+        persist();
+
+        if constexpr (member_protocol<P>) {
+            if (auto names = protocol_.take_changed_members())
+                host_->take_members(name_, *std::move(names));
+        }
+        host_->schedule(*this);
+        if (carrying_out_ > 0) return;
+        send_and_tell();
+        host_->arm();
+    });
+
+    if (is_torn_) out_.clear();
+}
+
+template <hostable_protocol P>
+void hosted<P>::send_and_tell() {
+    const detail::counted_scope carrying(carrying_out_);
+    while (!out_.messages.empty() || !out_.events.empty()) {
+        done_.clear();
+        std::swap(out_, done_);
+        if constexpr (requires { done_.addresses; }) {
+            for (const peer_address& a : done_.addresses) host_->learn(a.peer, a.address);
+        }
+        if (host_->has_log())
+            for (const auto& e : done_.events) detail::observe(*host_->observer_, *this, e.event);
+        detail::pass_or_hold(done_.messages, durable_, held_messages_,
+                             [this](const auto& m) { send(m); });
+        detail::pass_or_hold(done_.events, durable_, held_events_,
+                             [this](const auto& e) { tell(e.event); });
     }
 }
 
 template <hostable_protocol P>
-void hosted<P>::start() {
-    if (is_started_) return;
-    is_started_ = true;
-    protocol_.start(host_->now(), out_);
-    persist();
+void hosted<P>::persisted(persist_token token) {
+    durable_ = token;
+    guard([&] {
+        const detail::counted_scope carrying(carrying_out_);
+        detail::release(held_messages_, token, [this](const auto& m) { send(m); });
+        detail::release(held_events_, token, [this](const auto& e) { tell(e.event); });
+    });
+    if constexpr (is_persistent) step([&] { protocol_.persisted(token, now(), out_); });
 }
 
 template <hostable_protocol P>
-void hosted<P>::wake() {
-    const steady_time now = host_->now();
-    const std::optional<steady_time> due = next_deadline();
-    if (!due.has_value() || *due > now) return host_->schedule(*this);
-    if (is_started_)
-        protocol_.tick(now, out_);
-    else
-        start();
-    carry_out();
+void hosted<P>::tell(const event& e) {
+    if constexpr (requires { this->responses_in(e); }) {
+        const auto responses = this->responses_in(e);
+        if (responses.has_value() && calls_.respond(*responses, &e)) return;
+    }
+    host_->run_guarded([&] { handler_(e); });
 }
+
+}
+
+// <coterie/core/impl/hosted_records.hpp>
+namespace coterie::inline v0 {
 
 template <hostable_protocol P>
 std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
@@ -46606,121 +48148,6 @@ std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
 }
 
 template <hostable_protocol P>
-void hosted<P>::receive(const std::string& from, channel via, reader& r) {
-    const std::uint8_t newest = r.version(0xFF);
-    const std::uint8_t version = r.version(0xFF);
-    if (r.ok() && (version < codec_type::oldest || version > codec_type::newest)) {
-        const std::uint8_t before = version_for(from);
-        remember_version(from, newest);
-        if (version != no_message) return refuse_version(from, via);
-
-        if (via == channel::stream && version_for(from) != before)
-            stream_changed(from, stream_state::broken);
-        return;
-    }
-    std::expected<message, decode_error> m =
-        r.ok() ? codec_type::decode(r, version) : std::unexpected(r.error());
-    if (!m.has_value() || !r.finish()) {
-        ++host_->status_.undecodable;
-        return host_->log_drop(this, detail::host_drop::undecodable, from);
-    }
-    ++host_->status_.received;
-    remember_version(from, newest);
-    call([&](P& p, steady_time now, output& out) {
-        const auto taken = p.receive(from, *m, now, out);
-        if (taken.has_value()) return;
-        ++host_->status_.refused;
-        const char* reason = nullptr;
-        if constexpr (described_enum<typename P::error>) reason = describe(taken.error());
-        host_->log_drop(this, detail::host_drop::refused, from, reason);
-    });
-}
-
-template <hostable_protocol P>
-void hosted<P>::refuse_version(const std::string& from, channel via) {
-    ++host_->status_.undecodable;
-    host_->log_drop(this, detail::host_drop::other_version, from);
-    {
-        const detail::flag_scope carrying(is_carrying_out_);
-        (void)begin_packet(no_message);
-        host_->transmit(from, via, packet_, host_->wants_labels_ ? name_ + " versions" : "");
-    }
-    carry_out();
-}
-
-template <hostable_protocol P>
-std::uint8_t hosted<P>::version_for(const std::string& peer) const {
-    if constexpr (codec_type::oldest < codec_type::newest) {
-        if (const auto known = versions_.find(peer); known != versions_.end()) return known->second;
-    }
-    return codec_type::oldest;
-}
-
-template <hostable_protocol P>
-void hosted<P>::remember_version(const std::string& peer, std::uint8_t newest) {
-    if constexpr (codec_type::oldest < codec_type::newest) {
-        if (newest <= codec_type::oldest) {
-            versions_.erase(peer);
-        } else {
-            if (versions_.size() >= most_versions) versions_.clear();
-            versions_[peer] = newest < codec_type::newest ? newest : codec_type::newest;
-        }
-    }
-}
-
-template <hostable_protocol P>
-void hosted<P>::persisted(persist_token token) {
-    durable_ = token;
-    {
-        const detail::flag_scope carrying(is_carrying_out_);
-        detail::release(held_messages_, token, [this](const auto& m) { send(m); });
-        detail::release(held_events_, token, [this](const auto& e) { tell(e); });
-    }
-    if constexpr (is_persistent) {
-        call([token](P& p, steady_time now, output& out) { p.persisted(token, now, out); });
-    }
-}
-
-template <hostable_protocol P>
-void hosted<P>::stream_changed(const std::string& peer, stream_state state) {
-    if constexpr (stream_protocol<P>) {
-        call([&](P& p, steady_time now, output& out) { p.stream_changed(peer, state, now, out); });
-    }
-}
-
-template <hostable_protocol P>
-void hosted<P>::met(const std::string& peer) {
-    if constexpr (peer_protocol<P>) {
-        call([&](P& p, steady_time now, output& out) { p.met(peer, now, out); });
-    }
-}
-
-template <hostable_protocol P>
-void hosted<P>::carry_out() {
-    persist();
-    host_->schedule(*this);
-    if (is_carrying_out_) return;
-    {
-        const detail::flag_scope carrying(is_carrying_out_);
-        while (!out_.messages.empty() || !out_.events.empty()) {
-            done_.clear();
-            std::swap(out_, done_);
-            if constexpr (requires { done_.addresses; }) {
-                for (const peer_address& a : done_.addresses) host_->learn(a.peer, a.address);
-            }
-            if (host_->has_log())
-                for (const auto& e : done_.events)
-                    detail::observe(*host_->observer_, *this, e.event);
-            detail::pass_or_hold(done_.messages, durable_, held_messages_,
-                                 [this](const auto& m) { send(m); });
-            detail::pass_or_hold(done_.events, durable_, held_events_,
-                                 [this](const auto& e) { tell(e); });
-        }
-    }
-    host_->arm();
-}
-
-template <hostable_protocol P>
 void hosted<P>::persist() {
     if constexpr (is_persistent) {
         if (out_.records.empty() && !out_.snapshot.has_value()) return;
@@ -46743,209 +48170,16 @@ void hosted<P>::persist() {
     }
 }
 
-template <hostable_protocol P>
-writer hosted<P>::begin_packet(std::uint8_t version) {
-    packet_.clear();
-    writer w(packet_);
-    w.string(name_);
-    w.version(codec_type::newest);
-    w.version(version);
-    return w;
-}
-
-template <hostable_protocol P>
-void hosted<P>::send(const outgoing<std::string, message>& m) {
-    std::uint8_t version = version_for(m.to);
-    if constexpr (requires { codec_type::version_of(m.message); })
-        version = codec_type::version_of(m.message);
-    writer w = begin_packet(version);
-    codec_type::encode(w, m.message, version);
-    std::string label;
-    if (host_->wants_labels_) {
-        label = name_;
-        if constexpr (text_form<message>) (label += ' ') += to_string(m.message);
-    }
-    ++host_->status_.sent;
-    host_->transmit(m.to, m.via, packet_, label);
-}
-
-inline host_status host::status() const noexcept {
-    host_status all = status_;
-    for (const detail::any_hosted* p : protocols_)
-        if (const auto& why = p->problem_;
-            why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
-            all.is_disk_full = true;
-    return all;
-}
-
-inline std::string host::storage_problem() const {
-    for (const detail::any_hosted* p : protocols_)
-        if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
-    return {};
-}
-
-inline std::string host::status_text() const {
-    std::string text = "host ";
-    status().append_to(text);
-    append_status(text);
-    for (const detail::any_hosted* p : protocols_) {
-        ((text += '\n') += p->name_) += ' ';
-        p->append_status(text);
-    }
-    return text;
-}
-
-inline host_traits host::traits_for(std::string_view protocol_name, group_commit* log) const {
-    const auto less = [](std::size_t limit, std::size_t header) {
-        return limit < header ? 0 : limit - header;
-    };
-    host_traits told = traits();
-    told.limits.written_by = wire_release::commit_ec43dc4;
-
-    told.max_message = less(told.max_message, protocol_name.size() + 3);
-    if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
-    return told;
-}
-
-template <hostable_protocol P>
-std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
-    if (protocol_name.empty() || protocol_name.size() > max_protocol_name)
-        return std::unexpected(host_error{host_errc::bad_name, std::string(protocol_name)});
-    if (find_any(protocol_name) != nullptr)
-        return std::unexpected(host_error{host_errc::name_taken, std::string(protocol_name)});
-    group_commit* log = nullptr;
-    if constexpr (persistent_protocol<P>) {
-        const auto opened = open_log(std::string(protocol_name));
-        if (!opened.has_value()) return std::unexpected(opened.error());
-        log = new group_commit(*opened);
-    }
-    if constexpr (requires { p.run_on(host_traits()); }) {
-        host_traits told = traits_for(protocol_name, log);
-        for (const auto* other : protocols_) told.instance += detail::is_tag_of<P>(*other->type_);
-        p.run_on(told);
-    }
-    auto* const added = new hosted<P>(*this, std::string(protocol_name), std::move(p));
-    added->log_ = log;
-    if constexpr (persistent_protocol<P>) {
-        if (auto recovered = added->recover(log->log()); !recovered.has_value()) {
-            delete added;
-            return std::unexpected(std::move(recovered.error()));
-        }
-    }
-    added->turn_ = {steady_time::min(), protocols_.size()};
-    protocols_.push_back(added);
-    names_.emplace(added->name_, added);
-    deadlines_.emplace(added->turn_, added);
-    arm();
-    return added;
-}
-
-template <hostable_protocol P>
-hosted<P>* host::find(std::string_view protocol_name) const {
-    detail::any_hosted* const found = find_any(protocol_name);
-    if (found == nullptr) return nullptr;
-    COTERIE_ASSERT(detail::is_tag_of<P>(*found->type_));
-    return static_cast<hosted<P>*>(found);
-}
-
-inline detail::any_hosted* host::find_any(std::string_view protocol_name) const noexcept {
-    const auto found = names_.find(protocol_name);
-    return found == names_.end() ? nullptr : found->second;
-}
-
-inline void host::end_protocols() noexcept {
-    names_.clear();
-    deadlines_.clear();
-    for (detail::any_hosted* p : std::exchange(protocols_, {})) delete p;
-    timers_.clear();
-}
-
-inline bool host::is_durable() const noexcept {
-    for (const detail::any_hosted* p : protocols_)
-        if (p->log_ != nullptr && !p->log_->is_idle()) return false;
-    return true;
-}
-
-inline bool host::receive(const std::string& from, channel via, std::span<const std::byte> packet,
-                          const decode_limits& limits) {
-    decode_limits named = limits;
-    named.written_by = wire_release::commit_ec43dc4;
-    reader r(packet, named);
-    const std::string_view protocol_name = r.string();
-    detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;
-    if (p == nullptr) {
-        ++(r.ok() ? status_.unknown_protocol : status_.undecodable);
-        log_drop(p, r.ok() ? detail::host_drop::unknown_protocol : detail::host_drop::undecodable,
-                 from);
-    } else if (p->log_ != nullptr && (p->log_->waiting_bytes() > max_waiting_records ||
-                                      p->held() > max_waiting_answers)) {
-        ++status_.overloaded;
-        log_drop(p, detail::host_drop::overloaded, from);
-        return false;
-    } else {
-        p->receive(from, via, r);
-    }
-    return true;
-}
-
-inline void host::meet(const std::string& peer) {
-    if (has_log()) observer_->met(peer);
-    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->met(peer);
-    peer_handler_(peer);
-}
-
-inline void host::change_stream(const std::string& peer, stream_state state) {
-    if (has_log()) observer_->stream_changed(peer, state);
-    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->stream_changed(peer, state);
-}
-
-inline void host::at(steady_time when, callback<void()> f) {
-    auto place = timers_.end();
-    while (place != timers_.begin() && std::prev(place)->when <= when) --place;
-    timers_.insert(place, {when, std::move(f)});
-    arm();
-}
-
-inline void host::on_alarm() {
-    const steady_time time = now();
-    alarm_.reset();
-    std::size_t due = 0;
-    while (due < timers_.size() && timers_[timers_.size() - 1 - due].when <= time) ++due;
-    for (; due > 0 && !timers_.empty(); --due) {
-        callback<void()> f = std::move(timers_.back().f);
-        timers_.pop_back();
-        f();
-    }
-    due_.clear();
-    for (auto at = deadlines_.begin(); at != deadlines_.end() && at->first.first <= time; ++at)
-        due_.push_back(at->second);
-    for (detail::any_hosted* p : due_) p->wake();
-    if (has_log()) observer_->woke();
-    arm();
-}
-
-inline void host::schedule(detail::any_hosted& p) {
-    const steady_time due = p.next_deadline().value_or(steady_time::max());
-    if (due == p.turn_.first || deadlines_.empty()) return;
-    auto entry = deadlines_.extract(p.turn_);
-    entry.key().first = p.turn_.first = due;
-    deadlines_.insert(std::move(entry));
-}
-
-inline void host::arm() {
-    std::optional<steady_time> next;
-    if (!timers_.empty()) next = timers_.back().when;
-    if (!deadlines_.empty() && deadlines_.begin()->first.first < next.value_or(steady_time::max()))
-        next = deadlines_.begin()->first.first;
-    if (next == alarm_) return;
-    alarm_ = next;
-    set_alarm(next);
-}
-
 inline void host::store(detail::any_hosted& p) {
-    if (!p.log_->can_begin()) return;
+    if (is_halted_ || !p.log_->can_begin()) return;
     p.log_->begin();
-    write_group(*p.log_, [this, &p](const auto& result) { finish_store(p, result); });
+    write(p);
+}
+
+inline void host::write(detail::any_hosted& p) {
+    write_group(*p.log_, [this, &p](const auto& result) {
+        if (!is_halted_) finish_store(p, result);
+    });
 }
 
 inline void host::finish_store(detail::any_hosted& p,
@@ -46954,11 +48188,13 @@ inline void host::finish_store(detail::any_hosted& p,
         observer_->wrote(p, result.has_value() ? nullptr : &result.error());
     p.problem_ = result.has_value() ? std::nullopt : std::optional(result.error());
     if (!result.has_value() && can_repeat(result.error().code)) {
-        return after(disk_full_retry, [this, &p] {
-            write_group(*p.log_, [this, &p](const auto& again) { finish_store(p, again); });
-        });
+        return after(disk_full_retry, [this, &p] { write(p); });
     }
-    if (!result.has_value()) return on_storage_failure(result.error());
+    if (!result.has_value()) {
+        halt_on_failure("records cannot be written, and this node has stopped: " +
+                        to_string(result.error()));
+        return on_storage_failure(result.error());
+    }
     ++status_.groups;
     const persist_token durable = p.log_->finish();
     store(p);
@@ -48492,6 +49728,8 @@ public:
                                        output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
+
+    static constexpr bool gossips_addresses = true;
 
     void met(const std::string& peer, steady_time now, output& out);
 
@@ -53432,13 +54670,15 @@ public:
 
     std::expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
                                                 steady_time now, output& out) {
-        return begin_read(key, nullptr, options, now, out);
+        return begin_request(key, options.timeout, now, out,
+                             [&](request& q) { return begin_read(q, nullptr, options, now, out); });
     }
 
     std::expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
                                                       const read_options& options, steady_time now,
                                                       output& out) {
-        return begin_read(key, &seen, options, now, out);
+        return begin_request(key, options.timeout, now, out,
+                             [&](request& q) { return begin_read(q, &seen, options, now, out); });
     }
 
     std::expected<std::uint64_t, not_sent> write(const Key& key,
@@ -53453,6 +54693,14 @@ public:
     void set_reachable(std::string_view node, bool is_reachable, steady_time now);
 
     void set_ring(const ring_view& view);
+
+    std::optional<std::vector<std::string>> take_changed_members() {
+        if (!std::exchange(has_changed_members_, false)) return std::nullopt;
+        std::vector<std::string> names;
+        for (const auto* ring : {&now_peers_, &next_peers_})
+            for (const std::uint32_t number : *ring) names.push_back(peers_[number].name);
+        return names;
+    }
 
     void run_on(const host_traits& host) noexcept {
         identity_.boot += coterie::detail::mix64(host.boot);
@@ -53506,6 +54754,7 @@ private:
         bool has_state = false;
         bool has_seen = false;
         bool is_atomic = false;
+        bool is_cleared = true;
         read_repair repair = read_repair::none;
         std::chrono::nanoseconds max_age{0};
         wanted_answers answers;
@@ -53537,14 +54786,23 @@ private:
 
     template <class T>
     std::expected<void, not_sent> check_payload(const Key& key, const T& x);
-    std::expected<std::uint64_t, not_sent> begin_read(const Key& key, const Value* seen,
+    std::expected<std::uint64_t, not_sent> begin_read(request& q, const Value* seen,
                                                       const read_options& options, steady_time now,
                                                       output& out);
     std::expected<std::uint64_t, not_sent> begin_write(request& q,
                                                        const typename Value::update& update,
                                                        const write_options& options, output& out);
+    template <class Begin>
+    std::expected<std::uint64_t, not_sent> begin_request(const Key& key,
+                                                         std::chrono::nanoseconds timeout,
+                                                         steady_time now, output& out, Begin begin);
     request* open(const Key& key, std::chrono::nanoseconds timeout, steady_time now);
-    void close(request& q);
+    void release(request& q);
+    static void clear(request& q);
+    void close(request& q) {
+        release(q);
+        clear(q);
+    }
     std::unexpected<not_sent> refuse(request& q, not_sent why);
 
     unsigned add_node(request& q, std::uint32_t node) {
@@ -53618,6 +54876,7 @@ private:
     ring_view view_;
     std::vector<peer> peers_;
     std::map<std::string, std::uint32_t, std::less<>> numbers_;
+    bool has_changed_members_ = false;
     std::vector<std::string> zones_;
     std::vector<std::uint32_t> now_peers_, next_peers_;
     std::deque<request> requests_;
@@ -53626,6 +54885,24 @@ private:
     latency_quantile slow_;
     std::optional<steady_time> due_;
     coordinator_status counts_;
+};
+
+}
+
+// <coterie/replication/detail/integrity.hpp>
+namespace coterie::inline v0::replication::detail {
+
+class integrity {
+public:
+
+    template <class Work>
+    decltype(auto) guard(Work work) {
+        return coterie::detail::on_exception(work, [this] { is_intact_ = false; });
+    }
+    [[nodiscard]] bool is_intact() const noexcept { return is_intact_; }
+
+private:
+    bool is_intact_ = true;
 };
 
 }
@@ -54048,6 +55325,62 @@ struct leader_follower_status {
 
 }
 
+// <coterie/replication/leader_follower_calls.hpp>
+namespace coterie::inline v0::replication {
+
+namespace detail {
+
+class append_call : public coterie::detail::call_type<std::uint64_t, leader_follower_errc,
+                                                      coterie::detail::call_effect::writes> {
+public:
+    explicit append_call(std::vector<std::byte> command) : command_(std::move(command)) {}
+
+    std::expected<std::uint64_t, error> begin(auto& log, steady_time now, auto& out) {
+
+        const auto index = log.append(std::exchange(command_, {}), now, out);
+        if (index.has_value()) return index_ = *index;
+        const leader_follower_errc why = index.error();
+        if (why == leader_follower_errc::busy) return not_applied(call_errc::overloaded, why);
+        const bool names_leader = why == leader_follower_errc::not_leader && !log.leader().empty();
+        return not_applied(call_errc::failed, why, names_leader ? log.leader() + " leads" : "");
+    }
+
+    [[nodiscard]] std::optional<result> take(const auto&  ,
+                                             const leader_follower_event& e) const {
+        if (e.what == leader_follower_event::kind::acknowledged) return index_;
+        return indeterminate(call_errc::failed, leader_follower_errc::not_leader);
+    }
+
+private:
+    std::vector<std::byte> command_;
+    std::uint64_t index_ = 0;
+};
+
+}
+
+template <class Front>
+class leader_follower_calls : public coterie::detail::call_front<Front> {
+public:
+
+    template <class Token>
+    auto append(std::vector<std::byte> command, saturated_nanoseconds timeout,
+                Token&& token) const {
+        return this->make_call(detail::append_call(std::move(command)), timeout,
+                               std::forward<Token>(token));
+    }
+
+protected:
+    [[nodiscard]] static std::optional<coterie::detail::responses> responses_in(
+        const leader_follower_event& e) {
+        if (e.what != leader_follower_event::kind::acknowledged &&
+            e.what != leader_follower_event::kind::unknown)
+            return std::nullopt;
+        return {{.first = e.first, .last = e.index, .is_shared = true}};
+    }
+};
+
+}
+
 // <coterie/replication/leader_follower_message.hpp>
 namespace coterie::inline v0::replication {
 
@@ -54397,6 +55730,9 @@ public:
     template <class T>
     using result = std::expected<T, error>;
 
+    template <class Front>
+    using hosted_calls = leader_follower_calls<Front>;
+
     explicit basic_leader_follower(leader_follower_identity identity,
                                    leader_follower_options options = {});
 
@@ -54409,7 +55745,10 @@ public:
 
     result<void> admit(const std::string& node, steady_time now, output& out);
 
-    void set_members(std::vector<std::string> members) { identity_.members = std::move(members); }
+    void set_members(std::vector<std::string> members) {
+        identity_.members = std::move(members);
+        has_changed_members_ = true;
+    }
 
     result<std::uint64_t> append(std::span<const std::byte> command, steady_time now, output& out);
 
@@ -54440,6 +55779,8 @@ public:
 
     [[nodiscard]] const epoch_log& log() const noexcept { return log_; }
 
+    [[nodiscard]] bool is_intact() const noexcept { return integrity_.is_intact(); }
+
     [[nodiscard]] leader_follower_status status() const;
 
     void run_on(const host_traits& host);
@@ -54455,6 +55796,13 @@ public:
     void met(const std::string& peer, steady_time  , output&  ) {
 
         if (follower* const f = find(peer)) f->backoff = {};
+    }
+
+    std::optional<std::vector<std::string>> take_changed_members() {
+        if (!std::exchange(has_changed_members_, false)) return std::nullopt;
+        std::vector<std::string> names = identity_.members;
+        for (const follower& f : followers_) names.push_back(f.name);
+        return names;
     }
 
 private:
@@ -54589,6 +55937,7 @@ private:
 
     std::string leader_;
     bool is_leader_ = false;
+    bool has_changed_members_ = true;
 
     std::uint64_t tag_ = 0;
     std::uint64_t sequence_ = 0;
@@ -54602,6 +55951,7 @@ private:
     bool is_state_lost_ = false;
     bool is_unreadable_ = false;
     bool is_length_told_ = false;
+    detail::integrity integrity_;
     arriving_state arriving_;
 
     std::uint64_t begin_ = 0;
@@ -57151,6 +58501,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     if (view.number() < view_.number()) return;
     view_ = view;
+    has_changed_members_ = true;
     zones_.clear();
     for (peer& p : peers_) p.zone = no_zone;
     now_peers_ = know(view_.now());
@@ -57360,6 +58711,22 @@ std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::check_pay
 }
 
 template <class Key, replicated_value Value, class Mistakes>
+template <class Begin>
+std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_request(
+    const Key& key, std::chrono::nanoseconds timeout, steady_time now, output& out, Begin begin) {
+    request* const opened = open(key, timeout, now);
+    if (opened == nullptr) return std::unexpected(not_sent::overloaded);
+    const std::size_t sent = out.messages.size();
+    const coordinator_status counted = counts_;
+    const auto take_back = [&] {
+        while (out.messages.size() > sent) out.messages.pop_back();
+        counts_ = counted;
+        if (opened->id != 0) release(*opened);
+    };
+    return coterie::detail::on_exception([&] { return begin(*opened); }, take_back);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
 auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::nanoseconds timeout,
                                                    steady_time now) -> request* {
     if (requests_.empty()) {
@@ -57373,16 +58740,19 @@ auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::
             ++counts_.unavailable;
             return nullptr;
         }
-        free_.push_back(static_cast<std::uint32_t>(requests_.size()));
         requests_.emplace_back();
+        free_.push_back(static_cast<std::uint32_t>(requests_.size() - 1));
     }
     request& q = requests_[free_.back()];
+
+    if (!q.is_cleared) clear(q);
+    q.key = key;
+    q.token = detail::token_for(identity_, key);
+    q.is_cleared = false;
 
     sequence_ = (sequence_ + 1) & ((std::uint64_t{1} << 46) - 1);
     q.id = (sequence_ + 1) << 16 | free_.back();
     free_.pop_back();
-    q.key = key;
-    q.token = detail::token_for(identity_, key);
     q.began = now;
     q.due = q.deadline = saturating_add(now, timeout.count() > 0 ? timeout : options_.timeout);
     q.has_state = q.has_seen = q.by_fingerprint = false;
@@ -57394,12 +58764,17 @@ auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::close(request& q) {
+void basic_coordinator<Key, Value, Mistakes>::release(request& q) {
     free_.push_back(static_cast<std::uint32_t>(q.id & 0xFFFF));
     q.id = 0;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::clear(request& q) {
     q.value = q.seen = Value();
     q.update.reset();
     q.fingerprints.clear();
+    q.is_cleared = true;
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -57412,11 +58787,8 @@ std::unexpected<not_sent> basic_coordinator<Key, Value, Mistakes>::refuse(reques
 
 template <class Key, replicated_value Value, class Mistakes>
 std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_read(
-    const Key& key, const Value* seen, const read_options& options, steady_time now, output& out) {
-    request* const opened = open(key, options.timeout, now);
-    if (opened == nullptr) return std::unexpected(not_sent::overloaded);
-    request& q = *opened;
-    if (const auto fits = check_payload(key, nothing()); !fits.has_value())
+    request& q, const Value* seen, const read_options& options, steady_time now, output& out) {
+    if (const auto fits = check_payload(q.key, nothing()); !fits.has_value())
         return refuse(q, fits.error());
     q.is_read = true;
     q.at = phase::reading;
@@ -57459,16 +58831,16 @@ template <class Key, replicated_value Value, class Mistakes>
 std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::write(
     const Key& key, const typename Value::update& update, const write_options& options,
     steady_time now, output& out) {
-    request* const opened = open(key, options.timeout, now);
-    if (opened == nullptr) return std::unexpected(not_sent::overloaded);
-    request& q = *opened;
-    const auto begun = begin_write(q, update, options, out);
-    if (!begun.has_value()) return refuse(q, begun.error());
-    ++counts_.writes;
-    if (options_.hint_after.count() > 0)
-        q.due = std::min(q.deadline, saturating_add(now, options_.hint_after));
-    wake(q.due);
-    return begun;
+    return begin_request(
+        key, options.timeout, now, out, [&](request& q) -> std::expected<std::uint64_t, not_sent> {
+            const auto begun = begin_write(q, update, options, out);
+            if (!begun.has_value()) return refuse(q, begun.error());
+            ++counts_.writes;
+            if (options_.hint_after.count() > 0)
+                q.due = std::min(q.deadline, saturating_add(now, options_.hint_after));
+            wake(q.due);
+            return begun;
+        });
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -58049,6 +59421,7 @@ auto basic_leader_follower<M>::admit(const std::string& node, steady_time now, o
                               .progress_at = now,
                               .heard_at = now});
         f = &followers_.back();
+        has_changed_members_ = true;
     }
     f->is_admitted = true;
     f->is_doubted = false;
@@ -58670,7 +60043,8 @@ void basic_leader_follower<M>::apply(F&& f) {
     if (is_state_lost_ || arriving_.is_own) return;
     while (applied_ < commit_) {
         ++applied_;
-        if (!log_.begins_epoch(applied_)) f(applied_, log_.command(applied_));
+        if (!log_.begins_epoch(applied_))
+            integrity_.guard([&] { f(applied_, log_.command(applied_)); });
     }
 }
 
@@ -58891,7 +60265,9 @@ bool basic_leader_follower<M>::install_snapshot(output& out, F&& load) {
     const bool is_known = has(arriving_.starts);
 
     const bool is_needed = is_own || is_state_lost_ || !is_known;
-    const bool is_loaded = is_needed && load(std::span<const std::byte>(arriving_.bytes));
+    const bool is_loaded = is_needed && integrity_.guard([&] {
+        return load(std::span<const std::byte>(arriving_.bytes));
+    });
     if (is_needed && !is_loaded) ++unreadable_snapshots_;
     if (is_own && !is_loaded) {
         is_state_lost_ = is_unreadable_ = true;
@@ -59186,7 +60562,7 @@ private:
 
 }
 
-// <coterie/replication/map_requests.hpp>
+// <coterie/replication/request_error.hpp>
 namespace coterie::inline v0::replication {
 
 struct request_error {
@@ -59197,6 +60573,7 @@ struct request_error {
     [[nodiscard]] bool is_indeterminate() const noexcept { return result != outcome::refused; }
 
     void append_to(std::string& text) const {
+        if (is_stopped) return void(text += describe(call_errc::stopped));
         if (refusal.has_value()) return void(text += describe(*refusal));
         text.append(describe(result)).append(" (").append(std::to_string(got));
         text.append(" of ").append(std::to_string(needed)).append(" responses)");
@@ -59206,15 +60583,143 @@ struct request_error {
     outcome result = outcome::refused;
     unsigned needed = 0;
     unsigned got = 0;
+
+    bool is_stopped = false;
 };
 
 [[nodiscard]] constexpr const char* describe(const request_error& e) noexcept {
+    if (e.is_stopped) return describe(call_errc::stopped);
     return e.refusal.has_value() ? describe(*e.refusal) : describe(e.result);
 }
 
-template <class Hosted, class Key, class Value>
-class map_requests : public coterie::detail::request_callbacks<Hosted, store_event<Key, Value>> {
+}
+
+// <coterie/replication/detail/leaderless/map_call.hpp>
+namespace coterie::inline v0::replication::detail {
+
+template <class Value, coterie::detail::call_effect Effect>
+class map_call : public coterie::detail::call_type<Value, request_error, Effect> {
 public:
+    using begun = std::expected<std::uint64_t, call_error<request_error>>;
+
+    std::optional<call_result<Value, request_error>> take(const auto&  ,
+                                                          const auto& e) const {
+        const auto& response = *std::get_if<answered<Value>>(&e);
+        if (response.result == outcome::ok) return response.value;
+        const request_error cause(response.result, response.needed, response.got);
+        const bool is_late = response.result == outcome::timeout;
+        return std::unexpected(
+            call_error<request_error>{.code = is_late ? call_errc::timed_out : call_errc::failed,
+                                      .is_indeterminate = this->writes && cause.is_indeterminate(),
+                                      .cause = cause});
+    }
+
+protected:
+    [[nodiscard]] static begun begun_as(const std::expected<std::uint64_t, not_sent>& number) {
+        if (number.has_value()) return *number;
+        const bool is_overloaded = number.error() == not_sent::overloaded;
+        return map_call::not_applied(is_overloaded ? call_errc::overloaded : call_errc::failed,
+                                     request_error(number.error()));
+    }
+};
+
+template <class Key, class Value>
+class map_read : public map_call<Value, coterie::detail::call_effect::none> {
+public:
+    map_read(Key key, std::optional<Value> seen, const read_options& options)
+        : key_(std::move(key)), seen_(std::move(seen)), options_(options) {}
+
+    typename map_read::begun begin(auto& map, steady_time now, auto& out) const {
+        return this->begun_as(seen_.has_value() ? map.read_since(key_, *seen_, options_, now, out)
+                                                : map.read(key_, options_, now, out));
+    }
+
+private:
+    Key key_;
+    std::optional<Value> seen_;
+    read_options options_;
+};
+
+template <class Key, class Value>
+class map_write : public map_call<Value, coterie::detail::call_effect::writes> {
+public:
+    map_write(Key key, typename Value::update update, const write_options& options)
+        : key_(std::move(key)), update_(std::move(update)), options_(options) {}
+
+    typename map_write::begun begin(auto& map, steady_time now, auto& out) const {
+        return this->begun_as(map.write(key_, update_, options_, now, out));
+    }
+
+private:
+    Key key_;
+    typename Value::update update_;
+    write_options options_;
+};
+
+}
+
+// <coterie/replication/map_calls.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Front, class Key, class Value>
+class map_calls : public coterie::detail::call_front<Front> {
+public:
+
+    template <class Token>
+    auto read(Key key, saturated_nanoseconds timeout, Token&& token) const {
+        return read(std::move(key), read_options(), timeout, std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto read(Key key, const read_options& options, saturated_nanoseconds timeout,
+              Token&& token) const {
+        return this->make_call(detail::map_read<Key, Value>(std::move(key), std::nullopt, options),
+                               timeout, std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto read_since(Key key, Value seen, const read_options& options, saturated_nanoseconds timeout,
+                    Token&& token) const {
+        return this->make_call(
+            detail::map_read<Key, Value>(std::move(key), std::move(seen), options), timeout,
+            std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto write(Key key, typename Value::update update, saturated_nanoseconds timeout,
+               Token&& token) const {
+        return write(std::move(key), std::move(update), write_options(), timeout,
+                     std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto write(Key key, typename Value::update update, const write_options& options,
+               saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(
+            detail::map_write<Key, Value>(std::move(key), std::move(update), options), timeout,
+            std::forward<Token>(token));
+    }
+
+protected:
+    [[nodiscard]] static std::optional<coterie::detail::responses> responses_in(
+        const store_event<Key, Value>& e) {
+        const auto* const response = std::get_if<answered<Value>>(&e);
+        if (response == nullptr) return std::nullopt;
+        return {{.first = response->request, .last = response->request}};
+    }
+};
+
+}
+
+// <coterie/replication/map_requests.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Hosted, class Key, class Value>
+class map_requests : public map_calls<Hosted, Key, Value> {
+public:
+    using map_calls<Hosted, Key, Value>::read;
+    using map_calls<Hosted, Key, Value>::read_since;
+    using map_calls<Hosted, Key, Value>::write;
 
     using request_result = std::expected<Value, request_error>;
 
@@ -59223,16 +60728,12 @@ public:
     }
 
     void read(const Key& key, const read_options& options, callback<void(request_result)> done) {
-        send(std::move(done), [&](auto& map, steady_time now, auto& out) {
-            return map.read(key, options, now, out);
-        });
+        request(detail::map_read<Key, Value>(key, std::nullopt, options), std::move(done));
     }
 
     void read_since(const Key& key, const Value& seen, const read_options& options,
                     callback<void(request_result)> done) {
-        send(std::move(done), [&](auto& map, steady_time now, auto& out) {
-            return map.read_since(key, seen, options, now, out);
-        });
+        request(detail::map_read<Key, Value>(key, seen, options), std::move(done));
     }
 
     void write(const Key& key, const typename Value::update& update,
@@ -59242,29 +60743,28 @@ public:
 
     void write(const Key& key, const typename Value::update& update, const write_options& options,
                callback<void(request_result)> done) {
-        send(std::move(done), [&](auto& map, steady_time now, auto& out) {
-            return map.write(key, update, options, now, out);
-        });
-    }
-
-protected:
-    bool take_response(const store_event<Key, Value>& e) {
-        const auto* const a = std::get_if<answered<Value>>(&e);
-        return a != nullptr && this->complete({a->request}, e);
+        request(detail::map_write<Key, Value>(key, update, options), std::move(done));
     }
 
 private:
     friend Hosted;
     map_requests() = default;
 
-    template <class Begin>
-    void send(callback<void(request_result)> done, Begin begin) {
-        this->request(false, std::move(done), begin,
-                      [](const store_event<Key, Value>& e) -> request_result {
-                          const auto& a = *std::get_if<answered<Value>>(&e);
-                          if (a.result == outcome::ok) return a.value;
-                          return request_result(std::unexpect, a.result, a.needed, a.got);
-                      });
+    template <class Call>
+    void request(Call call, callback<void(request_result)> done) {
+        auto pass_on = [done = std::move(done)](typename Call::result result) mutable {
+            if (!done) return;
+            if (result.has_value()) return done(*std::move(result));
+            done(std::unexpected(cause_of(result.error())));
+        };
+        static_cast<Hosted&>(*this).call_once(std::move(call), std::nullopt, std::move(pass_on));
+    }
+
+    [[nodiscard]] static request_error cause_of(const call_error<request_error>& error) {
+        if (error.cause.has_value()) return *error.cause;
+        request_error cause(error.is_indeterminate ? outcome::timeout : outcome::refused, 0, 0);
+        cause.is_stopped = error.code == call_errc::stopped;
+        return cause;
     }
 };
 
@@ -60538,6 +62038,9 @@ public:
     using output = store_output<Key, Value>;
     using error = store_message_errc;
 
+    template <class Front>
+    using hosted_calls = map_calls<Front, Key, Value>;
+
     template <class Hosted>
     using hosted_requests = map_requests<Hosted, Key, Value>;
 
@@ -60578,11 +62081,11 @@ public:
     }
 
     void done(store_result<Key, Value>& result, steady_time now, output& out) {
-        copies_.done(result, now, out);
+        integrity_.guard([&] { copies_.done(result, now, out); });
     }
 
     void synced(std::expected<void, store_errc> result, steady_time now, output& out) {
-        copies_.synced(result, now, out);
+        integrity_.guard([&] { copies_.synced(result, now, out); });
     }
 
     void set_reachable(const std::string& node, bool is_reachable, steady_time now) {
@@ -60601,15 +62104,21 @@ public:
     void accept_loss(const std::string& node, steady_time now) { copies_.accept_loss(node, now); }
 
     std::optional<std::uint64_t> scan(std::uint64_t first, std::size_t max_keys, output& out) {
-        return copies_.scan(first, max_keys, out);
+        return integrity_.guard([&] { return copies_.scan(first, max_keys, out); });
     }
 
-    scanned_page<Key, Value> take_page(std::uint64_t request) { return copies_.take_page(request); }
+    scanned_page<Key, Value> take_page(std::uint64_t request) {
+        return integrity_.guard([&] { return copies_.take_page(request); });
+    }
 
     void set_ring(const ring_view& view) {
         requests_.set_ring(view);
-        copies_.set_ring(view);
+        integrity_.guard([&] { copies_.set_ring(view); });
     }
+
+    auto take_changed_members() { return requests_.take_changed_members(); }
+
+    [[nodiscard]] bool is_intact() const noexcept { return integrity_.is_intact(); }
 
     [[nodiscard]] const hash_key& secret() const noexcept { return copies_.secret(); }
 
@@ -60620,19 +62129,21 @@ public:
 
     void start(steady_time now, output& out) {
         requests_.start(now, out);
-        copies_.start(now, out);
+        integrity_.guard([&] { copies_.start(now, out); });
     }
     std::expected<void, error> receive(const address& from, const message& m, steady_time now,
                                        output& out) {
 
         if (const auto* w = std::get_if<write_request<Key, Value>>(&m.what))
             requests_.observe(w->value.changed());
-        if (m.is_for_replica()) return copies_.receive(from, m, now, out);
-        return requests_.receive(from, m, now, out);
+        return integrity_.guard([&] {
+            if (m.is_for_replica()) return copies_.receive(from, m, now, out);
+            return requests_.receive(from, m, now, out);
+        });
     }
     void tick(steady_time now, output& out) {
-        requests_.tick(now, out);
-        copies_.tick(now, out);
+        integrity_.guard([&] { requests_.tick(now, out); });
+        integrity_.guard([&] { copies_.tick(now, out); });
     }
     [[nodiscard]] std::optional<steady_time> next_deadline() const {
         const auto a = requests_.next_deadline(), b = copies_.next_deadline();
@@ -60645,6 +62156,7 @@ public:
 private:
     basic_coordinator<Key, Value, Mistakes> requests_;
     basic_replica<Key, Value, Mistakes> copies_;
+    detail::integrity integrity_;
 };
 
 }
@@ -60792,26 +62304,48 @@ public:
           wait_for_sync_(std::move(wait_for_sync)) {}
 
     void operator()(const event& e) {
-        dispatch_(
-            e, [this](const operation& o) { perform(o); },
-            [this] { wait_for_sync_ ? wait_for_sync_([this] { sync(); }) : sync(); });
+        dispatch_(e, [this](const operation& o) { perform(o); }, [this] { begin_sync(); });
     }
 
     [[nodiscard]] const Store& store() const noexcept { return store_; }
 
 private:
     void perform(const operation& o) {
-        carry_out(store_, o, map_->protocol().secret(), result_);
+        const auto fail = [this] {
+            result_.outcome = std::unexpected(store_errc::failed);
+            report_result();
+        };
+        coterie::detail::on_exception(
+            [&] { carry_out(store_, o, map_->protocol().secret(), result_); }, fail);
+        report_result();
+    }
+    void report_result() {
         map_->call([this](Map& m, steady_time now, auto& out) { m.done(result_, now, out); });
     }
-    void sync() {
-        const auto done = store_.sync();
+    void begin_sync() {
+        const std::uint64_t number = ended_syncs_;
+        if (!wait_for_sync_) return sync(number);
+        coterie::detail::on_exception([&] { wait_for_sync_([this, number] { sync(number); }); },
+                                      [&] { fail_sync(number); });
+    }
+
+    void sync(std::uint64_t number) {
+        if (number != ended_syncs_) return;
+        report_sync(coterie::detail::on_exception([this] { return store_.sync(); },
+                                                  [&] { fail_sync(number); }));
+    }
+    void fail_sync(std::uint64_t number) {
+        if (number == ended_syncs_) report_sync(std::unexpected(store_errc::failed));
+    }
+    void report_sync(std::expected<void, store_errc> done) {
+        ++ended_syncs_;
         map_->call([&](Map& m, steady_time now, auto& out) { m.synced(done, now, out); });
     }
 
     hosted<Map>* map_;
     Store store_;
     result result_;
+    std::uint64_t ended_syncs_ = 0;
     detail::event_dispatcher<event> dispatch_;
     callback<void(callback<void()>)> wait_for_sync_;
 };
@@ -65865,7 +67399,15 @@ public:
         ++count_;
         observe(static_cast<std::uint64_t>(now_.time_since_epoch().count()));
         next.what.target->on_event(next.what.token);
+        if (!survived_.empty()) rethrow_next();
         return true;
+    }
+
+    void pass_on(std::string_view whose, callback<void()> rethrow) {
+        tell_exception(whose);
+        survived_.push_back(std::move(rethrow));
+
+        push(now_, {&idle_, 0});
     }
 
     template <class F, class End>
@@ -65907,6 +67449,16 @@ public:
 private:
     static constexpr std::uint64_t max_events_at_once = 100'000'000;
 
+    struct idle_target final : event_target {
+        void on_event(std::uint64_t  ) override {}
+    };
+
+    void rethrow_next() {
+        callback<void()> rethrow = std::move(survived_.front());
+        survived_.erase(survived_.begin());
+        rethrow();
+    }
+
     void tell_exception(std::string_view whose) const {
         std::string text = "exception out of ";
         text += whose;
@@ -65925,6 +67477,8 @@ private:
 
     std::uint64_t at_once_ = 0;
     std::uint64_t messages_ = 0;
+    std::vector<callback<void()>> survived_;
+    idle_target idle_;
 };
 
 }
@@ -66013,6 +67567,8 @@ public:
 
     void note(std::string_view text);
 
+    void rethrow_later(callback<void()> rethrow) { events_->pass_on(name_, std::move(rethrow)); }
+
 private:
     friend class sim::world;
     template <class>
@@ -66042,6 +67598,7 @@ private:
     void halt(node_state how);
     void resume();
     [[nodiscard]] bool is_up() const noexcept { return state_ == node_state::up && !doomed_; }
+    [[nodiscard]] bool is_alive() const noexcept { return state_ != node_state::down && !doomed_; }
 
     void on_event(std::uint64_t token) override;
     [[nodiscard]] bool is_set(timer_id id) const noexcept {
@@ -66078,6 +67635,8 @@ private:
 
     std::vector<steady_time> wakes_;
     std::vector<detail::event> deferred_;
+
+    std::vector<detail::event> unsent_;
 };
 
 namespace detail {
@@ -66148,6 +67707,7 @@ inline void node::crash() {
     std::exchange(timers_, {});
     running_ = doomed_ = false;
     disk_.crash();
+    for (const detail::event& e : std::exchange(unsent_, {})) e.target->on_event(e.token);
     for (const detail::event& e : std::exchange(deferred_, {})) e.target->on_event(e.token);
 }
 
@@ -66161,12 +67721,14 @@ inline void node::resume() {
     if (state_ == node_state::up || state_ == node_state::down) return;
     state_ = node_state::up;
     events_->tell(trace::trace_kind::resume, id_, {});
+
+    for (const detail::event& e : std::exchange(unsent_, {})) e.target->on_event(e.token);
     for (const detail::event& e : std::exchange(deferred_, {})) events_->push(events_->now(), e);
     arm();
 }
 
 inline timer_id node::at(steady_time when, callback<void()> f) {
-    if (!is_up()) return {};
+    if (!is_alive()) return {};
     if (++generation_ == 0) ++generation_;
     const timer_id id{timers_.put({std::move(f), generation_}), generation_};
     deadlines_.push(when, id);
@@ -66419,8 +67981,11 @@ inline world::~world() {
 inline void world::forget(const detail::any_network& c) {
     std::erase(networks_, &c);
     events_.forget(c);
-    for (node* n : nodes_)
-        std::erase_if(n->deferred_, [&c](const detail::event& e) { return e.target == &c; });
+    const auto is_its = [&c](const detail::event& e) { return e.target == &c; };
+    for (node* n : nodes_) {
+        std::erase_if(n->deferred_, is_its);
+        std::erase_if(n->unsent_, is_its);
+    }
 }
 
 template <class Program, class... Arguments>
@@ -66703,6 +68268,8 @@ private:
         bool arrived = false;
 
         bool returns = false;
+
+        bool is_unsent = false;
     };
 
     struct waiter {
@@ -66780,7 +68347,13 @@ void flip_bit(Bytes& bytes, G& random) {
 
 template <class Message>
 void network<Message>::send(node& from, trace::node_id to, Message m) {
-    if (!from.is_up() || to >= world_->node_count()) return;
+    if (!from.is_alive() || to >= world_->node_count()) return;
+    if (!from.is_up()) {
+        if (is_stream_) pipes_[{from.id(), to}].waiting += size_of(m);
+        flight unsent{
+            .from = from.id(), .to = to, .number = 0, .message = std::move(m), .is_unsent = true};
+        return from.unsent_.push_back({this, flights_.put(std::move(unsent))});
+    }
     const trace::message_number number = world_->events_.next_message();
     if (world_->recorder() != nullptr) tell(trace::trace_kind::send, from.id(), to, number, m);
     if (to == from.id()) {
@@ -66844,6 +68417,12 @@ void network<Message>::take_back(flight f) {
 template <class Message>
 void network<Message>::on_event(std::uint64_t token) {
     const auto slot = static_cast<std::uint32_t>(token);
+    if (flights_[slot].is_unsent) {
+
+        flight unsent = flights_.take(slot);
+        if (is_stream_) pipes_[{unsent.from, unsent.to}].waiting -= size_of(unsent.message);
+        return send(world_->at(unsent.from), unsent.to, std::move(unsent.message));
+    }
     if (flights_[slot].returns) {
         node& home = world_->at(flights_[slot].from);
         if (home.defer(*this, token)) return;
@@ -67198,6 +68777,8 @@ struct host_limits {
 
     std::size_t max_queue = std::size_t{32} << 20;
 
+    std::size_t max_calls = host_traits().max_calls;
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
@@ -67271,6 +68852,8 @@ public:
         return address == peer;
     }
 
+    void stop() { halt("the host was stopped"); }
+
 private:
     using packet = detail::host_packet;
 
@@ -67315,11 +68898,16 @@ private:
         if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
         self_.world().crash(self_.id());
     }
+    void rethrow_later(callback<void()> rethrow) override {
+        self_.rethrow_later(std::move(rethrow));
+    }
+    void on_protocol_failure() override { self_.note(failure()); }
     [[nodiscard]] host_traits traits() const override {
         const std::size_t most = std::min(net_.limits_.max_message, net_.limits_.max_queue);
         return {.boot = boot(),
                 .max_message = most,
-                .limits = coterie::detail::limits_for_messages(most)};
+                .limits = coterie::detail::limits_for_messages(most),
+                .max_calls = net_.limits_.max_calls};
     }
 
     node& self_;
@@ -67383,6 +68971,7 @@ inline void host::take(trace::node_id from, const packet& p) {
     const std::string& peer = self_.world().at(from).name();
     if (p.position == refusal) return break_stream(from, p.stream);
     if (p.stream != 0 && !take_in_order(from, p)) return;
+    if (p.stream != 0 && is_stopped()) return refuse(from, p.stream);
     if (met_.size() <= from) met_.resize(self_.world().node_count());
     if (std::exchange(met_[from], p.boot) != p.boot) meet(peer);
     const channel via = p.stream == 0 ? channel::datagram : channel::stream;
@@ -67420,7 +69009,7 @@ inline void host::break_stream(trace::node_id to, std::uint64_t stream) {
 inline void host::transmit(const std::string& to, channel via, std::span<const std::byte> bytes,
                            std::string_view label) {
     const std::optional<trace::node_id> peer = net_.find(to);
-    if (!peer.has_value()) return;
+    if (!peer.has_value() || is_stopped()) return;
     packet p{.bytes = {bytes.begin(), bytes.end()}, .label = std::string(label), .boot = boot()};
     if (via == channel::datagram && bytes.size() <= net_.limits_.max_datagram) {
         net_.datagrams_.send(self_, *peer, std::move(p));

@@ -176,7 +176,8 @@ def check_header(header, apart, forwarders):
 # coterie.hpp has all of these modules, and all of core but these headers.
 IN_UMBRELLA = ("id", "causality", "crdt", "quorum", "retry", "core")
 NOT_IN_UMBRELLA = {f"core/{name}.hpp" for name in (
-    "callback_slot", "fields", "group_commit", "hash", "host", "host_status", "host_traits", "hosted", "record_log")}
+    "basic_host", "call_error", "callback_slot", "fields", "group_commit", "hash", "host", "host_status", "host_timer",
+    "host_traits", "hosted", "record_log")}
 
 
 def check_umbrellas(names):

@@ -459,7 +459,7 @@ TEST_CASE("a host that cannot write its addresses goes on, and writes them later
     adapt::asio_host& a = cluster.start("a");
     add_idle_members(a, {"a", "b"});
     REQUIRE(a.learn("b", "127.0.0.1:7102"));
-    test::run_for(cluster.io, milliseconds(100));
+    REQUIRE(test::run_until(cluster.io, [&] { return a.network().failed_address_writes > 0; }));
     CHECK(a.failure().empty());
     CHECK_FALSE(std::filesystem::exists(directory / ".addresses"));
     std::filesystem::remove(directory / ".addresses.new");

@@ -135,6 +135,8 @@ struct network_status {
         0;  ///< connections that were closed before they proved who they are
     /// Bad packets that begin a handshake with another `cluster` or another key. The seal does not tell which.
     std::uint64_t foreign_handshakes = 0;
+    /// Attempts to save the members' addresses in the directory that have failed. Each is retried.
+    std::uint64_t failed_address_writes = 0;
 
     /// Appends name=value for each field.
     void append_to(std::string& out) const {
@@ -151,6 +153,7 @@ struct network_status {
         append_field(out, "bad_packets", bad_packets);
         append_field(out, "refused_connections", refused_connections);
         append_field(out, "foreign_handshakes", foreign_handshakes);
+        append_field(out, "failed_address_writes", failed_address_writes);
     }
 
     friend bool operator==(const network_status&, const network_status&) = default;

@@ -42,6 +42,8 @@ inline constexpr metric_name host_metrics[] = {
      "Connections closed before their handshake ended."},
     {"foreign_handshakes", "foreign_handshakes_total",
      "Handshakes with another key or cluster name."},
+    {"failed_address_writes", "failed_address_writes_total",
+     "Failed attempts to save the addresses of members."},
 };
 
 inline constexpr metric_name raft_metrics[] = {

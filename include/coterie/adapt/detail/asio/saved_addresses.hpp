@@ -109,6 +109,7 @@ private:
         if (is_written) {
             writing_.succeed();
         } else {
+            ++net_.status().failed_address_writes;
             is_outdated_ = true;
             writing_.begin(net_.options().reconnect, net_.random(), now);
         }
