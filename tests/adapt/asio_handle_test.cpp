@@ -222,8 +222,7 @@ TEST_CASE("a host with its own thread reports exceptions", "[concurrent]") {
           "an exception was thrown: cannot encode (not applied)");
     CHECK(submit(1) == "1");
     const std::string stopped =
-        "this node has stopped: an exception has left the state of tally unknown, and this node "
-        "has stopped: cannot apply";
+        "this node has stopped: an exception has left the state of tally unknown: cannot apply";
     CHECK(submit(test::tally_amount::fails_to_apply) == stopped + " (outcome unknown)");
     CHECK(submit(1) == stopped + " (not applied)");
     CHECK(!node->stop(ample));

@@ -2,11 +2,14 @@
 
 // The suite of all hosts (support/host_suite.hpp), on real sockets and files.
 
+#include <coterie/core/channel.hpp>
+
 #include "adapt/socket_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/exception_suite.hpp"
 #include "support/host_suite.hpp"
 
+using coterie::channel;
 using coterie::test::socket_cluster;
 
 TEST_CASE("a host on sockets carries datagrams") {
@@ -82,4 +85,9 @@ TEST_CASE("the caller of `call` gets its own exception on sockets") {
 TEST_CASE("a node recovers after `add` has thrown on sockets") {
     socket_cluster nodes;
     check_throwing_recovery(nodes);
+}
+
+TEST_CASE("a protocol that throws stops its node on sockets") {
+    socket_cluster nodes;
+    check_throwing_protocol(nodes, GENERATE(channel::datagram, channel::stream));
 }

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <expected>
 #include <map>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -220,4 +221,22 @@ TEST_CASE("a log does not change a simulation") {
         return world.program<sim::host>(0)->status_text();
     };
     CHECK(run(true) == run(false));
+}
+
+TEST_CASE("a log reports exceptions, and may throw itself") {
+    lines log;
+    sim::world world(1);
+    sim::host_network net(world);
+    net.add("a", [&](host& node) {
+        adapt::on_log(node, [&](adapt::log_level, std::string_view text) {
+            log.emplace_back(text);
+            throw std::logic_error("of the log");
+        });
+        node.after(seconds(1), [] { throw std::runtime_error("of a timer"); });
+    });
+    CHECK_THROWS_AS(world.run_for(seconds(2)), std::runtime_error);
+    CHECK_THROWS_AS(world.run_for(seconds(2)), std::logic_error);
+    world.run_for(seconds(2));
+    CHECK(log == lines{"caught an exception: of a timer"});
+    CHECK(world.program<sim::host>(0)->status().exceptions == 2);
 }

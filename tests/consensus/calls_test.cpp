@@ -264,8 +264,7 @@ TEST_CASE("an exception costs only its own call, unless it comes out of apply") 
 
     c.on("a").submit(tally_amount::fails_to_apply, seconds(5), c.note());
     const results came = c.run();
-    const std::string failure =
-        "an exception has left the state of raft unknown, and this node has stopped: cannot apply";
+    const std::string failure = "an exception has left the state of raft unknown: cannot apply";
     CHECK(c.node("a").failure() == failure);
     CHECK(!c.on("a").protocol().is_intact());
     REQUIRE(came.size() >= 2);

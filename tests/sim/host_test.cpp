@@ -628,3 +628,8 @@ TEST_CASE("a node recovers after `add` has thrown in the world") {
     world_cluster nodes;
     check_throwing_recovery(nodes);
 }
+
+TEST_CASE("a protocol that throws stops its node in the world") {
+    world_cluster nodes;
+    check_throwing_protocol(nodes, GENERATE(channel::datagram, channel::stream));
+}

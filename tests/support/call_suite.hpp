@@ -196,8 +196,7 @@ private:
         });
         CHECK(wait_for(in_flight).kind == outcome_unknown(call_errc::stopped));
         CHECK(node.failure() ==
-              "an exception has left the state of brittle unknown, and this node has stopped: of a "
-              "protocol");
+              "an exception has left the state of brittle unknown: of a protocol");
         CHECK(in_flight.endings.front().reason == node.failure());
         const call_ending& late = wait_for(begin());
         CHECK(late.kind == not_applied(call_errc::stopped));

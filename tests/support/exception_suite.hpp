@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// What every host does when users' code throws. support/call_suite.hpp has callbacks and protocols that throw.
+// What every host does when users' code throws. support/call_suite.hpp has the effect on calls.
 
 #include <algorithm>
 #include <chrono>
@@ -51,6 +51,8 @@ struct number_log : quiet_protocol {
     using snapshot = std::uint64_t;
     using output = protocol_output<address, message, event, record, snapshot>;
 
+    static constexpr std::uint64_t fatal = 13;
+
     persist_token last = 0;
     bool fails_to_replay = false;
 
@@ -63,6 +65,7 @@ struct number_log : quiet_protocol {
                                        steady_time /*now*/, output& out) {
         out.records.push_back({.token = ++last, .record = m.value});
         out.events.push_back({.event = m.value, .after = last});
+        if (m.value == fatal) throw std::runtime_error("receive");
         return {};
     }
 };
@@ -141,6 +144,21 @@ inline void check_throwing_decoder(host_cluster& nodes) {
     CHECK(pair.stored == std::vector<std::uint64_t>{1, 2});
     CHECK(pair.caught == std::vector<std::string>{"decoder"});
     CHECK(nodes.at("b").status().undecodable == 1);
+}
+
+/// The node takes no further message, and the output of the call that threw reaches neither the disk nor the handler.
+inline void check_throwing_protocol(host_cluster& nodes, channel via) {
+    number_pair pair(nodes);
+    pair.send({1}, channel::stream);
+    pair.run_until(1, 0);
+    pair.send({number_log::fatal, number_log::fatal}, via);
+    pair.run_until(1, 1);
+    CHECK(nodes.at("b").failure() == "an exception has left the state of numbers unknown: receive");
+    CHECK(nodes.at("b").is_stopped());
+    CHECK(pair.receiver->protocol().last == 2);
+    CHECK(pair.stored == std::vector<std::uint64_t>{1});
+    nodes.restart("b");
+    CHECK(nodes.at("b").add("numbers", number_log()).value()->protocol().last == 1);
 }
 
 /// What the function has asked for before it threw is carried out.

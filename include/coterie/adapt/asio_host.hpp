@@ -57,6 +57,7 @@
 #include <coterie/adapt/detail/asio/call_mailbox.hpp>
 #include <coterie/adapt/detail/asio/datagram_links.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>
+#include <coterie/adapt/detail/asio/log_directory.hpp>
 #include <coterie/adapt/detail/asio/network.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/detail/asio/stream_links.hpp>
@@ -70,7 +71,6 @@
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/host_observer.hpp>
-#include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
@@ -119,8 +119,6 @@ public:
     /// Then it calls `done(true)`, or `done(false)` if `limit` has passed before. Afterwards io_context::run has
     /// nothing left to do for this host. You may call it again with another limit: then each `done` is called.
     void stop(std::chrono::nanoseconds limit, callback<void(bool)> done = {});
-    /// Returns why the host has closed itself; empty if it has not. See host::failure.
-    using host::failure;
     /// Sets a handler that is called with `failure()` when the host closes itself.
     void on_failure(callback<void(const std::string&)> handler) {
         failure_handler_.set(std::move(handler));
@@ -227,7 +225,7 @@ private:
     message_queue from_self_;  // being delivered
     bool is_full_ = false;
 
-    posix_files files_;  // holds the directory of all logs
+    detail::log_directory directory_;
     std::optional<asio::thread_pool> disk_;
     std::optional<asio::executor_work_guard<detail::strand>> writing_;  // keeps `run` waiting
     unsigned writes_ = 0;                                               // under way
@@ -247,36 +245,6 @@ private:
 using asio_host = basic_asio_host<unsealed>;
 
 // --- details ---------------------------------------------------------------------------------------
-
-namespace detail {
-
-struct own_files {
-    std::unique_ptr<posix_files> own;
-};
-
-/// A log that takes its files along when it goes, so that the directory is free again.
-class log_on_own_files final : own_files, public record_log_on<posix_files> {
-public:
-    log_on_own_files(std::unique_ptr<posix_files> files, record_log<posix_files> log)
-        : own_files{std::move(files)}, record_log_on(std::move(log)) {}
-};
-
-/// A log of the user's own may throw. What it has written is then unknown, as after any error of a disk.
-inline std::expected<void, record_log_error> write_and_sync(group_commit& group) {
-    std::expected<void, record_log_error> result;
-    const auto write = [&] {
-        result = group.write();
-        if (result.has_value()) result = group.sync();
-    };
-    coterie::detail::try_catch(write, [&] {
-        result = std::unexpected(record_log_error{
-            .code = record_log_errc::files_failed,
-            .file = "the log has thrown " + coterie::detail::current_exception_text()});
-    });
-    return result;
-}
-
-}  // namespace detail
 
 template <packet_seal Seal>
 auto basic_asio_host<Seal>::open(asio::io_context& io, asio_host_options options, Seal seal)
@@ -377,6 +345,7 @@ void basic_asio_host<Seal>::set_alarm(std::optional<steady_time> when) {
 
 template <packet_seal Seal>
 bool basic_asio_host<Seal>::learn(const std::string& peer, std::string_view address) {
+    assert_own_thread();
     if (!detail::split_address(address).has_value()) return false;
     if (peer == name()) return true;
     peer_type* const known = network_.find_or_add(peer);
@@ -479,23 +448,9 @@ std::expected<any_record_log*, host_error> basic_asio_host<Seal>::open_log(
     asio_host_options& options = network_.options();
     if (!disk_.has_value()) disk_.emplace(options.disk_threads);
     if (options.open_log) return options.open_log(protocol_name);
-    if (options.directory.empty())
-        return std::unexpected(host_error{host_errc::no_storage, protocol_name});
-    if (protocol_name.front() == '.' || protocol_name.find('/') != std::string::npos)
-        return std::unexpected(
-            host_error{host_errc::storage, protocol_name + ": not the name of a directory"});
-    if (const auto taken = files_.take_directory(options.directory); !taken.has_value())
-        return std::unexpected(storage_error({.code = record_log_errc::files_failed,
-                                              .file = options.directory,
-                                              .cause = taken.error()}));
-    addresses_.use_directory(*disk_);
-    auto files = std::make_unique<posix_files>();
-    record_log_options deferred = options.log;
-    deferred.defer_repair = true;
-    auto log =
-        record_log<posix_files>::open(*files, options.directory + '/' + protocol_name, deferred);
-    if (!log.has_value()) return std::unexpected(storage_error(log.error()));
-    return new detail::log_on_own_files(std::move(files), *std::move(log));
+    auto log = directory_.open_log(options, protocol_name);
+    if (directory_.is_locked()) addresses_.use_directory(*disk_);
+    return log;
 }
 
 template <packet_seal Seal>

@@ -128,6 +128,7 @@ inline void call_table::stop() {
         taken.mapped().call->fail(call_errc::stopped, true, host_->stop_reason_.value_or(""));
         deferred_.push_back(std::move(taken));
     }
+    if (beginnings > 0) return host_->defer_calls(*this, {});
     complete_deferred();
 }
 

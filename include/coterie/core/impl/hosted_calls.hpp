@@ -134,8 +134,7 @@ inline void detail::any_hosted::tear() {
     if (host_->is_halted_) return;
     const std::string what = current_exception_text();
     if (host_->has_log()) host_->observer_->threw(this, what);
-    host_->halt_on_failure("an exception has left the state of " + name_ +
-                           " unknown, and this node has stopped: " + what);
+    host_->halt_on_failure("an exception has left the state of " + name_ + " unknown: " + what);
     host_->on_protocol_failure();
 }
 
