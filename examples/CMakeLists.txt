@@ -86,13 +86,20 @@ foreach(program IN LISTS programs)
     add_dependencies(examples example_${program})
 endforeach()
 
-# These are for copying, so they need the headers alone and are not installed.
+# These are for copying, so they are not installed. All but one need the headers alone.
+set(http_counter_needs coterie::asio coterie::etcd)  # The second brings cpp-httplib.
 add_custom_target(quickstart)
 file(GLOB sources CONFIGURE_DEPENDS quickstart/*.cpp)
 foreach(source IN LISTS sources)
     cmake_path(GET source STEM name)
+    coterie_find_missing(missing ${${name}_needs})
+    if(missing)
+        coterie_leave_out("the example quickstart/${name}" "${missing}")
+        set(COTERIE_${name}_MISSING ${missing} PARENT_SCOPE)
+        continue()
+    endif()
     add_executable(quickstart_${name} ${source})
-    target_link_libraries(quickstart_${name} PRIVATE coterie::coterie coterie_warnings)
+    target_link_libraries(quickstart_${name} PRIVATE coterie::coterie coterie_warnings ${${name}_needs})
     add_dependencies(quickstart quickstart_${name})
 endforeach()
 
