@@ -6,6 +6,7 @@
 // Calls that arrive together are begun on one output, so they share one record and one message to each peer. Completion
 // handlers run outside the host's own functions, so they may do anything with it.
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <deque>
@@ -46,6 +47,8 @@ public:
     virtual void refuse(call_errc code, const std::string& reason) = 0;
     /// Returns whether the handler names an executor, as futures and coroutines do.
     [[nodiscard]] virtual bool has_executor() const noexcept = 0;
+    /// Returns whether the handler only makes a `std::future` ready.
+    [[nodiscard]] virtual bool sets_future() const noexcept = 0;
     /// Passes the result to the handler, here if its executor allows that.
     virtual void dispatch() = 0;
     /// Passes the result to the handler later, on its executor or else on Asio's system executor.
@@ -85,6 +88,7 @@ public:
 private:
     void schedule();
     void drain();
+    void reverse_adjacent_futures();
     void begin(const call& c);
     void deliver(std::size_t most, bool is_within_host);
 
@@ -150,6 +154,7 @@ inline void call_mailbox::drain() {
     const std::vector<call> submitted = std::exchange(submitted_, {});
     const std::vector<call> cancelled = std::exchange(cancelled_, {});
     const std::size_t finished = finished_.size();
+    reverse_adjacent_futures();
     lock.unlock();
     if (!submitted.empty()) {
         in_one_call_([&] {
@@ -158,6 +163,17 @@ inline void call_mailbox::drain() {
     }
     for (const call& c : cancelled) coterie::detail::call_access::cancel(*target_, c->id);
     deliver(finished, false);
+}
+
+// A thread with many futures waits for its oldest. If that one were set first, the thread would wake and sleep again for each
+// of the others. Callbacks and coroutines keep their places, because they can observe the order.
+inline void call_mailbox::reverse_adjacent_futures() {
+    const auto is_future = [](const call& c) { return c->sets_future(); };
+    for (auto last = finished_.begin(); last != finished_.end();) {
+        const auto first = std::find_if(last, finished_.end(), is_future);
+        last = std::find_if_not(first, finished_.end(), is_future);
+        std::reverse(first, last);
+    }
 }
 
 inline void call_mailbox::begin(const call& c) {

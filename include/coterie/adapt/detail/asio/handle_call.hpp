@@ -3,7 +3,9 @@
 
 // Joins a call object (core/detail/call_front.hpp) with an Asio completion handler. Private to adapt/asio_handle.hpp.
 
+#include <concepts>
 #include <expected>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -60,6 +62,13 @@ public:
     }
 
     [[nodiscard]] bool has_executor() const noexcept override { return names_executor; }
+
+    // The handler of `use_future` has no public name.
+    [[nodiscard]] bool sets_future() const noexcept override {
+        return requires(Handler& handler) {
+            { handler.get_future() } -> std::same_as<std::future<result>>;
+        };
+    }
 
     // The system executor would end the process if a callback threw, so a callback is called directly.
     void dispatch() override {
