@@ -43,12 +43,12 @@ foreach(room IN LISTS rooms)
     )
 endforeach()
 
+target_include_directories(adapt_bench PRIVATE ${PROJECT_SOURCE_DIR}/tests)  # for support/temporary_folder.hpp
 if(TARGET coterie::asio)
     target_link_libraries(adapt_bench PRIVATE coterie::asio)
 endif()
 if(TARGET coterie::sqlite)
     target_link_libraries(adapt_bench PRIVATE coterie::sqlite)
-    target_include_directories(adapt_bench PRIVATE ${PROJECT_SOURCE_DIR}/tests)  # for support/temporary_folder.hpp
 endif()
 if(TARGET coterie::sodium)
     target_link_libraries(adapt_bench PRIVATE coterie::sodium)
