@@ -13,16 +13,14 @@
 //   curl 127.0.0.1:8003/status
 #include <charconv>
 #include <chrono>
-#include <csignal>
 #include <cstdint>
 #include <cstdio>
+#include <exception>
 #include <string>
-#include <string_view>
-#include <system_error>
 #include <thread>
 
 #include <httplib.h>
-#include <pthread.h>
+#include <signal.h>
 #include <asio/use_future.hpp>
 
 #include <coterie/adapt/host_thread.hpp>
@@ -92,7 +90,7 @@ void add_routes(httplib::Server& server, adapt::asio_handle<shared_counter> shar
 }
 
 // Returns 0 if the text is no port.
-std::uint16_t parse_port(std::string_view text) {
+std::uint16_t parse_port(const std::string& text) {
     std::uint16_t port = 0;
     const char* const end = text.data() + text.size();
     return std::from_chars(text.data(), end, port).ptr == end ? port : 0;
@@ -103,16 +101,15 @@ int fail(const std::string& why) {
     return 1;
 }
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
     const std::uint16_t http_port = argc < 4 ? 0 : parse_port(argv[2]);
     if (http_port == 0) {
-        return fail(
-            "usage: http_counter a|b|c HTTP_PORT IP:PORT [IP:PORT of others]...");
+        return fail("usage: http_counter a|b|c HTTP_PORT IP:PORT [PEER_IP:PORT]...");
     }
     const std::string name = argv[1];
 
     // Threads inherit this mask, so the signals wait for sigwait below.
-    sigset_t stop_signals;
+    sigset_t stop_signals;  // NOLINT(misc-include-cleaner): <signal.h> has it
     sigemptyset(&stop_signals);
     sigaddset(&stop_signals, SIGINT);
     sigaddset(&stop_signals, SIGTERM);
@@ -162,4 +159,6 @@ int main(int argc, char** argv) {
     if (!node.stop(std::chrono::seconds(5))) {
         return fail("stopped before all was written and sent");
     }
+} catch (const std::exception& error) {
+    return fail(error.what());
 }
