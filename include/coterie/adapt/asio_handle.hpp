@@ -75,23 +75,22 @@ private:
     template <class Call, class Token>
     auto start_call(Call what, saturated_nanoseconds timeout, Token&& token) const {
         // A coroutine's call begins only when it is awaited, and so does its timeout.
-        const auto initiation = [self = *this, timeout](auto handler, Call begun) {
+        auto initiation = [self = *this, timeout](auto handler, Call begun) {
             self.send(std::move(begun), timeout, std::move(handler));
         };
-        return asio::async_initiate<Token, void(typename Call::result)>(initiation, token,
-                                                                        std::move(what));
+        return asio::async_initiate<Token, void(typename Call::result)>(std::move(initiation),
+                                                                        token, std::move(what));
     }
 
     template <class Call, class Handler>
     void send(Call what, saturated_nanoseconds timeout, Handler handler) const {
         auto slot = asio::get_associated_cancellation_slot(handler);
         const steady_time deadline = saturating_add(boottime_clock::now(), timeout);
-        const detail::call_mailbox::call mailed =
-            std::make_shared<detail::handle_call<P, Call, Handler>>(
-                *mailbox_, target_, std::move(what), deadline, std::move(handler));
+        detail::call_mailbox::call mailed = std::make_shared<detail::handle_call<P, Call, Handler>>(
+            *mailbox_, target_, std::move(what), deadline, std::move(handler));
         // The slot is not cleared at the end: that would race with a signal from the caller's thread.
         if (slot.is_connected()) slot.assign(canceller{mailbox_, mailed});
-        mailbox_->submit(mailed);
+        mailbox_->submit(std::move(mailed));
     }
 
     struct canceller {

@@ -8,12 +8,14 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <deque>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -27,6 +29,7 @@
 #include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/callback.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_access.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/hosted.hpp>
@@ -34,15 +37,15 @@
 namespace coterie::inline v0::adapt::detail {
 
 /// A call with its completion handler, whatever its protocol is.
-class mailed_call : public std::enable_shared_from_this<mailed_call> {
+class mailed_call {
 public:
     mailed_call() = default;
     mailed_call(const mailed_call&) = delete;
     mailed_call& operator=(const mailed_call&) = delete;
     virtual ~mailed_call() = default;
 
-    /// Passes the call to its protocol. It calls `call_mailbox::finish` when it has its result.
-    virtual void begin() = 0;
+    /// Passes the call to its protocol. It owns itself by `self`, until it gives that to `call_mailbox::finish`.
+    virtual void begin(std::shared_ptr<mailed_call> self) = 0;
     /// Makes an error the result of a call that was not begun.
     virtual void refuse(call_errc code, const std::string& reason) = 0;
     /// Returns whether the handler names an executor, as futures and coroutines do.
@@ -66,52 +69,66 @@ public:
 
     call_mailbox(strand on, coterie::detail::any_hosted& target, batch_runner in_one_call,
                  std::size_t max_calls)
-        : on_(std::move(on)),
+        : max_calls_(max_calls),
+          on_(std::move(on)),
           target_(&target),
-          in_one_call_(std::move(in_one_call)),
-          max_calls_(max_calls) {}
+          in_one_call_(std::move(in_one_call)) {}
 
     // Any thread may call these two.
 
-    void submit(const call& c);
+    void submit(call c);
     void cancel(const call& c);
 
     // These belong to the strand.
 
     /// Takes a call that was submitted, and has its result.
-    void finish(const call& c);
+    void finish(call c);
     /// Completes all calls that are here, and refuses later ones. Requires: the host has halted.
     void close(const std::string& reason);
     /// Forgets the host and its io_context, which handles may outlive. Requires: it is closed.
     void detach();
 
 private:
+    // A thread that was woken often makes its next call at once. If the first such call were written alone, the others would
+    // wait for its sync and then for their own. So for this time, the calls wait until as many have come as threads were woken.
+    static constexpr std::chrono::microseconds linger{200};
+
     void schedule();
     void drain();
-    void reverse_adjacent_futures();
-    void begin(const call& c);
-    void deliver(std::size_t most, bool is_within_host);
+    [[nodiscard]] bool expects_more_calls() const;
+    void take_refused();
+    void begin(call c);
+    std::size_t reverse_adjacent_futures();
+    void deliver(bool is_within_host);
 
+    const std::size_t max_calls_;
+
+    // The mutex guards these.
     std::mutex mutex_;
     std::optional<strand> on_;
-    coterie::detail::any_hosted* target_;
-    batch_runner in_one_call_;
-    std::size_t max_calls_;
     std::size_t in_flight_ = 0;
     std::vector<call> submitted_;
     std::vector<call> cancelled_;
-    std::deque<call> finished_;
+    std::vector<call> refused_;
     bool is_scheduled_ = false;
     std::optional<std::string> closed_by_;
+
+    // These belong to the strand.
+    coterie::detail::any_hosted* target_;
+    batch_runner in_one_call_;
+    std::deque<call> finished_;
+    std::size_t newly_finished_ = 0;  // They still count as in flight.
+    std::size_t woken_ = 0;           // futures that the last delivery has set
+    steady_time woken_at_;
 };
 
 // --- details ---------------------------------------------------------------------------------------
 
-inline void call_mailbox::submit(const call& c) {
+inline void call_mailbox::submit(call c) {
     std::unique_lock lock(mutex_);
     if (!closed_by_.has_value() && in_flight_ < max_calls_) {
         ++in_flight_;
-        submitted_.push_back(c);
+        submitted_.push_back(std::move(c));
         return schedule();
     }
     c->refuse(closed_by_.has_value() ? call_errc::stopped : call_errc::overloaded,
@@ -120,7 +137,7 @@ inline void call_mailbox::submit(const call& c) {
     const bool is_run = !closed_by_.has_value() ||
                         (on_.has_value() && on_->get_inner_executor().running_in_this_thread());
     if (is_run && !c->has_executor()) {
-        finished_.push_back(c);
+        refused_.push_back(std::move(c));
         return schedule();
     }
     lock.unlock();
@@ -135,10 +152,10 @@ inline void call_mailbox::cancel(const call& c) {
     schedule();
 }
 
-inline void call_mailbox::finish(const call& c) {
+inline void call_mailbox::finish(call c) {
+    finished_.push_back(std::move(c));
+    if (newly_finished_++ > 0) return;
     const std::scoped_lock lock(mutex_);
-    --in_flight_;
-    finished_.push_back(c);
     schedule();
 }
 
@@ -151,45 +168,67 @@ inline void call_mailbox::schedule() {
 inline void call_mailbox::drain() {
     std::unique_lock lock(mutex_);
     is_scheduled_ = false;
-    const std::vector<call> submitted = std::exchange(submitted_, {});
+    if (expects_more_calls()) {
+        schedule();
+        lock.unlock();
+        return std::this_thread::yield();
+    }
+    std::vector<call> submitted = std::exchange(submitted_, {});
     const std::vector<call> cancelled = std::exchange(cancelled_, {});
-    const std::size_t finished = finished_.size();
-    reverse_adjacent_futures();
+    take_refused();
     lock.unlock();
     if (!submitted.empty()) {
         in_one_call_([&] {
-            for (const call& c : submitted) begin(c);
+            for (call& c : submitted) begin(std::move(c));
         });
     }
     for (const call& c : cancelled) coterie::detail::call_access::cancel(*target_, c->id);
-    deliver(finished, false);
+    // A caller who has its result must find room for its next call.
+    lock.lock();
+    in_flight_ -= std::exchange(newly_finished_, 0);
+    lock.unlock();
+    woken_ = reverse_adjacent_futures();
+    deliver(false);
+    woken_at_ = steady_clock::now();
+}
+
+inline bool call_mailbox::expects_more_calls() const {
+    const bool has_other_work = !finished_.empty() || !cancelled_.empty() || !refused_.empty();
+    return !has_other_work && !submitted_.empty() && submitted_.size() < woken_ &&
+           steady_clock::now() < woken_at_ + linger;
+}
+
+inline void call_mailbox::take_refused() {
+    for (call& c : std::exchange(refused_, {})) finished_.push_back(std::move(c));
+}
+
+inline void call_mailbox::begin(call c) {
+    mailed_call& begun = *c;
+    if (!begun.is_cancelled) return begun.begin(std::move(c));
+    begun.refuse(call_errc::cancelled, {});
+    finish(std::move(c));
 }
 
 // A thread with many futures waits for its oldest. If that one were set first, the thread would wake and sleep again for each
-// of the others. Callbacks and coroutines keep their places, because they can observe the order.
-inline void call_mailbox::reverse_adjacent_futures() {
+// of the others. Callbacks and coroutines keep their places, because they can observe the order. Returns: the number of futures.
+inline std::size_t call_mailbox::reverse_adjacent_futures() {
     const auto is_future = [](const call& c) { return c->sets_future(); };
+    std::size_t futures = 0;
     for (auto last = finished_.begin(); last != finished_.end();) {
         const auto first = std::find_if(last, finished_.end(), is_future);
         last = std::find_if_not(first, finished_.end(), is_future);
         std::reverse(first, last);
+        futures += static_cast<std::size_t>(last - first);
     }
+    return futures;
 }
 
-inline void call_mailbox::begin(const call& c) {
-    if (!c->is_cancelled) return c->begin();
-    c->refuse(call_errc::cancelled, {});
-    finish(c);
-}
-
-// Each call leaves the queue only for its turn, because a handler may stop or destroy the host.
-inline void call_mailbox::deliver(std::size_t most, bool is_within_host) {
-    for (; most > 0; --most) {
-        std::unique_lock lock(mutex_);
-        if (finished_.empty()) return;
+// Each call leaves the queue only for its turn, because a handler may stop or destroy the host. What is finished meanwhile
+// waits for the next round.
+inline void call_mailbox::deliver(bool is_within_host) {
+    for (std::size_t left = finished_.size(); left > 0 && !finished_.empty(); --left) {
         const call c = std::move(finished_.front());
         finished_.pop_front();
-        lock.unlock();
         // A coroutine often owns the host, so it must not resume while the host is on the stack.
         const bool is_posted = is_within_host && c->has_executor();
         coterie::detail::try_catch([&] { is_posted ? c->post() : c->dispatch(); },
@@ -201,13 +240,13 @@ inline void call_mailbox::close(const std::string& reason) {
     std::unique_lock lock(mutex_);
     if (!closed_by_.has_value()) closed_by_ = reason;
     cancelled_.clear();
-    for (const call& c : std::exchange(submitted_, {})) {
+    for (call& c : std::exchange(submitted_, {})) {
         c->refuse(call_errc::stopped, reason);
-        finished_.push_back(c);
+        refused_.push_back(std::move(c));
     }
-    const std::size_t finished = finished_.size();
+    take_refused();
     lock.unlock();
-    deliver(finished, true);
+    deliver(true);
 }
 
 inline void call_mailbox::detach() {
@@ -215,9 +254,9 @@ inline void call_mailbox::detach() {
     on_.reset();
     target_ = nullptr;
     // The last callbacks may have made further calls.
-    const std::deque<call> refused = std::exchange(finished_, {});
+    take_refused();
     lock.unlock();
-    for (const call& c : refused) c->post();
+    for (const call& c : std::exchange(finished_, {})) c->post();
 }
 
 }  // namespace coterie::inline v0::adapt::detail

@@ -49,10 +49,11 @@ public:
           work_(asio::get_associated_executor(handler)),
           handler_(std::move(handler)) {}
 
-    void begin() override {
-        const auto done = [this, self = shared_from_this()](result outcome) {
+    void begin(std::shared_ptr<mailed_call> self) override {
+        self_ = std::move(self);
+        const auto done = [this](result outcome) {
             result_.emplace(std::move(outcome));
-            mailbox_->finish(self);
+            mailbox_->finish(std::move(self_));
         };
         id = coterie::detail::call_access::begin(*target_, call_, deadline_, done);
     }
@@ -99,6 +100,7 @@ private:
     asio::executor_work_guard<executor> work_;  // The handler's io_context keeps running meanwhile.
     Handler handler_;
     std::optional<result> result_;
+    std::shared_ptr<mailed_call> self_;  // It is set while the protocol has the call.
 };
 
 template <class P, class F>
