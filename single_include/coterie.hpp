@@ -34765,7 +34765,12 @@ class read_call : public coterie::detail::call_type<query_value<Machine, Query>,
                                                     coterie::detail::call_effect::none,
                                                     coterie::detail::call_series::reads> {
 public:
-    explicit read_call(Query query) : query_(std::move(query)) {}
+    read_call(Query query, bool waits_for_leader)
+        : query_(std::move(query)), waits_for_leader_(waits_for_leader) {}
+
+    [[nodiscard]] bool can_retry(const call_error<raft_errc>& why) const noexcept {
+        return waits_for_leader_ && why.cause == raft_errc::no_leader;
+    }
 
     std::expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
                                                               auto& out) const {
@@ -34793,6 +34798,7 @@ public:
 
 private:
     Query query_;
+    bool waits_for_leader_;
 };
 
 template <class Value, class Cause>
@@ -37065,7 +37071,7 @@ public:
 
     template <class Query, class Token>
     auto read(Query query, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::read_call<Machine, Query>(std::move(query)), timeout,
+        return this->make_call(detail::read_call<Machine, Query>(std::move(query), true), timeout,
                                std::forward<Token>(token));
     }
 
@@ -37133,8 +37139,8 @@ public:
 
     void read(callback<void(read_result)> done) {
         const auto address_of = [](const Machine& state) { return &state; };
-        request(detail::read_call<Machine, decltype(address_of)>(address_of), std::move(done),
-                raft_errc::node_stopped, raft_errc::node_stopped);
+        request(detail::read_call<Machine, decltype(address_of)>(address_of, false),
+                std::move(done), raft_errc::node_stopped, raft_errc::node_stopped);
     }
 
     void backup(callback<void(backup_result)> done);
@@ -44645,6 +44651,8 @@ struct store_call : coterie::detail::call_type<client_event, store_errc, Effect>
 
 class lock_call : public store_call<call_effect::none> {
 public:
+    static constexpr bool can_undo = true;
+
     lock_call(std::vector<std::string> names, lock_options options)
         : names_(std::move(names)), options_(std::move(options)) {}
 
@@ -44654,6 +44662,9 @@ public:
     static abandoned abandon(auto& client, std::uint64_t number, steady_time now, auto& out) {
         client.end(number, now, out);
         return abandoned::in_flight;
+    }
+    static void undo(auto& client, const client_event& acquired, steady_time now, auto& out) {
+        client.end(acquired.number, now, out);
     }
 
 private:
@@ -44666,7 +44677,8 @@ public:
     explicit release_call(std::uint64_t lock) : lock_(lock) {}
 
     begun begin(auto& client, steady_time now, auto& out) const {
-        if (!client.holds(lock_, now)) return not_applied(call_errc::failed, store_errc::refused);
+        if (!client.holds(lock_, now))
+            return not_applied(call_errc::failed, store_errc::refused, "the lock is not held");
         client.end(lock_, now, out);
         return lock_;
     }
@@ -46472,13 +46484,13 @@ public:
     any_call& operator=(const any_call&) = delete;
     virtual ~any_call() = default;
 
-    virtual std::optional<call_id> begin() = 0;
+    using next_step = std::optional<call_id>;
 
-    virtual bool take(const void* event) = 0;
+    virtual next_step advance() = 0;
 
-    virtual bool poll() = 0;
+    virtual next_step take(const void* event) = 0;
     [[nodiscard]] virtual bool has_succeeded() const noexcept = 0;
-    virtual abandoned abandon(std::uint64_t number) = 0;
+    virtual abandoned abandon() = 0;
 
     virtual void fail(call_errc code, bool may_be_sent, const std::string& reason) = 0;
 
@@ -46523,9 +46535,13 @@ private:
 
     static constexpr std::chrono::milliseconds refusal_delay{1};
 
-    void wait(taken_call taken);
+    [[nodiscard]] static bool is_polled(call_id id) noexcept {
+        return id.series == static_cast<std::uint8_t>(call_series::polled);
+    }
+    void wait(taken_call taken, call_id awaited);
     void on_timer(call_id id);
     taken_call give_up(entries::iterator at, call_errc why);
+    void retire(taken_call& taken);
     void complete(taken_call taken);
     void defer(taken_call taken, std::chrono::nanoseconds delay);
 
@@ -46533,7 +46549,8 @@ private:
     any_hosted* owner_;
     entries waiting_;
     std::vector<taken_call> deferred_;
-    std::uint64_t last_serial_ = 0;
+
+    std::map<std::uint64_t, call_id> moved_;
 };
 
 }
@@ -47148,6 +47165,12 @@ public:
 
     void after(std::chrono::nanoseconds d, callback<void()> f) { set_timer(d, std::move(f)); }
 
+    template <std::integral Rep, class Period>
+        requires std::convertible_to<std::chrono::duration<Rep, Period>, std::chrono::nanoseconds>
+    void after(std::chrono::duration<Rep, Period> d, callback<void()> f) {
+        set_timer(d, std::move(f));
+    }
+
     host_timer set_timer(steady_time when, callback<void()> f);
     host_timer set_timer(saturated_nanoseconds d, callback<void()> f) {
         return set_timer(saturating_add(now(), d), std::move(f));
@@ -47266,6 +47289,8 @@ private:
     std::vector<detail::any_hosted*> due_;
     std::map<host_timer, callback<void()>> timers_;
     std::uint64_t last_timer_ = 0;
+    std::uint64_t last_call_ =
+        0;
     callback_slot<const std::string&> peer_handler_;
     std::optional<steady_time> alarm_;
     detail::host_observer* observer_ = nullptr;
@@ -47301,10 +47326,10 @@ private:
 namespace coterie::inline v0::detail {
 
 inline call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
-    const std::uint64_t serial = ++last_serial_;
+    const std::uint64_t serial = ++host_->last_call_;
     taken_call taken =
         waiting_.extract(waiting_.try_emplace({.serial = serial}, call, deadline).first);
-    std::optional<call_id> awaited;
+    any_call::next_step awaited;
     if (host_->stop_reason_.has_value()) {
         call->fail(call_errc::stopped, false, *host_->stop_reason_);
     } else if (deadline.has_value() && *deadline <= host_->now()) {
@@ -47312,7 +47337,7 @@ inline call_id call_table::begin(any_call* call, std::optional<steady_time> dead
     } else if (deadline.has_value() && waiting_.size() >= host_->traits().max_calls) {
         call->fail(call_errc::overloaded, false, {});
     } else {
-        awaited = call->begin();
+        awaited = call->advance();
     }
     if (!awaited.has_value()) {
         defer(std::move(taken),
@@ -47321,16 +47346,21 @@ inline call_id call_table::begin(any_call* call, std::optional<steady_time> dead
     }
     awaited->serial = serial;
     taken.key() = *awaited;
-    wait(std::move(taken));
+    wait(std::move(taken), *awaited);
     return *awaited;
 }
 
-inline void call_table::wait(taken_call taken) {
-    const call_id id = taken.key();
+inline void call_table::wait(taken_call taken, call_id awaited) {
+    const call_id id{awaited.series, awaited.number, taken.key().serial};
+    if (std::exchange(taken.key(), id) != id) moved_[id.serial] = id;
     entry& e = taken.mapped();
+    host_->cancel_timer(e.timer);
     steady_time wake_at = e.deadline.value_or(steady_time::max());
-    if (id.series == static_cast<std::uint8_t>(call_series::polled))
-        wake_at = std::min(wake_at, saturating_add(host_->now(), poll_interval));
+    if (is_polled(id)) {
+
+        const auto slowdown = static_cast<std::int64_t>(1 + waiting_.size() / 1'000);
+        wake_at = std::min(wake_at, saturating_add(host_->now(), slowdown * poll_interval));
+    }
     if (wake_at != steady_time::max())
         e.timer = host_->set_timer(wake_at, [this, id] { on_timer(id); });
     waiting_.insert(std::move(taken));
@@ -47339,7 +47369,7 @@ inline void call_table::wait(taken_call taken) {
 inline bool call_table::respond(const responses& to, const void* event) {
     const auto series = static_cast<std::uint8_t>(to.series);
 
-    const std::uint64_t last_serial = last_serial_;
+    const std::uint64_t last_serial = host_->last_call_;
     bool is_taken = false;
     call_id id{.series = series, .number = to.first};
     for (auto at = waiting_.upper_bound(id); at != waiting_.end(); at = waiting_.upper_bound(id)) {
@@ -47348,18 +47378,18 @@ inline bool call_table::respond(const responses& to, const void* event) {
         if (id.serial > last_serial) continue;
         taken_call taken = waiting_.extract(at);
         any_call* const call = taken.mapped().call;
-        bool has_result = true;
+        any_call::next_step awaited;
         const auto fail = [&] {
             call->fail(call_errc::exception, true, current_exception_text());
             host_->keep_exception();
         };
-        if (call != nullptr) try_catch([&] { has_result = call->take(event); }, fail);
-        if (!has_result) {
-            waiting_.insert(std::move(taken));
-            continue;
-        }
-        is_taken = true;
-        if (call != nullptr) complete(std::move(taken));
+        if (call != nullptr) try_catch([&] { awaited = call->take(event); }, fail);
+
+        is_taken = is_taken || !awaited.has_value() || is_polled(*awaited);
+        if (awaited.has_value())
+            wait(std::move(taken), *awaited);
+        else if (call != nullptr)
+            complete(std::move(taken));
     }
     return is_taken && !to.is_shared;
 }
@@ -47370,19 +47400,19 @@ inline void call_table::on_timer(call_id id) {
     if (at == waiting_.end()) return;
     taken_call taken;
     owner_->step([&] {
-        const bool is_polled = id.series == static_cast<std::uint8_t>(call_series::polled);
-        if (is_polled && at->second.call->poll())
-            taken = waiting_.extract(at);
-        else if (at->second.deadline <= host_->now())
+        if (at->second.deadline <= host_->now())
             taken = give_up(at, call_errc::timed_out);
+        else if (const any_call::next_step awaited = at->second.call->advance())
+            wait(waiting_.extract(at), *awaited);
         else
-            wait(waiting_.extract(at));
+            taken = waiting_.extract(at);
     });
     if (!taken.empty()) complete(std::move(taken));
 }
 
 inline bool call_table::cancel(call_id id) {
-    const auto at = waiting_.find(id);
+    const auto moved = moved_.find(id.serial);
+    const auto at = waiting_.find(moved == moved_.end() ? id : moved->second);
     if (at == waiting_.end() || at->second.call == nullptr) return false;
 
     const counted_scope inside(beginnings);
@@ -47392,7 +47422,7 @@ inline bool call_table::cancel(call_id id) {
 
 inline auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
     const call_id id = at->first;
-    const abandoned outcome = at->second.call->abandon(id.number);
+    const abandoned outcome = at->second.call->abandon();
     at->second.call->fail(why, outcome != abandoned::never_sent, {});
     taken_call taken = waiting_.extract(at);
 
@@ -47416,14 +47446,19 @@ inline void call_table::drop_released_forms() noexcept {
     std::erase_if(deferred_, [](const taken_call& t) { return !t.mapped().deadline.has_value(); });
 }
 
+inline void call_table::retire(taken_call& taken) {
+    host_->cancel_timer(taken.mapped().timer);
+    moved_.erase(taken.key().serial);
+}
+
 inline void call_table::complete(taken_call taken) {
     if (beginnings > 0) return defer(std::move(taken), {});
-    host_->cancel_timer(taken.mapped().timer);
+    retire(taken);
     host_->run_guarded([&] { taken.mapped().call->complete(); });
 }
 
 inline void call_table::defer(taken_call taken, std::chrono::nanoseconds delay) {
-    host_->cancel_timer(taken.mapped().timer);
+    retire(taken);
     deferred_.push_back(std::move(taken));
     if (deferred_.size() == 1) host_->defer_calls(*this, delay);
 }
@@ -47686,39 +47721,33 @@ public:
     typed_call(Hosted& hosted, Call call, Done done)
         : hosted_(&hosted), call_(std::move(call)), done_(std::move(done)) {}
 
-    std::optional<call_id> begin() override {
-        call_id awaited{.series = static_cast<std::uint8_t>(Call::series)};
+    next_step advance() override {
         if constexpr (is_polled) {
-            if (poll()) return std::nullopt;
+            return conclude(call_.poll(hosted_->protocol_, hosted_->now(), hosted_->out_));
         } else {
             auto number = call_.begin(hosted_->protocol_, hosted_->now(), hosted_->out_);
-            if (!number.has_value()) {
-                result_.emplace(std::unexpect, std::move(number.error()));
-                return std::nullopt;
-            }
-            awaited.number = *number;
+            if (!number.has_value()) return conclude(std::unexpected(std::move(number.error())));
+            request_ = {.series = static_cast<std::uint8_t>(Call::series), .number = *number};
+            return request_;
         }
-        return awaited;
     }
 
-    bool take([[maybe_unused]] const void* event) override {
-        if constexpr (!is_polled)
-            keep(call_.take(*hosted_, *static_cast<const typename Hosted::event*>(event)));
-        return result_.has_value();
-    }
-
-    bool poll() override {
+    next_step take([[maybe_unused]] const void* event) override {
         if constexpr (is_polled)
-            keep(call_.poll(hosted_->protocol_, hosted_->now(), hosted_->out_));
-        return result_.has_value();
+            return request_;
+        else
+            return conclude(
+                call_.take(*hosted_, *static_cast<const typename Hosted::event*>(event)));
     }
 
     [[nodiscard]] bool has_succeeded() const noexcept override {
         return result_.has_value() && result_->has_value();
     }
 
-    abandoned abandon([[maybe_unused]] std::uint64_t number) override {
+    abandoned abandon() override {
         auto& protocol = hosted_->protocol_;
+        const std::uint64_t number = request_.number;
+        if (!is_polled && request_ == call_id()) return abandoned::never_sent;
         if constexpr (requires { call_.abandon(protocol, number, hosted_->now(), hosted_->out_); })
             return call_.abandon(protocol, number, hosted_->now(), hosted_->out_);
         else
@@ -47726,10 +47755,10 @@ public:
     }
 
     void fail(call_errc code, bool may_be_sent, const std::string& reason) override {
-        const bool is_indeterminate = may_be_sent && Call::writes;
-        result_.emplace(
-            std::unexpect,
-            error{.code = code, .is_indeterminate = is_indeterminate, .reason = reason});
+        error why{.code = code, .is_indeterminate = may_be_sent && Call::writes, .reason = reason};
+
+        if (code == call_errc::timed_out && result_.has_value()) why.cause = result_->error().cause;
+        result_.emplace(std::unexpect, std::move(why));
     }
 
     void complete() override {
@@ -47741,13 +47770,19 @@ private:
     using result = typename Call::result;
     static constexpr bool is_polled = Call::series == call_series::polled;
 
-    void keep(std::optional<result> found) {
-        if (found.has_value()) result_.emplace(*std::move(found));
+    next_step conclude(std::optional<result> found) {
+        if (!found.has_value()) return request_;
+        const result& outcome = result_.emplace(*std::move(found));
+        if constexpr (requires { call_.can_retry(outcome.error()); }) {
+            if (!outcome.has_value() && call_.can_retry(outcome.error())) return request_ = {};
+        }
+        return std::nullopt;
     }
 
     Hosted* hosted_;
     Call call_;
     Done done_;
+    call_id request_;
     std::optional<result> result_;
 };
 

@@ -2,10 +2,7 @@
 // The suite of calls (support/call_suite.hpp) on sockets: on the strand, through a handle, and from many threads.
 #include <atomic>
 #include <chrono>
-#include <cstddef>
-#include <future>
 #include <memory>
-#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -16,6 +13,7 @@
 #include <asio/cancellation_signal.hpp>
 #include <asio/cancellation_type.hpp>
 #include <asio/executor_work_guard.hpp>
+#include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/use_future.hpp>
 
@@ -155,4 +153,28 @@ TEST_CASE("calls of leader_follower on sockets complete exactly once", "[concurr
 
 TEST_CASE("calls of a coordination client on sockets complete exactly once", "[concurrent]") {
     check_all_calls<test::coordination_subject>();
+}
+
+TEST_CASE("a lock is given back if its call is cancelled just before the result arrives") {
+    using subject = test::coordination_subject;
+    const std::chrono::minutes timeout(1);
+    std::vector<std::string> came;
+    const auto note = [&](const auto& result) { came.push_back(test::ending_of(result).kind); };
+    asio::io_context callers;
+    asio::cancellation_signal signal;
+    test::socket_cluster nodes;
+    for (const char* name : {"a", "b"}) nodes.start(name, subject::run);
+    const auto locks = subject_handle<subject>(nodes);
+    const auto& client = nodes.at("a").find<subject::protocol>("subject")->protocol();
+    locks.lock("job", {}, timeout,
+               asio::bind_cancellation_slot(signal.slot(), asio::bind_executor(callers, note)));
+    // The result waits in the caller's io_context. The first call of a client has the number 1.
+    REQUIRE(nodes.run_until([&] { return client.holds(1, nodes.at("a").now()); }));
+    signal.emit(asio::cancellation_type::terminal);
+    locks.lock("job", {}, timeout, note);
+    REQUIRE(nodes.run_until([&] {
+        callers.poll();
+        return came.size() == 2;
+    }));
+    CHECK(came == std::vector<std::string>{test::not_applied(call_errc::cancelled), "ok"});
 }

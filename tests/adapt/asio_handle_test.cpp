@@ -257,3 +257,16 @@ TEST_CASE("any thread may call a host whose io_context nobody runs", "[concurren
     while (came.size() < 2) n.io.run_one();
     CHECK(came == handle_texts{"1", "3"});
 }
+
+TEST_CASE("a callback that throws after the host is gone does not end the process",
+          "[concurrent]") {
+    const tally_handle handle = handled_node(true).handle;
+    auto alive = std::make_shared<int>();
+    const std::weak_ptr<int> watched = alive;
+    handle.submit(1, ample, [alive = std::move(alive)](const auto& result) {
+        throw std::runtime_error(text_of_call(result));
+    });
+    // The callback is destroyed only after its exception has left it.
+    while (!watched.expired()) std::this_thread::yield();
+    CHECK(!handle.submit(1, ample, asio::use_future).get().has_value());
+}

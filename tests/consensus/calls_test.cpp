@@ -17,6 +17,7 @@
 #include <coterie/consensus/simulated_state.hpp>
 #include <coterie/consensus/state_store.hpp>
 #include <coterie/consensus/verify.hpp>
+#include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
@@ -328,4 +329,31 @@ TEST_CASE("each read ends when the state's store fails") {
     CHECK(open_commands == 0);
     CHECK(open_reads == 0);
     CHECK(failed_reads > 0);
+}
+
+TEST_CASE("a read with a timeout waits for a leader") {
+    led_cluster<shared_tally> c;
+    c.on("b").submit(7, seconds(5), c.note());
+    CHECK(c.run() == results{"7"});
+    c.isolate("b");
+    c.on("b").read(total_of, seconds(5), c.note());
+    const call_id cancelled = c.on("b").read(total_of, seconds(60), c.note());
+    c.on("b").read(total_of, seconds(60), c.note());
+    CHECK(c.run() == results{"no leader has confirmed the read (not applied)"});
+    // The call has been through several requests since it got this id.
+    CHECK(c.on("b").cancel(cancelled));
+    CHECK(!c.on("b").cancel(cancelled));
+    c.world.heal();
+    CHECK(c.run() == results{"cancelled (not applied)", "7"});
+}
+
+TEST_CASE("the id of a call cancels no call of another protocol") {
+    led_cluster<shared_tally> c;
+    const shared_tally leaderless({.name = "d"});
+    auto* const first = c.node("d").add("first", leaderless).value();
+    auto* const second = c.node("d").add("second", leaderless).value();
+    const call_id of_first = first->submit(1, seconds(1), c.note());
+    second->submit(1, seconds(1), c.note());
+    CHECK(!second->cancel(of_first));
+    CHECK(c.run() == results(2, "timed out (not applied)"));
 }

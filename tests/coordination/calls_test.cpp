@@ -88,7 +88,8 @@ TEST_CASE("a lock is taken, used and given back by calls") {
     CHECK(c.run() == call_texts{"released"});
     c.x->guarded(lock, write, seconds(5), c.note());
     c.x->unlock(lock, seconds(5), c.note());
-    CHECK(c.run() == call_texts(2, "a condition does not hold (not applied)"));
+    CHECK(c.run() == call_texts{"a condition does not hold (not applied)",
+                                "a condition does not hold: the lock is not held (not applied)"});
     c.y->read({.key = "done"}, seconds(5), c.note());
     CHECK(c.run() == call_texts{"listed"});
     CHECK(c.last.keys.at(0).value == "yes");

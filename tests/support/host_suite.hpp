@@ -399,6 +399,7 @@ inline void check_cancelled_timers(host_cluster& nodes) {
     second = node.set_timer(due, [&] { fired.push_back(2); });
     const host_timer third = node.set_timer(1ms, [&] { fired.push_back(3); });
     node.set_timer(due + 10ms, [&] { fired.push_back(4); });
+    node.after(std::chrono::hours::max(), [&] { fired.push_back(5); });
     CHECK(node.cancel_timer(third));
     CHECK(!node.cancel_timer(third));
     CHECK(!node.cancel_timer({}));

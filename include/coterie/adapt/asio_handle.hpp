@@ -9,6 +9,7 @@
 //   const auto count = counter.submit(1, 2s, asio::use_future).get();
 //   const auto count = co_await counter.submit(1, 2s, asio::use_awaitable);
 
+#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -86,8 +87,16 @@ private:
     void send(Call what, saturated_nanoseconds timeout, Handler handler) const {
         auto slot = asio::get_associated_cancellation_slot(handler);
         const steady_time deadline = saturating_add(boottime_clock::now(), timeout);
-        detail::call_mailbox::call mailed = std::make_shared<detail::handle_call<P, Call, Handler>>(
+        auto mailed = std::make_shared<detail::handle_call<P, Call, Handler>>(
             *mailbox_, target_, std::move(what), deadline, std::move(handler));
+        if constexpr (requires { requires Call::can_undo; }) {
+            mailed->undo = [self = *this](const typename Call::result& result) {
+                const auto undo = [value = *result](P& protocol, steady_time now, auto& out) {
+                    Call::undo(protocol, value, now, out);
+                };
+                self.call(undo, std::chrono::nanoseconds::max(), [](const auto& /*done*/) {});
+            };
+        }
         // The slot is not cleared at the end: that would race with a signal from the caller's thread.
         if (slot.is_connected()) slot.assign(canceller{mailbox_, mailed});
         mailbox_->submit(std::move(mailed));

@@ -119,6 +119,12 @@ public:
     /// Then it calls `done(true)`, or `done(false)` if `limit` has passed before. Afterwards io_context::run has
     /// nothing left to do for this host. You may call it again with another limit: then each `done` is called.
     void stop(std::chrono::nanoseconds limit, callback<void(bool)> done = {});
+    /// Does the same for a limit such as `seconds::max()`, which would overflow as nanoseconds.
+    template <std::integral Rep, class Period>
+        requires std::convertible_to<std::chrono::duration<Rep, Period>, std::chrono::nanoseconds>
+    void stop(std::chrono::duration<Rep, Period> limit, callback<void(bool)> done = {}) {
+        stop(std::chrono::nanoseconds(saturated_nanoseconds(limit)), std::move(done));
+    }
     /// Sets a handler that is called with `failure()` when the host closes itself.
     void on_failure(callback<void(const std::string&)> handler) {
         failure_handler_.set(std::move(handler));

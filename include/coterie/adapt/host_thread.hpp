@@ -9,7 +9,6 @@
 //   const auto count = counter.submit(1, 2s, asio::use_future).get();        // on any thread
 
 #include <chrono>
-#include <cstdio>
 #include <expected>
 #include <memory>
 #include <string_view>
@@ -26,9 +25,10 @@
 #include <asio/post.hpp>
 #endif
 
-#include <coterie/adapt/asio_handle.hpp>          // IWYU pragma: export
-#include <coterie/adapt/asio_host.hpp>            // IWYU pragma: export
-#include <coterie/adapt/asio_host_options.hpp>    // IWYU pragma: export
+#include <coterie/adapt/asio_handle.hpp>        // IWYU pragma: export
+#include <coterie/adapt/asio_host.hpp>          // IWYU pragma: export
+#include <coterie/adapt/asio_host_options.hpp>  // IWYU pragma: export
+#include <coterie/adapt/detail/asio/handle_call.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/assert.hpp>
@@ -133,9 +133,7 @@ bool basic_host_thread<Seal>::stop(saturated_nanoseconds limit) {
 template <packet_seal Seal>
 void basic_host_thread<Seal>::run() {
     const auto report = [this] {
-        if (exception_handler_) return exception_handler_();
-        std::fprintf(stderr, "coterie: exception on the thread of node %s: %s\n",
-                     host_->name().c_str(), coterie::detail::current_exception_text().c_str());
+        exception_handler_ ? exception_handler_() : detail::print_exception();
     };
     while (!io_.stopped()) coterie::detail::try_catch([this] { io_.run(); }, report);
 }

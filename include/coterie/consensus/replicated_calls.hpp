@@ -39,10 +39,10 @@ public:
     /// Reads linearizably. The result is what `query(const Machine&)` returns. The query runs on the host's thread, when the
     /// state has every command that was acknowledged before this call. It must not return a pointer into the state.
     ///
-    /// Causes: no_leader, as during an election or in a minority; busy; unreadable; storage_failed.
+    /// It waits for a leader. Causes: no_leader, if it has timed out without one; busy; unreadable; storage_failed.
     template <class Query, class Token>
     auto read(Query query, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::read_call<Machine, Query>(std::move(query)), timeout,
+        return this->make_call(detail::read_call<Machine, Query>(std::move(query), true), timeout,
                                std::forward<Token>(token));
     }
 

@@ -61,8 +61,8 @@ public:
     /// Errors: no_leader, as during an election or in a minority; busy; unreadable; storage_failed; node_stopped.
     void read(callback<void(read_result)> done) {
         const auto address_of = [](const Machine& state) { return &state; };
-        request(detail::read_call<Machine, decltype(address_of)>(address_of), std::move(done),
-                raft_errc::node_stopped, raft_errc::node_stopped);
+        request(detail::read_call<Machine, decltype(address_of)>(address_of, false),
+                std::move(done), raft_errc::node_stopped, raft_errc::node_stopped);
     }
 
     /// Begins a backup, and gets its first part. Requires: consensus/backup.hpp is included. Errors: see

@@ -4,6 +4,7 @@
 // The class `host`. Include core/host.hpp, which says what it is for. Its functions are defined in impl/.
 
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -102,6 +103,12 @@ public:
     void at(steady_time when, callback<void()> f) { set_timer(when, std::move(f)); }
     /// Calls `f()` after a duration.
     void after(std::chrono::nanoseconds d, callback<void()> f) { set_timer(d, std::move(f)); }
+    /// Does the same for a duration such as `seconds::max()`, which would overflow as nanoseconds.
+    template <std::integral Rep, class Period>
+        requires std::convertible_to<std::chrono::duration<Rep, Period>, std::chrono::nanoseconds>
+    void after(std::chrono::duration<Rep, Period> d, callback<void()> f) {
+        set_timer(d, std::move(f));
+    }
     /// Does what `at` or `after` does, and returns the timer, so that you can cancel it. Complexity: logarithmic in the
     /// pending timers.
     host_timer set_timer(steady_time when, callback<void()> f);
@@ -238,6 +245,8 @@ private:
     std::vector<detail::any_hosted*> due_;
     std::map<host_timer, callback<void()>> timers_;
     std::uint64_t last_timer_ = 0;
+    std::uint64_t last_call_ =
+        0;  // All protocols share it, so that no id cancels another one's call.
     callback_slot<const std::string&> peer_handler_;
     std::optional<steady_time> alarm_;
     detail::host_observer* observer_ = nullptr;  // set by adapt::on_log

@@ -55,7 +55,12 @@ class read_call : public coterie::detail::call_type<query_value<Machine, Query>,
                                                     coterie::detail::call_effect::none,
                                                     coterie::detail::call_series::reads> {
 public:
-    explicit read_call(Query query) : query_(std::move(query)) {}
+    read_call(Query query, bool waits_for_leader)
+        : query_(std::move(query)), waits_for_leader_(waits_for_leader) {}
+
+    [[nodiscard]] bool can_retry(const call_error<raft_errc>& why) const noexcept {
+        return waits_for_leader_ && why.cause == raft_errc::no_leader;
+    }
 
     std::expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
                                                               auto& out) const {
@@ -83,6 +88,7 @@ public:
 
 private:
     Query query_;
+    bool waits_for_leader_;
 };
 
 /// What the calls for backups and comparisons have in common.

@@ -51,6 +51,8 @@ struct store_call : coterie::detail::call_type<client_event, store_errc, Effect>
 /// It has no lasting effect: a lock that its caller has given up is given back, even if the store has granted it.
 class lock_call : public store_call<call_effect::none> {
 public:
+    static constexpr bool can_undo = true;
+
     lock_call(std::vector<std::string> names, lock_options options)
         : names_(std::move(names)), options_(std::move(options)) {}
 
@@ -60,6 +62,9 @@ public:
     static abandoned abandon(auto& client, std::uint64_t number, steady_time now, auto& out) {
         client.end(number, now, out);
         return abandoned::in_flight;
+    }
+    static void undo(auto& client, const client_event& acquired, steady_time now, auto& out) {
+        client.end(acquired.number, now, out);
     }
 
 private:
@@ -72,7 +77,8 @@ public:
     explicit release_call(std::uint64_t lock) : lock_(lock) {}
 
     begun begin(auto& client, steady_time now, auto& out) const {
-        if (!client.holds(lock_, now)) return not_applied(call_errc::failed, store_errc::refused);
+        if (!client.holds(lock_, now))
+            return not_applied(call_errc::failed, store_errc::refused, "the lock is not held");
         client.end(lock_, now, out);
         return lock_;
     }

@@ -10,10 +10,13 @@
 // It ends with an event, which `hosted_calls::responses_in(event)` recognizes:
 //   std::expected<std::uint64_t, error> begin(P&, steady_time, output&);      // returns the number of the request
 //   std::optional<result> take(hosted<P>&, const event&);                     // empty: a later event ends it
+//   bool can_retry(const error&);                                             // optional; true: the host begins it again soon
 // Or it waits for a state that no event announces. The host then polls it:
 //   std::optional<result> poll(P&, steady_time, output&);
 // Both may have this, for a call that has timed out or was cancelled:
 //   abandoned abandon(P&, std::uint64_t number, steady_time, output&);
+// And this, with `static constexpr bool can_undo = true`, if a result that reaches nobody would hold a resource:
+//   static void undo(P&, const Value&, steady_time, output&);
 
 #include <cstdint>
 #include <expected>

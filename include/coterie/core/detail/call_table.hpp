@@ -33,14 +33,15 @@ public:
     any_call& operator=(const any_call&) = delete;
     virtual ~any_call() = default;
 
-    /// Asks the protocol. Returns: the response to wait for, or nothing if the call has its result already.
-    virtual std::optional<call_id> begin() = 0;
-    /// Takes an event of the protocol. Returns: whether the call has its result now.
-    virtual bool take(const void* event) = 0;
-    /// Looks at the protocol. Returns: whether the call has its result now.
-    virtual bool poll() = 0;
+    /// What a call waits for next. Empty: it has its result. A series `polled` asks for `advance` again soon.
+    using next_step = std::optional<call_id>;
+
+    /// Begins the request, or looks at the protocol.
+    virtual next_step advance() = 0;
+    /// Takes an event of the protocol.
+    virtual next_step take(const void* event) = 0;
     [[nodiscard]] virtual bool has_succeeded() const noexcept = 0;
-    virtual abandoned abandon(std::uint64_t number) = 0;
+    virtual abandoned abandon() = 0;
     /// Makes an error the result.
     virtual void fail(call_errc code, bool may_be_sent, const std::string& reason) = 0;
     /// Passes the result to the callback.
@@ -88,9 +89,13 @@ private:
     // Without a delay, a callback that retries a refused call at once would stop simulated time.
     static constexpr std::chrono::milliseconds refusal_delay{1};
 
-    void wait(taken_call taken);
+    [[nodiscard]] static bool is_polled(call_id id) noexcept {
+        return id.series == static_cast<std::uint8_t>(call_series::polled);
+    }
+    void wait(taken_call taken, call_id awaited);
     void on_timer(call_id id);
     taken_call give_up(entries::iterator at, call_errc why);
+    void retire(taken_call& taken);
     void complete(taken_call taken);
     void defer(taken_call taken, std::chrono::nanoseconds delay);
 
@@ -98,7 +103,8 @@ private:
     any_hosted* owner_;
     entries waiting_;
     std::vector<taken_call> deferred_;
-    std::uint64_t last_serial_ = 0;
+    // A call that is begun again gets another key, but its caller keeps the first one. This has the present key by serial.
+    std::map<std::uint64_t, call_id> moved_;
 };
 
 }  // namespace coterie::inline v0::detail

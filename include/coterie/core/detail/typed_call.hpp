@@ -21,39 +21,33 @@ public:
     typed_call(Hosted& hosted, Call call, Done done)
         : hosted_(&hosted), call_(std::move(call)), done_(std::move(done)) {}
 
-    std::optional<call_id> begin() override {
-        call_id awaited{.series = static_cast<std::uint8_t>(Call::series)};
+    next_step advance() override {
         if constexpr (is_polled) {
-            if (poll()) return std::nullopt;
+            return conclude(call_.poll(hosted_->protocol_, hosted_->now(), hosted_->out_));
         } else {
             auto number = call_.begin(hosted_->protocol_, hosted_->now(), hosted_->out_);
-            if (!number.has_value()) {
-                result_.emplace(std::unexpect, std::move(number.error()));
-                return std::nullopt;
-            }
-            awaited.number = *number;
+            if (!number.has_value()) return conclude(std::unexpected(std::move(number.error())));
+            request_ = {.series = static_cast<std::uint8_t>(Call::series), .number = *number};
+            return request_;
         }
-        return awaited;
     }
 
-    bool take([[maybe_unused]] const void* event) override {
-        if constexpr (!is_polled)
-            keep(call_.take(*hosted_, *static_cast<const typename Hosted::event*>(event)));
-        return result_.has_value();
-    }
-
-    bool poll() override {
+    next_step take([[maybe_unused]] const void* event) override {
         if constexpr (is_polled)
-            keep(call_.poll(hosted_->protocol_, hosted_->now(), hosted_->out_));
-        return result_.has_value();
+            return request_;
+        else
+            return conclude(
+                call_.take(*hosted_, *static_cast<const typename Hosted::event*>(event)));
     }
 
     [[nodiscard]] bool has_succeeded() const noexcept override {
         return result_.has_value() && result_->has_value();
     }
 
-    abandoned abandon([[maybe_unused]] std::uint64_t number) override {
+    abandoned abandon() override {
         auto& protocol = hosted_->protocol_;
+        const std::uint64_t number = request_.number;
+        if (!is_polled && request_ == call_id()) return abandoned::never_sent;
         if constexpr (requires { call_.abandon(protocol, number, hosted_->now(), hosted_->out_); })
             return call_.abandon(protocol, number, hosted_->now(), hosted_->out_);
         else
@@ -61,10 +55,10 @@ public:
     }
 
     void fail(call_errc code, bool may_be_sent, const std::string& reason) override {
-        const bool is_indeterminate = may_be_sent && Call::writes;
-        result_.emplace(
-            std::unexpect,
-            error{.code = code, .is_indeterminate = is_indeterminate, .reason = reason});
+        error why{.code = code, .is_indeterminate = may_be_sent && Call::writes, .reason = reason};
+        // The error of the last attempt tells why the time was not enough.
+        if (code == call_errc::timed_out && result_.has_value()) why.cause = result_->error().cause;
+        result_.emplace(std::unexpect, std::move(why));
     }
 
     void complete() override {
@@ -76,14 +70,19 @@ private:
     using result = typename Call::result;
     static constexpr bool is_polled = Call::series == call_series::polled;
 
-    // Users' values need not be assignable.
-    void keep(std::optional<result> found) {
-        if (found.has_value()) result_.emplace(*std::move(found));
+    next_step conclude(std::optional<result> found) {
+        if (!found.has_value()) return request_;
+        const result& outcome = result_.emplace(*std::move(found));
+        if constexpr (requires { call_.can_retry(outcome.error()); }) {
+            if (!outcome.has_value() && call_.can_retry(outcome.error())) return request_ = {};
+        }
+        return std::nullopt;
     }
 
     Hosted* hosted_;
     Call call_;
     Done done_;
+    call_id request_;  // The default has the series `polled`, and stands for no request.
     std::optional<result> result_;
 };
 

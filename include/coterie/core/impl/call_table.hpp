@@ -22,10 +22,10 @@
 namespace coterie::inline v0::detail {
 
 inline call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
-    const std::uint64_t serial = ++last_serial_;
+    const std::uint64_t serial = ++host_->last_call_;
     taken_call taken =
         waiting_.extract(waiting_.try_emplace({.serial = serial}, call, deadline).first);
-    std::optional<call_id> awaited;
+    any_call::next_step awaited;
     if (host_->stop_reason_.has_value()) {
         call->fail(call_errc::stopped, false, *host_->stop_reason_);
     } else if (deadline.has_value() && *deadline <= host_->now()) {
@@ -33,7 +33,7 @@ inline call_id call_table::begin(any_call* call, std::optional<steady_time> dead
     } else if (deadline.has_value() && waiting_.size() >= host_->traits().max_calls) {
         call->fail(call_errc::overloaded, false, {});
     } else {
-        awaited = call->begin();
+        awaited = call->advance();
     }
     if (!awaited.has_value()) {
         defer(std::move(taken),
@@ -42,16 +42,21 @@ inline call_id call_table::begin(any_call* call, std::optional<steady_time> dead
     }
     awaited->serial = serial;
     taken.key() = *awaited;
-    wait(std::move(taken));
+    wait(std::move(taken), *awaited);
     return *awaited;
 }
 
-inline void call_table::wait(taken_call taken) {
-    const call_id id = taken.key();
+inline void call_table::wait(taken_call taken, call_id awaited) {
+    const call_id id{awaited.series, awaited.number, taken.key().serial};
+    if (std::exchange(taken.key(), id) != id) moved_[id.serial] = id;
     entry& e = taken.mapped();
+    host_->cancel_timer(e.timer);
     steady_time wake_at = e.deadline.value_or(steady_time::max());
-    if (id.series == static_cast<std::uint8_t>(call_series::polled))
-        wake_at = std::min(wake_at, saturating_add(host_->now(), poll_interval));
+    if (is_polled(id)) {
+        // Many calls are polled less often, so that they leave the thread to the election that they wait for.
+        const auto slowdown = static_cast<std::int64_t>(1 + waiting_.size() / 1'000);
+        wake_at = std::min(wake_at, saturating_add(host_->now(), slowdown * poll_interval));
+    }
     if (wake_at != steady_time::max())
         e.timer = host_->set_timer(wake_at, [this, id] { on_timer(id); });
     waiting_.insert(std::move(taken));
@@ -60,7 +65,7 @@ inline void call_table::wait(taken_call taken) {
 inline bool call_table::respond(const responses& to, const void* event) {
     const auto series = static_cast<std::uint8_t>(to.series);
     // Callbacks may begin calls, and this event is no response to those.
-    const std::uint64_t last_serial = last_serial_;
+    const std::uint64_t last_serial = host_->last_call_;
     bool is_taken = false;
     call_id id{.series = series, .number = to.first};
     for (auto at = waiting_.upper_bound(id); at != waiting_.end(); at = waiting_.upper_bound(id)) {
@@ -69,18 +74,18 @@ inline bool call_table::respond(const responses& to, const void* event) {
         if (id.serial > last_serial) continue;
         taken_call taken = waiting_.extract(at);
         any_call* const call = taken.mapped().call;
-        bool has_result = true;
+        any_call::next_step awaited;
         const auto fail = [&] {
             call->fail(call_errc::exception, true, current_exception_text());
             host_->keep_exception();
         };
-        if (call != nullptr) try_catch([&] { has_result = call->take(event); }, fail);
-        if (!has_result) {
-            waiting_.insert(std::move(taken));
-            continue;
-        }
-        is_taken = true;
-        if (call != nullptr) complete(std::move(taken));
+        if (call != nullptr) try_catch([&] { awaited = call->take(event); }, fail);
+        // A call that goes on waiting for the same request has had no use for this event.
+        is_taken = is_taken || !awaited.has_value() || is_polled(*awaited);
+        if (awaited.has_value())
+            wait(std::move(taken), *awaited);
+        else if (call != nullptr)
+            complete(std::move(taken));
     }
     return is_taken && !to.is_shared;
 }
@@ -91,19 +96,19 @@ inline void call_table::on_timer(call_id id) {
     if (at == waiting_.end()) return;
     taken_call taken;
     owner_->step([&] {
-        const bool is_polled = id.series == static_cast<std::uint8_t>(call_series::polled);
-        if (is_polled && at->second.call->poll())
-            taken = waiting_.extract(at);
-        else if (at->second.deadline <= host_->now())
+        if (at->second.deadline <= host_->now())
             taken = give_up(at, call_errc::timed_out);
+        else if (const any_call::next_step awaited = at->second.call->advance())
+            wait(waiting_.extract(at), *awaited);
         else
-            wait(waiting_.extract(at));
+            taken = waiting_.extract(at);
     });
     if (!taken.empty()) complete(std::move(taken));
 }
 
 inline bool call_table::cancel(call_id id) {
-    const auto at = waiting_.find(id);
+    const auto moved = moved_.find(id.serial);
+    const auto at = waiting_.find(moved == moved_.end() ? id : moved->second);
     if (at == waiting_.end() || at->second.call == nullptr) return false;
     // What the protocol does about it may complete other calls, which must not happen within this one.
     const counted_scope inside(beginnings);
@@ -113,7 +118,7 @@ inline bool call_table::cancel(call_id id) {
 
 inline auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
     const call_id id = at->first;
-    const abandoned outcome = at->second.call->abandon(id.number);
+    const abandoned outcome = at->second.call->abandon();
     at->second.call->fail(why, outcome != abandoned::never_sent, {});
     taken_call taken = waiting_.extract(at);
     // The protocol still works on it, so it also keeps its place within `max_calls`.
@@ -137,14 +142,19 @@ inline void call_table::drop_released_forms() noexcept {
     std::erase_if(deferred_, [](const taken_call& t) { return !t.mapped().deadline.has_value(); });
 }
 
+inline void call_table::retire(taken_call& taken) {
+    host_->cancel_timer(taken.mapped().timer);
+    moved_.erase(taken.key().serial);
+}
+
 inline void call_table::complete(taken_call taken) {
     if (beginnings > 0) return defer(std::move(taken), {});
-    host_->cancel_timer(taken.mapped().timer);
+    retire(taken);
     host_->run_guarded([&] { taken.mapped().call->complete(); });
 }
 
 inline void call_table::defer(taken_call taken, std::chrono::nanoseconds delay) {
-    host_->cancel_timer(taken.mapped().timer);
+    retire(taken);
     deferred_.push_back(std::move(taken));
     if (deferred_.size() == 1) host_->defer_calls(*this, delay);
 }

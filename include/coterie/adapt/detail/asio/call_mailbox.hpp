@@ -53,9 +53,9 @@ public:
     /// Returns whether the handler only makes a `std::future` ready.
     [[nodiscard]] virtual bool sets_future() const noexcept = 0;
     /// Passes the result to the handler, here if its executor allows that.
-    virtual void dispatch() = 0;
+    virtual void dispatch(std::shared_ptr<mailed_call> self) = 0;
     /// Passes the result to the handler later, on its executor or else on Asio's system executor.
-    virtual void post() = 0;
+    virtual void post(std::shared_ptr<mailed_call> self) = 0;
 
     call_id id;  // It belongs to the strand.
     std::atomic<bool> is_cancelled = false;
@@ -141,7 +141,7 @@ inline void call_mailbox::submit(call c) {
         return schedule();
     }
     lock.unlock();
-    c->post();
+    c->post(c);
 }
 
 inline void call_mailbox::cancel(const call& c) {
@@ -231,7 +231,7 @@ inline void call_mailbox::deliver(bool is_within_host) {
         finished_.pop_front();
         // A coroutine often owns the host, so it must not resume while the host is on the stack.
         const bool is_posted = is_within_host && c->has_executor();
-        coterie::detail::try_catch([&] { is_posted ? c->post() : c->dispatch(); },
+        coterie::detail::try_catch([&] { is_posted ? c->post(c) : c->dispatch(c); },
                                    [this] { coterie::detail::call_access::pass_on(target_); });
     }
 }
@@ -256,7 +256,7 @@ inline void call_mailbox::detach() {
     // The last callbacks may have made further calls.
     take_refused();
     lock.unlock();
-    for (const call& c : std::exchange(finished_, {})) c->post();
+    for (const call& c : std::exchange(finished_, {})) c->post(c);
 }
 
 }  // namespace coterie::inline v0::adapt::detail

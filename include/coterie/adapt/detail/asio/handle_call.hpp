@@ -4,6 +4,7 @@
 // Joins a call object (core/detail/call_front.hpp) with an Asio completion handler. Private to adapt/asio_handle.hpp.
 
 #include <concepts>
+#include <cstdio>
 #include <expected>
 #include <future>
 #include <memory>
@@ -29,13 +30,21 @@
 #include <coterie/adapt/detail/asio/call_mailbox.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
 #include <coterie/core/call_error.hpp>
+#include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_access.hpp>
 #include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/nothing.hpp>
 
 namespace coterie::inline v0::adapt::detail {
+
+/// Reports the current exception where nobody can catch it.
+inline void print_exception() {
+    std::fprintf(stderr, "coterie: uncaught exception: %s\n",
+                 coterie::detail::current_exception_text().c_str());
+}
 
 template <class P, class Call, class Handler>
 class handle_call final : public mailed_call {
@@ -71,25 +80,39 @@ public:
         };
     }
 
-    // The system executor would end the process if a callback threw, so a callback is called directly.
-    void dispatch() override {
+    void dispatch(std::shared_ptr<mailed_call> self) override {
         if constexpr (names_executor)
-            asio::dispatch(work_.get_executor(), take_completion());
+            asio::dispatch(work_.get_executor(), [this, self = std::move(self)] { complete(); });
         else
-            take_completion()();
+            complete();
     }
 
-    void post() override { asio::post(work_.get_executor(), take_completion()); }
+    void post(std::shared_ptr<mailed_call> self) override {
+        asio::post(work_.get_executor(), [this, self = std::move(self)] {
+            if constexpr (names_executor)
+                complete();
+            else  // The system executor would end the process, and no host is left to take the exception.
+                coterie::detail::try_catch([this] { complete(); }, print_exception);
+        });
+    }
+
+    /// Gives back what a successful result holds, if its caller has cancelled meanwhile. Most calls need none.
+    callback<void(const typename Call::result&)> undo;
 
 private:
     using result = typename Call::result;
     using executor = asio::associated_executor_t<Handler>;
     static constexpr bool names_executor = !std::is_same_v<executor, asio::system_executor>;
 
-    auto take_completion() {
-        return [handler = std::move(handler_), outcome = std::move(result_)]() mutable {
-            if (outcome.has_value()) std::move(handler)(*std::move(outcome));
-        };
+    // This is the last moment to see a cancellation. Asio's `||` would drop a result that comes after one.
+    void complete() {
+        if (!result_.has_value()) return;
+        if (undo && is_cancelled && result_->has_value()) {
+            undo(*result_);
+            refuse(call_errc::cancelled, {});
+        }
+        Handler handler = std::move(handler_);
+        std::move(handler)(*std::move(result_));
     }
 
     // The host owns these two, and the mailbox begins no call once the host has stopped.
