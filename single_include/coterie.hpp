@@ -34769,7 +34769,8 @@ public:
         : query_(std::move(query)), waits_for_leader_(waits_for_leader) {}
 
     [[nodiscard]] bool can_retry(const call_error<raft_errc>& why) const noexcept {
-        return waits_for_leader_ && why.cause == raft_errc::no_leader;
+
+        return waits_for_leader_ && why.cause.has_value() && *why.cause == raft_errc::no_leader;
     }
 
     std::expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
@@ -37593,7 +37594,9 @@ public:
 
     [[nodiscard]] std::optional<raft_errc> stopped_by() const noexcept { return stopped_by_; }
 
-    [[nodiscard]] bool is_intact() const noexcept { return stopped_by_ != raft_errc::node_stopped; }
+    [[nodiscard]] bool is_intact() const noexcept {
+        return !stopped_by_.has_value() || *stopped_by_ != raft_errc::node_stopped;
+    }
 
     [[nodiscard]] std::string storage_problem() {
         if constexpr (is_stored)

@@ -224,7 +224,9 @@ public:
     /// Returns why this node takes no part any more, if so: storage_failed, unreadable, or node_stopped after an exception.
     [[nodiscard]] std::optional<raft_errc> stopped_by() const noexcept { return stopped_by_; }
     /// Returns false if an exception, as of `apply`, has left the state unknown. The host stops then.
-    [[nodiscard]] bool is_intact() const noexcept { return stopped_by_ != raft_errc::node_stopped; }
+    [[nodiscard]] bool is_intact() const noexcept {
+        return !stopped_by_.has_value() || *stopped_by_ != raft_errc::node_stopped;
+    }
     /// Returns why the store of a `stored_machine` cannot be used, or an empty string. `host::add` returns it as an error.
     [[nodiscard]] std::string storage_problem() {
         if constexpr (is_stored)

@@ -59,7 +59,8 @@ public:
         : query_(std::move(query)), waits_for_leader_(waits_for_leader) {}
 
     [[nodiscard]] bool can_retry(const call_error<raft_errc>& why) const noexcept {
-        return waits_for_leader_ && why.cause == raft_errc::no_leader;
+        // Comparing the optional itself would instantiate std::is_error_code_enum before adapt/error_code.hpp specializes it.
+        return waits_for_leader_ && why.cause.has_value() && *why.cause == raft_errc::no_leader;
     }
 
     std::expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
