@@ -35718,6 +35718,10 @@ public:
         return this->make_call(detail::transfer_call(std::move(node)), timeout,
                                std::forward<Token>(token));
     }
+
+protected:
+
+    raft_calls() = default;
 };
 
 }
@@ -37094,6 +37098,9 @@ public:
     }
 
 protected:
+
+    replicated_calls() = default;
+
     template <class Event>
     [[nodiscard]] static std::optional<coterie::detail::responses> responses_in(const Event& e) {
         using enum coterie::detail::call_series;

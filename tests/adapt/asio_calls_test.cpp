@@ -12,7 +12,6 @@
 #include <asio/bind_executor.hpp>
 #include <asio/cancellation_signal.hpp>
 #include <asio/cancellation_type.hpp>
-#include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/use_future.hpp>
@@ -88,7 +87,7 @@ struct caller_tally {
 
 /// Calls with futures, callbacks, tiny timeouts and cancellations, until the node has refused several calls.
 template <class Subject>
-void call_until_stopped(const adapt::asio_handle<typename Subject::protocol> handle,
+void call_until_stopped(const adapt::asio_handle<typename Subject::protocol>& handle,
                         caller_tally& seen) {
     const auto count = [&seen](const auto& result) { seen.count(test::ending_of(result)); };
     while (seen.stopped < 20) {
@@ -119,7 +118,7 @@ void check_calls_from_threads(bool stops_first) {
         std::vector<std::jthread> callers;
         callers.reserve(seen.size());
         for (caller_tally& one : seen)
-            callers.emplace_back([&] { call_until_stopped<Subject>(handle, one); });
+            callers.emplace_back([&, handle] { call_until_stopped<Subject>(handle, one); });
         for (const caller_tally& one : seen) wait_until([&] { return one.succeeded >= 20; });
         asio::post(strand, [&] { stops_first ? nodes.stop("a") : nodes.destroy("a"); });
         callers.clear();

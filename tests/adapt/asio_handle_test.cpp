@@ -21,7 +21,6 @@
 #include <boost/asio/cancellation_type.hpp>
 #include <boost/asio/co_spawn.hpp>  // IWYU pragma: keep
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #else
 #include <asio/awaitable.hpp>
@@ -30,7 +29,6 @@
 #include <asio/cancellation_type.hpp>
 #include <asio/co_spawn.hpp>  // IWYU pragma: keep
 #include <asio/io_context.hpp>
-#include <asio/post.hpp>
 #include <asio/use_awaitable.hpp>
 #endif
 
@@ -105,6 +103,7 @@ asio::awaitable<void> add_once(tally_handle handle, handle_texts* came) {
 
 }  // namespace
 
+// NOLINTBEGIN(misc-include-cleaner): asio/co_spawn.hpp has it
 TEST_CASE("a coroutine awaits calls, and may destroy the host between them") {
     handled_node n(true);
     handle_texts came;
@@ -141,6 +140,7 @@ TEST_CASE("cancelling a coroutine ends its call") {
     n.io.run();
     CHECK(came == handle_texts{"cancelled (not applied)"});
 }
+// NOLINTEND(misc-include-cleaner)
 
 TEST_CASE("a destructor completes the calls with a timeout, and no others", "[concurrent]") {
     auto n = std::make_unique<handled_node>(false);
@@ -166,11 +166,12 @@ TEST_CASE("stop completes the callbacks of a handle before it reports") {
     handle_texts came;
     n.handle.submit(1, ample, [&](const auto&) { came.emplace_back("call"); });
     while (n.shared->protocol().status().under_way == 0) n.io.run_one();
-    n.node->stop(ample, [&](bool) {
+    const auto on_stop = [&](bool) {
         came.emplace_back("stop");
         n.handle.submit(1, ample, [&](const auto&) { came.emplace_back("late call"); });
-    });
-    asio::post(n.io, [&] { n.node->stop(ample); });
+    };
+    // The late call comes from the io_context's thread, so its callback runs there too.
+    n.node->after({}, [&] { n.node->stop(ample, on_stop); });
     n.io.run();
     CHECK(came == handle_texts{"call", "stop", "late call"});
 }

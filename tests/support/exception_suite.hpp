@@ -182,7 +182,7 @@ inline void check_throwing_recovery(host_cluster& nodes) {
     nodes.restart("b");
     number_log failing;
     failing.fails_to_replay = true;
-    CHECK_THROWS_AS(nodes.at("b").add("numbers", failing), std::runtime_error);
+    CHECK_THROWS_AS(nodes.at("b").add("numbers", failing).has_value(), std::runtime_error);
     CHECK(nodes.at("b").add("numbers", number_log()).value()->protocol().last == 1);
 }
 

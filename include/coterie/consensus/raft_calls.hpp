@@ -48,6 +48,10 @@ public:
         return this->make_call(detail::transfer_call(std::move(node)), timeout,
                                std::forward<Token>(token));
     }
+
+protected:
+    // NOLINTNEXTLINE(bugprone-crtp-constructor-accessibility): Front may derive through further classes
+    raft_calls() = default;
 };
 
 }  // namespace coterie::inline v0::consensus

@@ -67,6 +67,9 @@ public:
     }
 
 protected:
+    // NOLINTNEXTLINE(bugprone-crtp-constructor-accessibility): Front may derive through further classes
+    replicated_calls() = default;
+
     template <class Event>
     [[nodiscard]] static std::optional<coterie::detail::responses> responses_in(const Event& e) {
         using enum coterie::detail::call_series;
