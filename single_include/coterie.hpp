@@ -47243,6 +47243,8 @@ private:
     friend detail::call_table;
     friend detail::host_access;
 
+    using timer_map = std::map<host_timer, callback<void()>>;
+
     virtual void transmit(const std::string& to, channel via, std::span<const std::byte> packet,
                           std::string_view label) = 0;
 
@@ -47276,6 +47278,7 @@ private:
     void halt_on_failure(std::string reason);
     void defer_calls(detail::call_table& calls, std::chrono::nanoseconds delay);
     void complete_deferred_calls();
+    [[nodiscard]] callback<void()> take_timer(timer_map::iterator at);
     void run_timers(steady_time time);
     void wake_protocols(steady_time time);
     [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log) const;
@@ -47297,7 +47300,8 @@ private:
     std::map<std::string_view, detail::any_hosted*> names_;
     std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
     std::vector<detail::any_hosted*> due_;
-    std::map<host_timer, callback<void()>> timers_;
+    timer_map timers_;
+    timer_map::node_type spare_timer_;
     std::uint64_t last_timer_ = 0;
     std::uint64_t last_call_ =
         0;
@@ -47647,7 +47651,13 @@ inline host_timer host::set_timer(steady_time when, callback<void()> f) {
     assert_own_thread();
     const host_timer timer{when, ++last_timer_};
 
-    timers_.emplace_hint(timers_.end(), timer, std::move(f));
+    if (spare_timer_.empty()) {
+        timers_.emplace_hint(timers_.end(), timer, std::move(f));
+    } else {
+        spare_timer_.key() = timer;
+        spare_timer_.mapped() = std::move(f);
+        timers_.insert(timers_.end(), std::move(spare_timer_));
+    }
     arm();
     return timer;
 }
@@ -47655,10 +47665,17 @@ inline host_timer host::set_timer(steady_time when, callback<void()> f) {
 inline bool host::cancel_timer(host_timer timer) {
     if (timer.serial == 0) return false;
     assert_own_thread();
+    const auto at = timers_.find(timer);
+    if (at == timers_.end()) return false;
 
-    const auto cancelled = timers_.extract(timer);
+    const callback<void()> cancelled = take_timer(at);
     arm();
-    return !cancelled.empty();
+    return true;
+}
+
+inline callback<void()> host::take_timer(timer_map::iterator at) {
+    spare_timer_ = timers_.extract(at);
+    return std::move(spare_timer_.mapped());
 }
 
 inline void host::on_alarm() {
@@ -47678,8 +47695,7 @@ inline void host::run_timers(steady_time time) {
     for (auto at = timers_.begin(); at != timers_.end() && at->first.when <= time; ++at) ++due;
     for (; due > 0 && !is_halted_; --due) {
         if (timers_.empty() || timers_.begin()->first.when > time) return;
-        const auto timer = timers_.extract(timers_.begin());
-        run_guarded(timer.mapped());
+        run_guarded(take_timer(timers_.begin()));
     }
 }
 

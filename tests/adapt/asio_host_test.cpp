@@ -225,10 +225,12 @@ TEST_CASE("a protocol tells its host where a node is, and is told whom the host 
 TEST_CASE("once its buffers have grown, a host allocates nothing for a small message") {
     const channel via = GENERATE(channel::datagram, channel::stream);
     asio::io_context io;
-    auto b = asio_host::open(io, {.name = "b", .listen = "127.0.0.1:0"}).value();
-    auto a =
-        asio_host::open(io, {.name = "a", .listen = "127.0.0.1:0", .peers = {{"b", b->address()}}})
-            .value();
+    // A host checks its links four times in this timeout.
+    asio_host_options options{.name = "b", .listen = "127.0.0.1:0", .message_timeout = 40ms};
+    auto b = asio_host::open(io, options).value();
+    options.name = "a";
+    options.peers = {{"b", b->address()}};
+    auto a = asio_host::open(io, options).value();
     test::ping protocol;
     protocol.via = via;
     (void)b->add("ping", protocol).value();
@@ -243,6 +245,8 @@ TEST_CASE("once its buffers have grown, a host allocates nothing for a small mes
     CHECK(test::allocations_of([&] { call(10); }).total > 0);
     for (int i = 0; i < 4; ++i) call(10);
     CHECK(test::allocations_of([&] { call(1000); }).total == 0);
+    // Those checks fall between the messages at any time, so they must not allocate either.
+    CHECK(test::allocations_of([&] { run_for(io, 50ms); }).total == 0);
 }
 
 #endif

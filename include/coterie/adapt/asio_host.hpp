@@ -74,6 +74,7 @@
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
+#include <coterie/core/host_timer.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
@@ -225,7 +226,7 @@ private:
     detail::address_lookup<Seal> addresses_{network_, datagrams_, streams_};
     std::shared_ptr<detail::boottime_alarm> alarm_;
     std::shared_ptr<life> life_ = std::make_shared<life>(this);
-    steady_time upkeep_at_ = steady_time::max();
+    host_timer upkeep_{.when = steady_time::max()};
 
     message_queue to_self_;
     message_queue from_self_;  // being delivered
@@ -422,16 +423,16 @@ void basic_asio_host<Seal>::receive_from_self() {
 
 template <packet_seal Seal>
 void basic_asio_host<Seal>::wake_by(steady_time when) {
-    if (when >= upkeep_at_ || is_closed_) return;
-    upkeep_at_ = when;
-    at(when, [this] { upkeep(); });
+    if (when >= upkeep_.when || is_closed_) return;
+    cancel_timer(upkeep_);
+    upkeep_ = set_timer(when, [this] { upkeep(); });
 }
 
 template <packet_seal Seal>
 void basic_asio_host<Seal>::upkeep() {
+    if (is_closed_) return;
+    upkeep_ = {.when = steady_time::max()};
     const steady_time time = now();
-    if (time < upkeep_at_ || is_closed_) return;  // it was done meanwhile
-    upkeep_at_ = steady_time::max();
     datagrams_.upkeep(time);
     streams_.upkeep(time);
     addresses_.upkeep(time);

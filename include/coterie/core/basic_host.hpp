@@ -183,6 +183,8 @@ private:
     friend detail::call_table;
     friend detail::host_access;
 
+    using timer_map = std::map<host_timer, callback<void()>>;
+
     // What a derived host does:
 
     /// Sends bytes to a node, which may be this one. It may call `change_stream`, but not `receive`.
@@ -222,6 +224,7 @@ private:
     void halt_on_failure(std::string reason);
     void defer_calls(detail::call_table& calls, std::chrono::nanoseconds delay);
     void complete_deferred_calls();
+    [[nodiscard]] callback<void()> take_timer(timer_map::iterator at);
     void run_timers(steady_time time);
     void wake_protocols(steady_time time);
     [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log) const;
@@ -243,7 +246,8 @@ private:
     std::map<std::string_view, detail::any_hosted*> names_;
     std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
     std::vector<detail::any_hosted*> due_;
-    std::map<host_timer, callback<void()>> timers_;
+    timer_map timers_;
+    timer_map::node_type spare_timer_;
     std::uint64_t last_timer_ = 0;
     std::uint64_t last_call_ =
         0;  // All protocols share it, so that no id cancels another one's call.

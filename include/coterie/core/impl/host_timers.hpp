@@ -23,7 +23,13 @@ inline host_timer host::set_timer(steady_time when, callback<void()> f) {
     assert_own_thread();
     const host_timer timer{when, ++last_timer_};
     // Timeouts of one length come in order, and then the hint saves the search.
-    timers_.emplace_hint(timers_.end(), timer, std::move(f));
+    if (spare_timer_.empty()) {
+        timers_.emplace_hint(timers_.end(), timer, std::move(f));
+    } else {
+        spare_timer_.key() = timer;
+        spare_timer_.mapped() = std::move(f);
+        timers_.insert(timers_.end(), std::move(spare_timer_));
+    }
     arm();
     return timer;
 }
@@ -31,10 +37,18 @@ inline host_timer host::set_timer(steady_time when, callback<void()> f) {
 inline bool host::cancel_timer(host_timer timer) {
     if (timer.serial == 0) return false;
     assert_own_thread();
+    const auto at = timers_.find(timer);
+    if (at == timers_.end()) return false;
     // The function is destroyed outside of the map, since its captures may cancel timers too.
-    const auto cancelled = timers_.extract(timer);
+    const callback<void()> cancelled = take_timer(at);
     arm();
-    return !cancelled.empty();
+    return true;
+}
+
+// The next timer reuses the node, so that one which repeats or moves allocates nothing.
+inline callback<void()> host::take_timer(timer_map::iterator at) {
+    spare_timer_ = timers_.extract(at);
+    return std::move(spare_timer_.mapped());
 }
 
 inline void host::on_alarm() {
@@ -55,8 +69,7 @@ inline void host::run_timers(steady_time time) {
     for (auto at = timers_.begin(); at != timers_.end() && at->first.when <= time; ++at) ++due;
     for (; due > 0 && !is_halted_; --due) {
         if (timers_.empty() || timers_.begin()->first.when > time) return;
-        const auto timer = timers_.extract(timers_.begin());
-        run_guarded(timer.mapped());
+        run_guarded(take_timer(timers_.begin()));
     }
 }
 
