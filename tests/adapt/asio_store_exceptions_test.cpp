@@ -97,6 +97,7 @@ TEST_CASE("an exception of a store reaches the host's thread, and the node goes 
     REQUIRE(node.write(1) == replication::outcome::ok);
     node.store_calls.arm(n);
     node.check_that_one_write_fails();
+    CHECK(node.host->status().exceptions == 1);
 }
 
 TEST_CASE("an operation that cannot be copied for the store's thread fails",

@@ -9,8 +9,8 @@
 // Changes that wait are done together, with one sync. With a store that never waits, such as memory_store,
 // replication/store_driver.hpp is faster.
 //
-// If the store throws, the operation or the sync ends with store_errc::failed. Then the host's executor throws the
-// exception again, so that it comes out of io_context::run.
+// If the store throws, the operation or the sync ends with store_errc::failed. Then the host counts and logs the
+// exception, and it comes out of io_context::run.
 
 #include <condition_variable>
 #include <exception>
@@ -33,6 +33,7 @@
 #include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_access.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/hosted.hpp>
@@ -229,7 +230,9 @@ void store_thread<Map, Store, Executor>::link::tell(jobs& ended, std::optional<o
     // Each exception gets a handler of its own, after the one that reports the failure.
     for (std::exception_ptr& exception : thrown) {
         asio::post(on, [self = this->shared_from_this(), exception = std::move(exception)] {
-            if (self->map != nullptr) std::rethrow_exception(exception);
+            if (self->map == nullptr) return;
+            coterie::detail::try_catch([&] { std::rethrow_exception(exception); },
+                                       [&] { coterie::detail::call_access::pass_on(self->map); });
         });
     }
     thrown.clear();
