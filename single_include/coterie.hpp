@@ -36949,6 +36949,58 @@ private:
 
 }
 
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
+
+// <coterie/core/detail/try_catch.hpp>
+namespace coterie::inline v0::detail {
+
+template <class Work, class Caught>
+void try_catch(Work&& work, [[maybe_unused]] Caught&& caught) {
+#ifdef __cpp_exceptions
+    try {
+        work();
+    } catch (...) {
+        caught();
+    }
+#else
+    work();
+#endif
+}
+
+template <class Work, class Caught>
+decltype(auto) on_exception(Work&& work, [[maybe_unused]] Caught&& caught) {
+#ifdef __cpp_exceptions
+    try {
+        return work();
+    } catch (...) {
+        caught();
+        throw;
+    }
+#else
+    return work();
+#endif
+}
+
+[[nodiscard]] inline std::string current_exception_text() {
+#ifdef __cpp_exceptions
+    try {
+        throw;
+    } catch (const std::exception& e) {
+        return e.what();
+    } catch (...) {
+    }
+#endif
+    return "an exception of an unknown type";
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
+
 // <coterie/consensus/detail/snapshot_check.hpp>
 #if defined(__APPLE__) || (defined(__GLIBC__) && __GLIBC__ * 1000 + __GLIBC_MINOR__ >= 2034) || \
     (defined(__linux__) && !defined(__GLIBC__))
@@ -37021,15 +37073,8 @@ private:
 
     static void* run(void* address) noexcept {
         job& j = *static_cast<job*>(address);
-#ifdef __cpp_exceptions
-        try {
-            j.is_decoded = j.decodes(j.snapshot.state);
-        } catch (...) {
-            j.is_decoded = false;
-        }
-#else
-        j.is_decoded = j.decodes(j.snapshot.state);
-#endif
+        coterie::detail::try_catch([&] { j.is_decoded = j.decodes(j.snapshot.state); },
+                                   [&] { j.is_decoded = false; });
         return nullptr;
     }
 
@@ -37383,58 +37428,6 @@ struct coterie::codec<coterie::consensus::session_table<Answer>> {
         return r.result(std::move(x));
     }
 };
-
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
-
-// <coterie/core/detail/try_catch.hpp>
-namespace coterie::inline v0::detail {
-
-template <class Work, class Caught>
-void try_catch(Work&& work, [[maybe_unused]] Caught&& caught) {
-#ifdef __cpp_exceptions
-    try {
-        work();
-    } catch (...) {
-        caught();
-    }
-#else
-    work();
-#endif
-}
-
-template <class Work, class Caught>
-decltype(auto) on_exception(Work&& work, [[maybe_unused]] Caught&& caught) {
-#ifdef __cpp_exceptions
-    try {
-        return work();
-    } catch (...) {
-        caught();
-        throw;
-    }
-#else
-    return work();
-#endif
-}
-
-[[nodiscard]] inline std::string current_exception_text() {
-#ifdef __cpp_exceptions
-    try {
-        throw;
-    } catch (const std::exception& e) {
-        return e.what();
-    } catch (...) {
-    }
-#endif
-    return "an exception of an unknown type";
-}
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
 
 // <coterie/consensus/basic_replicated.hpp>
 namespace coterie::inline v0::consensus {

@@ -16,6 +16,7 @@
 
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/try_catch.hpp>
 
 // <thread> would add 5,000 lines to each user of Raft. These C libraries have threads without a flag for the linker.
 // NOLINTNEXTLINE(misc-include-cleaner): each header of the C library has these
@@ -93,15 +94,8 @@ private:
 
     static void* run(void* address) noexcept {
         job& j = *static_cast<job*>(address);
-#ifdef __cpp_exceptions
-        try {
-            j.is_decoded = j.decodes(j.snapshot.state);
-        } catch (...) {
-            j.is_decoded = false;
-        }
-#else
-        j.is_decoded = j.decodes(j.snapshot.state);
-#endif
+        coterie::detail::try_catch([&] { j.is_decoded = j.decodes(j.snapshot.state); },
+                                   [&] { j.is_decoded = false; });
         return nullptr;
     }
 
