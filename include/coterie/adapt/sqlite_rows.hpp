@@ -96,6 +96,8 @@ public:
     int next();
     /// \copydoc seek
     void end() noexcept { scan_.reset(); }
+    /// Returns a guard whose destructor does what `end` does. A reading that is not ended blocks all checkpoints.
+    [[nodiscard]] auto end_with_scope() noexcept { return statement::reading(scan_); }
 
     /// Returns the number of the found row, until the next call.
     [[nodiscard]] std::uint64_t number() const noexcept { return number_; }

@@ -368,6 +368,7 @@ auto sqlite_store<Key, Value>::scan(std::uint64_t first, std::uint64_t last, con
     }
     const place_ref from{first, behind};
     auto fresh = recent_.lower_bound(from);
+    const auto reading = rows_.end_with_scope();
     rows_.seek(first, behind, last);
     int result = rows_.next();
     for (bool goes_on = true; goes_on;) {
@@ -396,7 +397,6 @@ auto sqlite_store<Key, Value>::scan(std::uint64_t first, std::uint64_t last, con
         if (which <= 0) ++fresh;
         if (which >= 0 && goes_on) result = rows_.next();
     }
-    rows_.end();
     if (result != SQLITE_ROW && result != SQLITE_DONE) return fail(result);
     return {};
 }

@@ -67,19 +67,18 @@ public:
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return all_.mark(); }
     std::expected<void, store_errc> commit() {
+        // The batch is taken first, so that it does not join the next one if a key or a value throws.
+        const std::vector<change> batch = std::exchange(batch_, {});
+        const std::uint64_t new_mark = std::exchange(next_mark_, all_.mark());
         record_.clear();
         writer w(record_);
-        w.varint(next_mark_);
-        for (const change& c : batch_) encode(w, c);
-        const auto logged = log_.append(record_);
-        if (logged.has_value()) {
-            for (const change& c : batch_) apply(c);
-            logged_bytes_ += record_.size();
-            (void)all_.set_mark(next_mark_);
-        }
-        next_mark_ = all_.mark();
-        batch_.clear();
-        return code_of(logged);
+        w.varint(new_mark);
+        for (const change& c : batch) encode(w, c);
+        if (const auto logged = log_.append(record_); !logged.has_value()) return code_of(logged);
+        logged_bytes_ += record_.size();
+        for (const change& c : batch) apply(c);
+        next_mark_ = new_mark;
+        return all_.set_mark(new_mark);
     }
     template <class Visit>
     std::expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
