@@ -60506,7 +60506,9 @@ public:
     std::expected<void, store_errc> sync() {
         if (const auto done = log_.sync(); !done.has_value()) return code_of(done);
         if (logged_bytes_ < 2 * snapshot_bytes_ + least_log) return {};
-        const auto done = write_all();
+
+        const auto postpone = [this] { logged_bytes_ = 0; };
+        const auto done = coterie::detail::on_exception([this] { return write_all(); }, postpone);
 
         if (!done.has_value() && can_repeat(done.error().code)) return {};
         return code_of(done);

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/record_log_error.hpp>
@@ -88,7 +89,9 @@ public:
     std::expected<void, store_errc> sync() {
         if (const auto done = log_.sync(); !done.has_value()) return code_of(done);
         if (logged_bytes_ < 2 * snapshot_bytes_ + least_log) return {};
-        const auto done = write_all();
+        // A key or a value that has thrown will probably throw again, and must not fail every later sync.
+        const auto postpone = [this] { logged_bytes_ = 0; };
+        const auto done = coterie::detail::on_exception([this] { return write_all(); }, postpone);
         // Without room for a snapshot the log grows on.
         if (!done.has_value() && can_repeat(done.error().code)) return {};
         return code_of(done);
