@@ -26,6 +26,14 @@ FILLER, FILLER_WRITES = "." * 250_000, 96
 FILLER_WRITES_ON_DISK = 352
 
 
+def segment_size(file):
+    """A running node may remove a segment after it was listed, once a snapshot covers it."""
+    try:
+        return file.stat().st_size
+    except FileNotFoundError:
+        return 0
+
+
 class Client:
     """Writes keys of its own through the nodes in turn, and knows which values they may have."""
 
@@ -179,7 +187,7 @@ class Upgrade:
         if needs_snapshot:
             if await self.cluster.insist(name, "GET", "filler") != FILLER:
                 raise AssertionError(f"{name} has not caught up")
-            if sum(file.stat().st_size for file in set(log.glob("*.log")) - segments) >= len(FILLER) * writes:
+            if sum(map(segment_size, set(log.glob("*.log")) - segments)) >= len(FILLER) * writes:
                 raise AssertionError(f"{name} caught up by the log, so no snapshot was tested; raise FILLER_WRITES")
             await self.cluster.insist(name, "DEL", "filler")
         await self.stage()
