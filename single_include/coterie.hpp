@@ -37595,6 +37595,7 @@ public:
     [[nodiscard]] std::optional<raft_errc> stopped_by() const noexcept { return stopped_by_; }
 
     [[nodiscard]] bool is_intact() const noexcept {
+
         return !stopped_by_.has_value() || *stopped_by_ != raft_errc::node_stopped;
     }
 
@@ -47296,8 +47297,8 @@ private:
     timer_map timers_;
     timer_map::node_type spare_timer_;
     std::uint64_t last_timer_ = 0;
-    std::uint64_t last_call_ =
-        0;
+
+    std::uint64_t last_call_ = 0;
     callback_slot<const std::string&> peer_handler_;
     std::optional<steady_time> alarm_;
     detail::host_observer* observer_ = nullptr;

@@ -225,6 +225,7 @@ public:
     [[nodiscard]] std::optional<raft_errc> stopped_by() const noexcept { return stopped_by_; }
     /// Returns false if an exception, as of `apply`, has left the state unknown. The host stops then.
     [[nodiscard]] bool is_intact() const noexcept {
+        // Comparing the optional itself would keep adapt/error_code.hpp from being included after this header.
         return !stopped_by_.has_value() || *stopped_by_ != raft_errc::node_stopped;
     }
     /// Returns why the store of a `stored_machine` cannot be used, or an empty string. `host::add` returns it as an error.

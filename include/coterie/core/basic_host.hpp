@@ -249,8 +249,8 @@ private:
     timer_map timers_;
     timer_map::node_type spare_timer_;
     std::uint64_t last_timer_ = 0;
-    std::uint64_t last_call_ =
-        0;  // All protocols share it, so that no id cancels another one's call.
+    // All protocols share this count, so that no id cancels another one's call.
+    std::uint64_t last_call_ = 0;
     callback_slot<const std::string&> peer_handler_;
     std::optional<steady_time> alarm_;
     detail::host_observer* observer_ = nullptr;  // set by adapt::on_log
