@@ -142,6 +142,11 @@ public:
 
     /// Sets the handler for events. Without a handler events are dropped.
     void on_event(callback<void(const event&)> handler) { handler_.set(std::move(handler)); }
+    /// Adds a listener that sees each event before the handler and the calls do, for as long as the host lives. It is for
+    /// code that joins protocols and must leave the handler to the program.
+    void subscribe(callback<void(const event&)> listener) {
+        listeners_.emplace(listeners_.size(), std::move(listener));
+    }
 
     /// Ends a call with the error `cancelled`, soon after this function has returned. Returns: false if the call has its
     /// result already.
@@ -215,6 +220,8 @@ private:
     std::vector<outgoing<std::string, message>> held_messages_;
     std::vector<outgoing_event<event>> held_events_;
     callback_slot<const event&> handler_;
+    // They keep their place in a map, so one that is running may subscribe another.
+    std::map<std::size_t, callback<void(const event&)>> listeners_;
     std::vector<std::byte> packet_;
     std::vector<std::byte> record_;
     // The newest version that a peer reads. Who was not heard of is sent the oldest.

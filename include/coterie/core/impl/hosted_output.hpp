@@ -41,7 +41,7 @@ void release(std::vector<T>& held, persist_token durable, Use use) {
             held[kept - 1] = std::move(held[i]);
         }
     }
-    held.resize(kept);
+    held.erase(held.begin() + static_cast<std::ptrdiff_t>(kept), held.end());
 }
 
 }  // namespace detail
@@ -96,6 +96,7 @@ void hosted<P>::persisted(persist_token token) {
 
 template <hostable_protocol P>
 void hosted<P>::tell(const event& e) {
+    for (auto& listener : listeners_) host_->run_guarded([&] { listener.second(e); });
     if constexpr (requires { this->responses_in(e); }) {
         const auto responses = this->responses_in(e);
         if (responses.has_value() && calls_.respond(*responses, &e)) return;
