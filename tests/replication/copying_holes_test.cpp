@@ -195,8 +195,8 @@ TEST_CASE("a comparison tells of all writes that were taken before it", "[copyin
     copy::output out;
     store_result<std::string, text> result;
     a.start(start, out);
-    a.done(result, start, out);  // it has no keys
-    a.done(result, start, out);  // and no mark
+    a.done(result, start, out);  // it has no mark
+    a.done(result, start, out);  // and no keys
     text value;
     value.apply("v", {});
     (void)a.receive("b", {.request = 1, .ring = 1, .what = put{"k", value, {.applied = true}, {}}},

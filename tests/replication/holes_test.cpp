@@ -447,8 +447,10 @@ TEST_CASE("a replica goes on through its keys after the store has failed", "[rep
     copy::output out;
     d.start(start, out);
     d.tick(start, out);
-    REQUIRE(out.events.size() == 1);
-    store_result<std::string, text> result{.outcome = std::unexpected(store_errc::failed)};
+    REQUIRE(out.events.size() == 2);
+    store_result<std::string, text> result;
+    d.done(result, start, out);  // there is no mark
+    result.outcome = std::unexpected(store_errc::failed);
     d.done(result, start, out);
     CHECK(d.next_deadline().has_value());
 }
@@ -497,10 +499,10 @@ TEST_CASE("a replica compares its keys although it could not read its mark", "[r
     copy d = make_copy({.page_interval = 0ns});
     copy::output out;
     d.start(start, out);
-    store_result<std::string, text> result;
-    d.done(result, start, out);  // there are no keys
-    result.outcome = std::unexpected(store_errc::failed);
+    store_result<std::string, text> result{.outcome = std::unexpected(store_errc::failed)};
     d.done(result, start, out);
+    result.outcome = {};
+    d.done(result, start, out);  // there are no keys
     CHECK(d.next_deadline().has_value());
 }
 

@@ -67,6 +67,8 @@ public:
     [[nodiscard]] const std::vector<node>& nodes() const noexcept { return nodes_; }
     /// Returns the number of points.
     [[nodiscard]] std::size_t points() const noexcept { return points_.size(); }
+    /// Returns the options that the ring was made with.
+    [[nodiscard]] const ring_options& options() const noexcept { return options_; }
 
     /// Returns the nodes that hold the copies of a key, the preferred one first. A key is a string, bytes or an integer.
     template <placement_key Key>
@@ -109,7 +111,10 @@ public:
     /// Complexity: it passes points until it has met `count` nodes, and enough of each zone or rack.
     [[nodiscard]] std::vector<node_index> preference_list(hash_token hash, std::size_t count) const;
 
-    friend bool operator==(const hash_ring&, const hash_ring&) = default;
+    /// Rings are equal if they have the same nodes and place all keys alike, even by different options.
+    friend bool operator==(const hash_ring& a, const hash_ring& b) {
+        return a.copies_ == b.copies_ && a.nodes_ == b.nodes_ && a.points_ == b.points_;
+    }
 
 private:
     friend class bounded_loads;
@@ -143,6 +148,7 @@ private:
         first_from_;  // by the highest bits of a hash: the first point from there on
     std::size_t copies_ = 0;
     unsigned shift_ = 0;
+    ring_options options_;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -157,6 +163,7 @@ inline std::expected<hash_ring, placement_errc> hash_ring::make(std::vector<node
     if (!(count < std::numeric_limits<std::int32_t>::max()))
         return std::unexpected(placement_errc::too_large);
     hash_ring ring;
+    ring.options_ = options;
     ring.nodes_ = *std::move(sorted);
     ring.where_ = detail::topology(ring.nodes_);
     ring.copies_ = std::min<std::size_t>(options.copies, ring.nodes_.size());

@@ -422,6 +422,8 @@ private:
     }
     [[nodiscard]] std::optional<unsigned> nearest(const request& q, slot_set some) const;
     std::vector<std::uint32_t> know(const placement::hash_ring& ring);
+    std::uint32_t add_peer(const std::string& name);
+    void forget_former_peers();
 
     store_identity<Key> identity_;
     coordinator_options options_;
@@ -432,7 +434,7 @@ private:
     detail::part_receiver parts_;
     causality::replica_id writer_;
     ring_view view_;
-    std::vector<peer> peers_;                                    // all that were ever in a ring
+    std::vector<peer> peers_;                                    // of the view and of requests
     std::map<std::string, std::uint32_t, std::less<>> numbers_;  // of the peers
     bool has_changed_members_ = false;
     std::vector<std::string> zones_;

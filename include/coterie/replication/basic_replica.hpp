@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -26,8 +27,10 @@
 #include <coterie/replication/clock.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 #include <coterie/replication/detail/leaderless/fifo.hpp>
+#include <coterie/replication/detail/leaderless/handover_window.hpp>
 #include <coterie/replication/detail/leaderless/message_parts.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
+#include <coterie/replication/detail/leaderless/store_mark.hpp>
 #include <coterie/replication/detail/leaderless/token_filter.hpp>
 #include <coterie/replication/held_ranges.hpp>
 #include <coterie/replication/hint_queue.hpp>
@@ -144,6 +147,11 @@ struct replica_status {
     std::uint64_t blocked = 0;
     /// What is left of the pass that `verify_now` has asked for, in millionths of the ring.
     std::uint64_t to_verify = 0;
+    /// The number of the view that the store was last used with, if the replica was given an older one; otherwise 0. The
+    /// replica refuses all requests until `set_ring` gives it that view or a later one.
+    std::uint64_t needs_ring = 0;
+    /// The number of the last view for which it has reported `ready_for_change` since its start, or 0.
+    std::uint64_t ready_for = 0;
 
     /// Appends them as name=value.
     void append_to(std::string& out) const {
@@ -172,6 +180,8 @@ struct replica_status {
         append_field(out, "damaged", damaged);
         append_field(out, "blocked", blocked);
         append_field(out, "to_verify", to_verify);
+        append_field(out, "needs_ring", needs_ring);
+        append_field(out, "ready_for", ready_for);
     }
 };
 
@@ -206,7 +216,10 @@ public:
     void synced(std::expected<void, store_errc> result, steady_time now, output& out);
 
     /// Tells that a node is in reach again. It gets the keys that are held for it.
-    void reach(const std::string& node, steady_time now) { hints_.call_again(node, now); }
+    void reach(const std::string& node, steady_time now) {
+        handovers_.erase(node);  // What was sent before is likely to be lost.
+        hints_.call_again(node, now);
+    }
     /// Takes note of a step of the ring. An older view than the known one changes nothing.
     void set_ring(const ring_view& view);
     /// Compares each range with each other replica as soon as possible, without waiting for `compare_interval`.
@@ -284,14 +297,7 @@ private:
         message what;
         std::uint64_t ready_for = 0;
     };
-    /// A key that is being handed over.
-    struct handover {
-        std::uint64_t request;
-        std::string to;
-        std::pair<std::uint64_t, Key> key;
-        Value value;
-        unsigned failures = 0;  // attempts in a row that this node has not answered or has refused
-    };
+    using handover = detail::handover<Key, Value>;
 
     /// A range that is compared with another replica. Then what is missing here is fetched.
     struct comparison {
@@ -349,7 +355,8 @@ private:
 
     void on_hint_value(const task& t, const Value& value, bool is_held, steady_time now,
                        output& out);
-    void send_or_compare(const handover& h, bool is_likely_there, steady_time now, output& out);
+    void send_or_compare(const std::string& to, handover h, bool is_likely_there, steady_time now,
+                         output& out);
     void on_handed_over(const message& m, const address& from, steady_time now, output& out);
     void on_page(store_result<Key, Value>& page, steady_time now, output& out);
     void on_page_failed(const store_result<Key, Value>& page, steady_time now);
@@ -388,8 +395,10 @@ private:
         std::erase_if(comparisons_, [](const comparison& c) { return c.search == 0; });
     }
     void adopt_view();
-    void on_mark(std::uint64_t mark, steady_time now, output& out);
-    void write_mark(std::uint64_t mark, output& out);
+    [[nodiscard]] bool has_old_view() const noexcept { return view_.number() < needed_ring_; }
+    void on_mark(std::uint64_t mark);
+    bool judge_mark(steady_time now, output& out);
+    void update_mark(bool is_complete, output& out);
     void tell_ready(output& out);
 
     store_identity<Key> identity_;
@@ -399,6 +408,7 @@ private:
     decode_limits limits_ = detail::any_payload;
     ring_view view_;
     std::uint64_t newest_ring_ = 0;  // by which it was sent something
+    std::uint64_t needed_ring_ = 0;  // see replica_status::needs_ring
     detail::fifo<task> waiting_;
     std::vector<held_answer> unsynced_;
     std::size_t covered_ = 0;  // of unsynced_, by the sync that is under way
@@ -415,7 +425,7 @@ private:
         {.remember_for = std::chrono::nanoseconds::max(), .capacity = 4096}, identity_.secret};
 
     hint_queue<Key> hints_;
-    std::vector<handover> handovers_;  // one a node
+    std::map<std::string, detail::handover_window<Key, Value>> handovers_;  // by their receiver
     std::uint64_t last_request_ = 0;
 
     held_ranges ranges_;
@@ -432,11 +442,10 @@ private:
     steady_time next_turn_ = steady_time::min();  // of the comparisons by compare_interval
     bool is_indexed_ = false;                     // items_ has all keys
     bool is_copying_paused_ = false;
-    // Each mark that is a hash has this bit. The bit alone is the mark of a store that fits no ring.
-    static constexpr std::uint64_t hashed_mark = detail::incomplete_mark;
+    detail::view_marks marks_;
     std::uint64_t marked_ = 0;
-    std::uint64_t full_mark_ = 0;  // of a store that is complete by the settled ring
-    steady_time rejoin_at_;        // comparisons that begin earlier complete no range
+    bool is_mark_judged_ = false;
+    steady_time rejoin_at_;  // comparisons that begin earlier complete no range
     std::uint64_t told_ready_ = 0;
 
     std::optional<steady_time> next_page_;
@@ -445,6 +454,8 @@ private:
     bool is_page_asked_ = false;
     bool is_verify_wanted_ = false;  // The next page begins a pass without pauses.
     bool is_verifying_ = false;
+    std::uint64_t cleanup_passes_ =
+        0;  // Until so many passes have ended, the scan looks for keys of other nodes.
     static constexpr std::size_t most_scans = 64;
     std::vector<scan_slot> scans_;
 

@@ -286,6 +286,7 @@ inline void held_ranges::set_view(const ring_view& view) {
     self_ = old.self_;
     least_w_ = old.least_w_;
     lost_ = old.lost_;
+    std::erase_if(lost_, [&view](const std::string& name) { return !view.has_node(name); });
     ranges_.clear();
     next_ = next_peer_ = 0;
     constexpr std::uint64_t end = std::numeric_limits<std::uint64_t>::max();

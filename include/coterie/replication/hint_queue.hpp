@@ -16,7 +16,7 @@
 
 namespace coterie::inline v0::replication {
 
-/// The keys that a replica holds for other nodes. It hands over one key at a time to a node.
+/// The keys that a replica holds for other nodes. Each turn of a node gives one key.
 ///
 /// Complexity: logarithmic in the keys, and linear in the nodes that are waited for. Thread safety: none.
 template <class Key>

@@ -3,19 +3,21 @@
 
 // The ring of a cluster as one node knows it, and the next one while the ring changes.
 //
-// A change has two steps, and each gives the view a new number. A person, a script or consensus tells all nodes of the
-// steps, in order. The second step may come when all replicas know the first one, and every new replica has said that
-// it is ready.
+// A change has two steps, and each gives the view a new number. All nodes must learn the same steps; `ring_manager` sees
+// to that. A change may end when every node of the next ring has said that it is ready. It may be aborted at any time.
 //
 //   view.begin_change(next);     // from now on requests need quorums of the old replicas and of the new ones
 //   view.end_change();           // the old replicas are out
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/placement/hash_ring.hpp>
+#include <coterie/placement/node.hpp>
 
 namespace coterie::inline v0::replication {
 
@@ -39,6 +41,13 @@ public:
     [[nodiscard]] const placement::hash_ring* next() const noexcept {
         return next_.has_value() ? &*next_ : nullptr;
     }
+    /// Returns whether a node is in `now()` or in `next()`.
+    [[nodiscard]] bool has_node(std::string_view name) const noexcept {
+        const auto has = [name](const placement::hash_ring& ring) {
+            return std::ranges::binary_search(ring.nodes(), name, {}, &placement::node::name);
+        };
+        return has(now_) || (next_.has_value() && has(*next_));
+    }
 
     /// Begins a change to another ring. Requires: no change is under way.
     void begin_change(placement::hash_ring next) {
@@ -50,6 +59,12 @@ public:
     void end_change() {
         COTERIE_ASSERT(next_.has_value());
         now_ = *std::move(next_);
+        next_.reset();
+        ++number_;
+    }
+    /// Ends the change and keeps the old ring. Requires: a change is under way.
+    void abort_change() {
+        COTERIE_ASSERT(next_.has_value());
         next_.reset();
         ++number_;
     }

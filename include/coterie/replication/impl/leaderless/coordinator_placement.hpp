@@ -51,6 +51,7 @@ void basic_coordinator<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     now_peers_ = know(view_.now());
     next_peers_.clear();
     if (view_.next() != nullptr) next_peers_ = know(*view_.next());
+    forget_former_peers();
     const auto own = numbers_.find(identity_.name);
     for (peer& p : peers_) {
         const bool is_near =
@@ -64,15 +65,40 @@ std::vector<std::uint32_t> basic_coordinator<Key, Value, Mistakes>::know(
     const placement::hash_ring& ring) {
     std::vector<std::uint32_t> numbers;
     for (const placement::node& n : ring.nodes()) {
-        const auto [known, is_new] =
-            numbers_.emplace(n.name, static_cast<std::uint32_t>(peers_.size()));
-        if (is_new) peers_.push_back({.name = n.name});
+        const auto [known, is_new] = numbers_.emplace(n.name, 0);
+        if (is_new) known->second = add_peer(n.name);
         auto zone = std::ranges::find(zones_, n.zone);
         if (zone == zones_.end()) zone = zones_.insert(zone, n.zone);
         peers_[known->second].zone = static_cast<std::uint32_t>(zone - zones_.begin());
         numbers.push_back(known->second);
     }
     return numbers;
+}
+
+/// Returns the number of the new peer. A free place has no name.
+template <class Key, replicated_value Value, class Mistakes>
+std::uint32_t basic_coordinator<Key, Value, Mistakes>::add_peer(const std::string& name) {
+    auto place = std::ranges::find(peers_, std::string_view(), &peer::name);
+    if (place == peers_.end()) place = peers_.emplace(place);
+    place->name = name;
+    return static_cast<std::uint32_t>(place - peers_.begin());
+}
+
+/// Frees the places of the nodes that have left the ring, unless a request in flight still refers to them.
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::forget_former_peers() {
+    std::vector<bool> is_used(peers_.size());
+    for (const request& q : requests_) {
+        if (q.id == 0) continue;
+        for (unsigned slot = 0; slot < q.size; ++slot) is_used[q.nodes[slot]] = true;
+        for (const std::uint32_t number : q.candidates) is_used[number] = true;
+    }
+    for (std::size_t number = 0; number < peers_.size(); ++number) {
+        peer& p = peers_[number];
+        if (is_used[number] || p.zone != no_zone) continue;
+        numbers_.erase(p.name);
+        p = {};
+    }
 }
 
 template <class Key, replicated_value Value, class Mistakes>

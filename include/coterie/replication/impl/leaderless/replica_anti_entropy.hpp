@@ -18,7 +18,6 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/hash_key.hpp>
-#include <coterie/placement/node.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
@@ -37,72 +36,13 @@ void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
     items_ = item_set(life_, identity_.secret, {.timeout = options_.compare_retry});
     items_.run_on({.limits = limits_});
     rejoin_at_ = saturating_add(now, options_.rejoin_delay);
-    if (compares())
+    if (compares()) {
+        // The mark comes before all else, because it tells whether the view may be used.
+        ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
         ask_for_page(out);
-    else if (options_.page_interval.count() > 0)
+    } else if (options_.page_interval.count() > 0) {
         next_page_ = now;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
-    if (view.number() < view_.number() || view == view_) return;
-    view_ = view;
-    // What is under way begins anew. Little of it is lost: what has been copied does not differ any more.
-    for (const comparison& c : comparisons_) items_.cancel(c.search);
-    comparisons_.clear();
-    adopt_view();
-    release_tokens();
-    blocked_.retry_all();
-    if (is_indexed_ && compares()) next_comparison_ = steady_time::min();
-    // Who has come for them gets these keys when their page is read.
-    hints_.remove_if(
-        [&](const std::string& node, const auto& key) { return !is_replica(node, key.first); });
-}
-
-// --- details: the mark of a complete store -----------------------------------------------------------
-
-/// The number of a ring has a default, so it does not say which keys a store has. The mark is therefore a hash of the
-/// node, the number and the ranges. A plain number is the mark of the release ec43dc4.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::adopt_view() {
-    ranges_.set_view(view_);
-    if (!compares()) ranges_.trust_store();
-    std::uint64_t hash = hash_of(identity_.secret, identity_.name, view_.settled());
-    for (std::uint64_t first = 0;;) {
-        const std::uint64_t last = view_.now().same_until(first);
-        // A sum does not depend on the order in which the nodes were listed.
-        for (const placement::node_index n : view_.now().replicas(first))
-            hash += hash_of(identity_.secret, last, view_.now().nodes()[n].name);
-        first = last + 1;
-        if (first == 0) break;
     }
-    full_mark_ = hash >> 2 | hashed_mark;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_mark(std::uint64_t mark, steady_time now,
-                                                  output& out) {
-    marked_ = mark;
-    next_comparison_ = now;
-    const bool is_full =
-        mark == 0 ? options_.is_new_cluster : mark == full_mark_ || mark == view_.settled();
-    if (is_full && !options_.is_restored) {
-        ranges_.trust_store();
-        rejoin_at_ = steady_time::min();
-        // The disk may have lost its latest writes, or have gone back in time.
-        if (mark != 0) compare_now(now);
-    } else if (mark != 0 && mark != hashed_mark) {
-        // A later start with other options must not believe this mark either.
-        write_mark(hashed_mark, out);
-    }
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::write_mark(std::uint64_t mark, output& out) {
-    marked_ = mark;
-    ask({.action = store_action::set_mark, .token = mark}, {.what = purpose::other}, out);
-    unsynced_.push_back({.to = {}, .what = {}});
-    begin_sync(out);
 }
 
 // --- details: the set of items -----------------------------------------------------------------------
@@ -128,7 +68,7 @@ void basic_replica<Key, Value, Mistakes>::note_change(std::uint64_t token, std::
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& out) {
-    if (!compares() || !is_indexed_) return;
+    if (!judge_mark(now, out)) return next_comparison_.reset();
     tell_ready(out);
     items_.tick(now, found_);
     pass_on(now, out);
@@ -229,7 +169,7 @@ void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const 
                                                         const address& from, steady_time now,
                                                         output& out) {
     // Before it knows what it has, a replica would seem to lack everything.
-    if (!compares() || !is_indexed_) return;
+    if (!is_mark_judged_) return;
     if (!c.part.is_answer) {
         // Only one disk is replaced at a time. If the other node has a new one too, the cluster is new.
         if (!c.is_complete) rejoin_at_ = steady_time::min();
@@ -430,18 +370,6 @@ void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, stead
     if (ranges_.complete() < ranges_.size() || ranges_.has_requests())
         next_comparison_ = now;  // with the next range
     tell_ready(out);
-}
-
-/// When all ranges are complete, the store remembers it, and the application hears of it while the ring changes.
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
-    if (!ranges_.is_ready() || blocked_.has_missing()) return;
-    if (view_.next() == nullptr) {
-        if (marked_ != full_mark_) write_mark(full_mark_, out);
-    } else if (std::exchange(told_ready_, view_.number()) != view_.number()) {
-        unsynced_.push_back({.to = {}, .what = {}, .ready_for = view_.number()});
-        begin_sync(out);
-    }
 }
 
 }  // namespace coterie::inline v0::replication

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -30,7 +31,7 @@ namespace coterie::inline v0::replication {
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::is_ours(std::uint64_t token) const {
     // Others know a ring by which any key may be.
-    return newest_ring_ > view_.number() || is_replica(identity_.name, token);
+    return newest_ring_ > view_.number() || has_old_view() || is_replica(identity_.name, token);
 }
 
 /// Whether a node has a key, or is getting it.
@@ -66,63 +67,57 @@ void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Val
             forget(t.key.first, t.key.second, value, out);
         return;
     }
-    unsigned failures = 0;
-    if (const auto last = std::ranges::find(handovers_, t.from, &handover::to);
-        last != handovers_.end()) {
-        failures = last->failures + 1;
-        handovers_.erase(last);
-    }
-    // If this attempt fails too, a large value waits longer than `hint_retry`, and twice as long each time.
-    const auto pause =
-        detail::doubled(time_for(encode(value).size(), options_.hint_rate), failures, 8);
-    hints_.call_again(t.from, saturating_add(now, std::max(options_.hint_retry, pause)));
-    handovers_.push_back({.request = message::replica_request | ++last_request_,
-                          .to = t.from,
-                          .key = t.key,
-                          .value = value,
-                          .failures = failures});
-    send_or_compare(handovers_.back(), t.is_likely_there, now, out);
+    auto& window = handovers_[t.from];
+    window.expire(now);
+    // The queue has come round to a key that is in flight. Its response or its expiry brings the next turn.
+    if (window.has(t.key)) return;
+    send_or_compare(t.from, {.key = t.key, .value = value}, t.is_likely_there, now, out);
 }
 
 /// After a change of the ring its new replicas have most keys already. Then they need not be sent once more.
 template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::send_or_compare(const handover& h, bool is_likely_there,
-                                                          steady_time now, output& out) {
-    if (is_likely_there)
-        return answer(h.to, h.request,
-                      read_request<Key>{.key = h.key.second, .only_fingerprint = true}, out);
-    answer(h.to, h.request, write_request<Key, Value>{h.key.second, h.value, {.durable = true}, {}},
-           out);
-    if (std::vector<std::byte> scratch; oversize_.contains(h.key.first) &&
-                                        !detail::read_back(h.key.second, h.value, limits_, scratch))
-        send_in_parts(now, out);
+void basic_replica<Key, Value, Mistakes>::send_or_compare(const std::string& to, handover h,
+                                                          bool is_likely_there, steady_time now,
+                                                          output& out) {
+    h.request = message::replica_request | ++last_request_;
+    h.bytes = encode(h.value).size();
+    const Key& key = h.key.second;
+    if (is_likely_there) {
+        answer(to, h.request, read_request<Key>{.key = key, .only_fingerprint = true}, out);
+    } else {
+        answer(to, h.request, write_request<Key, Value>{key, h.value, {.durable = true}, {}}, out);
+        std::vector<std::byte> scratch;
+        if (oversize_.contains(h.key.first) && !detail::read_back(key, h.value, limits_, scratch))
+            send_in_parts(now, out);
+    }
+    auto& window = handovers_[to];
+    const auto transfer = time_for(h.bytes, options_.hint_rate);
+    // If this attempt fails too, a large value waits longer than `hint_retry`, and twice as long each time.
+    const auto patience = detail::doubled(transfer, window.failures(), 8);
+    h.expires = saturating_add(now, std::max(options_.hint_retry, patience));
+    if (!is_likely_there) window.pace(transfer, now);
+    window.add(std::move(h));
+    hints_.call_again(to, window.next_turn(now));
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_handed_over(const message& m, const address& from,
                                                          steady_time now, output& out) {
-    const auto at = std::ranges::find(handovers_, m.request, &handover::request);
-    if (at == handovers_.end() || at->to != from) return;
+    const auto window = handovers_.find(from);
+    if (window == handovers_.end()) return;
     const auto* const theirs = std::get_if<fingerprint_answer>(&m.what);
-    const bool is_there =
-        theirs != nullptr && theirs->fingerprint == at->value.fingerprint(identity_.secret);
-    if (theirs != nullptr && !is_there) {
-        at->request = message::replica_request | ++last_request_;
-        return send_or_compare(*at, false, now, out);
-    }
-    if (!is_there && !std::holds_alternative<write_answer>(m.what)) {
-        // Only the count of failures is needed until the next attempt.
-        at->request = 0;
-        at->value = Value();
-        return;
-    }
-    const handover h = std::move(*at);
-    handovers_.erase(at);
+    const bool is_taken = theirs != nullptr || std::holds_alternative<write_answer>(m.what);
+    std::optional<handover> h = window->second.finish(m.request, is_taken);
+    if (!h.has_value()) return;
+    // By a newer view the key may belong here, and the other node may be dropping it because this one has it.
+    newest_ring_ = std::max(newest_ring_, m.ring);
+    if (!is_taken) return;
+    if (theirs != nullptr && theirs->fingerprint != h->value.fingerprint(identity_.secret))
+        return send_or_compare(from, *std::move(h), false, now, out);
     ++counts_.handed_over;
-    const std::uint64_t bytes = is_there ? 0 : encode(h.value).size();
-    hints_.call_again(from, saturating_add(now, time_for(bytes, options_.hint_rate)));
-    if (hints_.remove(from, h.key) && !is_ours(h.key.first))
-        forget(h.key.first, h.key.second, h.value, out);
+    hints_.call_again(from, window->second.next_turn(now));
+    if (hints_.remove(from, h->key) && !is_ours(h->key.first))
+        forget(h->key.first, h->key.second, h->value, out);
 }
 
 /// A key that this node should not have any more, or has got for others before it was restarted.

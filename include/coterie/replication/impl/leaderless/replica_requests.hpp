@@ -82,6 +82,7 @@ void basic_replica<Key, Value, Mistakes>::refuse(const std::string& to, std::uin
 /// Why a request is not carried out, if it is not.
 template <class Key, replicated_value Value, class Mistakes>
 std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const message& m) const {
+    if (has_old_view()) return refusal::wrong_ring;
     if (waiting_.size() >= options_.max_waiting) return refusal::overloaded;
     const auto* const write = std::get_if<write_request<Key, Value>>(&m.what);
     const bool needs_sync = write != nullptr
@@ -145,7 +146,7 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
         refuse(from, m.request, *why, out);
         return {};
     }
-    if ((m.request & message::replica_request) == 0) newest_ring_ = std::max(newest_ring_, m.ring);
+    newest_ring_ = std::max(newest_ring_, m.ring);
     if (const auto* fetch = std::get_if<fetch_request>(&m.what)) {
         on_fetch(m, *fetch, from, out);
     } else if (const auto* read = std::get_if<read_request<Key>>(&m.what)) {

@@ -76,11 +76,14 @@ void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page
     if (!is_last) page_end_.emplace(entries.back().token, std::move(entries.back().key));
     is_verifying_ = is_verifying_ && !is_last;
     if (is_verify_wanted_ || is_verifying_ || (!is_indexed_ && !is_last)) return ask_for_page(out);
-    if (!std::exchange(is_indexed_, true) && compares())
-        ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
-    if (options_.page_interval.count() > 0)
-        next_page_ = saturating_add(
-            now, std::max(options_.page_interval, time_for(page.bytes, options_.scan_rate)));
+    is_indexed_ = true;
+    judge_mark(now, out);
+    if (options_.page_interval.count() <= 0) return;
+    const auto pause =
+        counts_.passes < cleanup_passes_
+            ? time_for(page.bytes, options_.hint_rate)
+            : std::max(options_.page_interval, time_for(page.bytes, options_.scan_rate));
+    next_page_ = saturating_add(now, pause);
 }
 
 /// A page succeeds once its damaged rows are dropped. Any other failure is likely to come again.
@@ -134,7 +137,8 @@ void basic_replica<Key, Value, Mistakes>::on_damaged(std::uint64_t token, steady
         if (is_indexed_) next_comparison_ = now;
     }
     // The blocked tokens are only in memory, so a restart must not trust the store.
-    if (marked_ != hashed_mark) write_mark(hashed_mark, out);
+    marked_ = detail::incomplete_mark;
+    if (!has_old_view()) update_mark(false, out);
 }
 
 /// Replaces what the index has for a token.
@@ -177,7 +181,8 @@ void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result
     const auto at = std::ranges::find(scans_, t.request, &scan_slot::first);
     if (at == scans_.end()) return;
     const std::uint64_t last = page.has_more ? page.entries.back().token : last_token;
-    const bool is_whole = page.outcome.has_value() && ranges_.complete() == ranges_.size() &&
+    const bool is_whole = page.outcome.has_value() && !has_old_view() &&
+                          ranges_.complete() == ranges_.size() &&
                           !blocked_.is_missing(t.key.first, last);
     if (is_whole) {
         std::erase_if(page.entries,

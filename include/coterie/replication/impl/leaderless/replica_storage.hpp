@@ -14,7 +14,6 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/same_value.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
@@ -40,6 +39,9 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         blocked_.is_missing(t.key.first, t.key.first) && !ranges_.is_new(t.key.first))
         return refuse(t.from, t.request, refusal::incomplete, out);
     note_change(t.key.first, result.before, result.after);
+    // The request has come before the mark was read.
+    if (t.what <= purpose::update && has_old_view())
+        return refuse(t.from, t.request, refusal::wrong_ring, out);
     if (result.before != result.after) {
         unsynced_keys_.insert(t.key.first);
         if (options_.sync_interval.count() > 0 && !next_sync_.has_value())
@@ -74,9 +76,8 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
                 !hints_.add(t.hinted_for, t.key, {.bytes = t.bytes}, options_.max_hint_bytes, now))
                 return refuse(t.from, t.request, refusal::overloaded, out);
             // What that node is getting now is older.
-            std::erase_if(handovers_, [&](const handover& h) {
-                return h.to == t.hinted_for && coterie::detail::is_same_value(h.key, t.key);
-            });
+            if (const auto window = handovers_.find(t.hinted_for); window != handovers_.end())
+                window->second.cancel(t.key);
             if (t.answers.applied) answer(t.from, t.request, write_answer{false}, out);
             if (t.answers.durable) hold(t, {.what = write_answer{true}}, out);
             break;
@@ -89,7 +90,7 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         case purpose::hint: on_hint_value(t, result.value, result.is_held, now, out); break;
         case purpose::page: on_page(result, now, out); break;
         case purpose::forget: break;
-        case purpose::mark: on_mark(result.mark, now, out); break;
+        case purpose::mark: on_mark(result.mark); break;
         case purpose::copy: on_copied(t, std::nullopt, now, out); break;
         case purpose::fetch: on_looked_up(t, result, now, out); break;
         case purpose::reindex: reindex(t.key.first, result.entries); break;
@@ -112,7 +113,7 @@ void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
     if (t.what == purpose::fetch) --deliveries_;
     if (t.what == purpose::page) on_page_failed(result, now);
     if (t.what == purpose::other) marked_ = 0;
-    if (t.what == purpose::mark) next_comparison_ = now;  // then its store is not trusted
+    if (t.what == purpose::mark) on_mark(detail::incomplete_mark);
     if (t.what == purpose::copy) on_copied(t, failure, now, out);
     if (t.what == purpose::scan) on_scanned(t, result, out);
 }
@@ -145,10 +146,12 @@ void basic_replica<Key, Value, Mistakes>::synced(std::expected<void, store_errc>
     const auto end = unsynced_.begin() + static_cast<std::ptrdiff_t>(covered_);
     for (auto a = unsynced_.begin(); a != end; ++a) {
         if (a->to.empty()) {
-            if (!result.has_value())
+            if (!result.has_value()) {
                 told_ready_ = marked_ = 0;  // it tries once more
-            else if (a->ready_for == view_.number())
+            } else if (a->ready_for == view_.number()) {
+                counts_.ready_for = a->ready_for;
                 out.events.push_back({.event = ready_for_change{a->ready_for}});
+            }
         } else if (result.has_value())
             answer(a->to, a->what.request, std::move(a->what.what), out);
         else
