@@ -85,17 +85,21 @@ set(slow_files
     quorum/replicated_register
     quorum/split_brain
     replication/awkward_types
+    replication/clustered_map
     replication/copying_holes
     replication/holes
     replication/leader_follower_mistakes
     replication/leader_follower_swarm
+    replication/long_life
     replication/lost_updates
+    replication/map_recipes
     replication/map_swarm
     replication/options
     replication/replicated_map_mistakes
     replication/replicated_map_world
     replication/replication_mistakes
     replication/requests
+    replication/ring_manager
     replication/traffic
     replication/traps
     retry/chaos

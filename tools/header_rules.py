@@ -41,7 +41,7 @@ ROOMS = {
     "retry": "core",
     "crdt": "core causality",
     "membership": "core causality retry",
-    "replication": "core causality crdt placement quorum retry membership/member_list.hpp",
+    "replication": "core causality crdt placement quorum retry membership",
     "consensus": "core quorum retry",
     "coordination": "core id retry consensus",
     "check": "core causality",

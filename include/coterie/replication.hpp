@@ -7,7 +7,9 @@
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/basic_leader_follower.hpp>
 #include <coterie/replication/basic_replica.hpp>
+#include <coterie/replication/basic_ring_manager.hpp>
 #include <coterie/replication/clock.hpp>
+#include <coterie/replication/clustered_map.hpp>
 #include <coterie/replication/coordinator.hpp>
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/fingerprint.hpp>
@@ -37,7 +39,11 @@
 #include <coterie/replication/replication_mistake.hpp>
 #include <coterie/replication/request_error.hpp>
 #include <coterie/replication/requirement.hpp>
+#include <coterie/replication/ring_calls.hpp>
+#include <coterie/replication/ring_change.hpp>
+#include <coterie/replication/ring_manager.hpp>
 #include <coterie/replication/ring_view.hpp>
+#include <coterie/replication/ring_view_codec.hpp>
 #include <coterie/replication/siblings.hpp>
 #include <coterie/replication/store_driver.hpp>
 #include <coterie/replication/store_event.hpp>

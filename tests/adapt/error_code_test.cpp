@@ -44,6 +44,7 @@
 #include <coterie/replication/leader_follower_event.hpp>
 #include <coterie/replication/map_requests.hpp>
 #include <coterie/replication/reconcile_options.hpp>
+#include <coterie/replication/ring_change.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
@@ -130,6 +131,7 @@ TEST_CASE("error_code: every error enum has a category, and no error has the val
     check_enum("coterie::replication::outcome", replication::outcome::refused, 0);
     check_enum("coterie::replication::reconcile_errc", replication::reconcile_errc::too_many);
     check_enum("coterie::replication::refusal", replication::refusal::not_possible);
+    check_enum("coterie::replication::ring_errc", replication::ring_errc::invalid_view);
     check_enum("coterie::replication::store_errc", replication::store_errc::failed);
     check_enum("coterie::replication::store_message_errc",
                replication::store_message_errc::not_expected);

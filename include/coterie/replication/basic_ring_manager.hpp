@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The class `ring_manager`. Include replication/ring_manager.hpp, which says what it is for. Its functions are defined
+// in impl/ring/.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <expected>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <coterie/core/clock.hpp>
+#include <coterie/core/host_traits.hpp>
+#include <coterie/core/protocol.hpp>
+#include <coterie/placement/hash_ring.hpp>
+#include <coterie/replication/detail/ring/ring_message.hpp>
+#include <coterie/replication/ring_calls.hpp>   // IWYU pragma: export
+#include <coterie/replication/ring_change.hpp>  // IWYU pragma: export
+#include <coterie/replication/ring_view.hpp>    // IWYU pragma: export
+
+namespace coterie::inline v0::replication {
+
+/// The options of a `ring_manager`.
+struct ring_manager_options {
+    /// The time between two status messages, and about that until a proposal is repeated; > 0, up to a day.
+    std::chrono::nanoseconds interval = std::chrono::seconds(1);
+    /// Whether this is the first start of a new cluster. A node without records then votes at once.
+    bool is_new_cluster = false;
+    /// Whether the records come from a backup. The node then asks the others for their votes, as with a new disk.
+    bool is_restored = false;
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (interval.count() <= 0 || interval > std::chrono::hours(24))
+            return "interval: expected more than 0 and at most a day";
+        return nullptr;
+    }
+};
+
+/// Agrees on the views of a ring with the other nodes. Its event is each new view, once that is durable.
+///
+/// It is a protocol (core/protocol.hpp). Complexity: a node sends one message in each interval, and during a change one
+/// to each node. Thread safety: none.
+class ring_manager {
+public:
+    using address = std::string;
+    using message = detail::ring_message;
+    using event = ring_view;
+    using error = ring_errc;
+    using record = detail::ring_record;
+    using snapshot = record;
+    using output = protocol_output<address, message, event, record>;
+    /// On a host, it has the calls `change` and `abort_change`.
+    template <class Front>
+    using hosted_calls = ring_calls<Front>;
+
+    /// Makes the manager of one node. `first` is the view that the cluster began with, also on nodes that join later. A
+    /// stored view takes its place. Requires: valid options.
+    ring_manager(std::string name, const ring_view& first,
+                 const ring_manager_options& options = {});
+
+    /// Returns the latest view that is durable on this node.
+    [[nodiscard]] const ring_view& view() const noexcept { return durable_view_; }
+    /// Returns the id of the cluster, which is a hash of its first view.
+    [[nodiscard]] std::uint64_t cluster() const noexcept { return cluster_; }
+    /// Returns the last report of each node of the next ring, in the order of their names. It is empty without a change.
+    [[nodiscard]] const std::vector<node_progress>& progress() const noexcept { return progress_; }
+
+    /// Proposes to begin a change, until a view is chosen. Errors: change_in_progress, if `view()` has a change or this
+    /// node proposes another one.
+    std::expected<void, error> propose_change(const placement::hash_ring& next, steady_time now);
+    /// Proposes to abort the change of `view()`, until a view is chosen. Without a change it does nothing.
+    void propose_abort(steady_time now);
+    /// Stops proposing. Another node completes a proposal that it has accepted.
+    void withdraw() noexcept { proposal_.reset(); }
+
+    /// Reports how many of its ranges this node has, for the change with this number. `is_ready` says that it has all of
+    /// them on disk.
+    void report(std::uint64_t number, std::uint64_t complete, std::uint64_t ranges, bool is_ready,
+                steady_time now);
+    /// Stops waiting for the vote of a dead node, while this node recovers from a lost disk.
+    void accept_loss(const std::string& node, output& out);
+
+    /// Takes the boot number, so that no two starts use the same ballot.
+    void run_on(const host_traits& host) noexcept { boot_ = host.boot; }
+    /// As core/protocol.hpp asks.
+    std::expected<void, error> restore(persist_token token, const snapshot& stored);
+    std::expected<void, error> replay(persist_token token, const record& stored) {
+        return restore(token, stored);
+    }
+    void start(steady_time now, output& out);
+    std::expected<void, error> receive(const address& from, const message& m, steady_time now,
+                                       output& out);
+    void persisted(persist_token token, steady_time now, output& out);
+    void met(const address& peer, steady_time now, output& out);
+    void tick(steady_time now, output& out);
+    [[nodiscard]] std::optional<steady_time> next_deadline() const;
+    [[nodiscard]] ring_status status() const;
+
+private:
+    using kind = detail::ring_message_kind;
+
+    /// A round of Paxos that this node leads.
+    struct round {
+        detail::ring_ballot ballot;
+        // In phase 1, the merged votes of the acceptors. In phase 2, the vote that they are to cast.
+        detail::ring_vote vote{};
+        bool is_phase_2 = false;
+        // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
+        std::set<std::string> responses{};
+    };
+
+    // Views and progress.
+    void adopt(ring_view chosen, steady_time now, output& out);
+    void list_progress();
+    void note_progress(const node_progress& report, steady_time now);
+    void send_status(output& out);
+    void send(const std::string& to, kind what, detail::ring_vote vote, output& out) const;
+    void store(output& out);
+    [[nodiscard]] std::vector<std::string> other_nodes() const;
+    [[nodiscard]] std::size_t count_not_ready() const;
+
+    // Paxos.
+    [[nodiscard]] std::optional<std::size_t> rank_of(const std::string& node) const;
+    [[nodiscard]] std::size_t majority() const { return view_.now().nodes().size() / 2 + 1; }
+    [[nodiscard]] bool follows(const ring_view& next) const;
+    [[nodiscard]] detail::optional_view wanted_view() const;
+    void propose(ring_view next, steady_time now);
+    void plan_round(steady_time at);
+    void begin_round(steady_time now, output& out);
+    std::expected<void, error> on_paxos(const std::string& from, const message& m, steady_time now,
+                                        output& out);
+    void announce(ring_view chosen, steady_time now, output& out);
+    void on_request(const std::string& from, const message& m, steady_time now, output& out);
+    void on_response(const std::string& from, const message& m, steady_time now, output& out);
+    void ask_for_votes(output& out);
+    void on_recovered_vote(const std::string& from, const detail::ring_vote& vote, output& out);
+    void end_recovery_if_possible(output& out);
+
+    static constexpr std::size_t max_met = 8;
+    static constexpr persist_token records_per_snapshot = 32;
+
+    std::string name_;
+    ring_manager_options options_;
+    std::uint64_t boot_ = 0;
+    std::uint64_t cluster_;
+    ring_view view_;
+    ring_view durable_view_;
+    persist_token last_token_ = 0;
+    persist_token view_token_ = 0;  // of the first record with view_
+
+    detail::ring_vote vote_;
+    bool is_recovering_;
+    std::set<std::string> recovered_from_;
+
+    detail::optional_view proposal_;
+    std::optional<round> round_;
+    std::optional<steady_time> next_round_;
+    std::uint64_t highest_round_ = 0;
+    unsigned failed_rounds_ = 0;
+
+    std::vector<node_progress> progress_;
+    std::deque<std::string>
+        met_;  // A node whose view is very old may know no live node of the ring.
+    std::size_t status_turn_ = 0;
+    steady_time next_status_;
+    ring_status counts_;
+};
+
+}  // namespace coterie::inline v0::replication

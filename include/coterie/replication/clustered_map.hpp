@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// A replicated map whose cluster manages itself. One call adds SWIM, a `ring_manager` and a `replicated_map` to a host,
+// and joins them: the map skips dead nodes, every node stores and follows the view of the ring, and a change of the ring
+// is one call.
+//
+//   using names = replication::clustered_map<std::string, replication::last_writer_wins<std::string>>;
+//   const names cluster = names::add(node, "names", first_ring).value();
+//   cluster.map().on_event(replication::store_driver(cluster.map(), std::move(store)));
+//   cluster.ring().change(larger_ring, 10min, [](auto view) { ... });
+//
+// Use `replicated_map` alone if something else distributes the views.
+
+#include <array>
+#include <charconv>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
+#include <coterie/core/hash_key.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/membership/swim.hpp>
+#include <coterie/placement/node.hpp>
+#include <coterie/replication/replicated_map.hpp>  // IWYU pragma: export
+#include <coterie/replication/ring_manager.hpp>    // IWYU pragma: export
+
+namespace coterie::inline v0::replication {
+
+/// The options of a `clustered_map`.
+struct clustered_map_options {
+    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns
+    /// `is_new_cluster` and `is_restored` of its `copies` also apply to the stored view.
+    replicated_map_options map{};
+    /// The nodes of the view are added to its `contacts`. Name a live node there if all of these may be gone.
+    membership::swim_options members{};
+    hash_key secret{};  ///< see store_identity
+    // NOLINTEND(readability-redundant-member-init)
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (map.copies.compare_interval.count() <= 0)
+            return "compare_interval: expected more than 0, or no node could copy its ranges";
+        if (const char* const bad = map.find_bad()) return bad;
+        return members.find_bad();
+    }
+};
+
+/// Refers to the three protocols of a clustered map on one host. Copies are cheap, and valid as long as the host.
+///
+/// Thread safety: that of the host. Other threads use handles of `map()` and `ring()`.
+template <class Key, replicated_value Value>
+class clustered_map {
+public:
+    using map_type = replicated_map<Key, Value>;
+
+    /// Adds the protocols to a host, which needs a directory for the view.
+    ///
+    /// `first_ring` is the ring that the cluster began with. It is the same on all nodes for ever, also on those that
+    /// join later; the stored view and later views of other nodes take its place. `name` has 1 to 47 characters. A SWIM
+    /// that the host runs as "members" is shared, and keeps its options. Errors: host_errc. Requires: valid options.
+    [[nodiscard]] static std::expected<clustered_map, host_error> add(
+        host& node, std::string_view name, const ring_view& first_ring,
+        const clustered_map_options& options = {});
+
+    /// Returns the map, to read and write. Connect it with its store by `on_event`.
+    [[nodiscard]] hosted<map_type>& map() const noexcept { return *map_; }
+    /// Returns the manager of the ring, which has the calls `change` and `abort_change`.
+    [[nodiscard]] hosted<ring_manager>& ring() const noexcept { return *ring_; }
+    /// Returns SWIM. The event handlers of all three protocols are free for the program.
+    [[nodiscard]] hosted<membership::swim>& members() const noexcept { return *members_; }
+
+    /// Returns the current view.
+    [[nodiscard]] const ring_view& view() const noexcept { return ring_->protocol().view(); }
+    /// Returns what each node of the next ring has reported. It is empty if no change is in progress.
+    [[nodiscard]] const auto& progress() const noexcept { return ring_->protocol().progress(); }
+    /// Returns whether this node is outside the ring and has handed off all its keys, so that it may stop for good.
+    [[nodiscard]] bool is_drained() const {
+        const replica_status store = map_->protocol().status().copies;
+        // The keys are counted by the first pass over the store.
+        return !view().has_node(node_->name()) && store.passes > 0 && store.keys == 0;
+    }
+    /// Stops waiting for a dead node after this one has lost its disk. **Writes that only the dead node had are lost.**
+    void accept_loss(const std::string& node) const {
+        map_->call([&](map_type& m, steady_time now, auto&) { m.accept_loss(node, now); });
+        ring_->call([&](ring_manager& r, steady_time, auto& out) { r.accept_loss(node, out); });
+    }
+
+    /// Returns a name for a further protocol that only nodes of this cluster may share: the prefix and the cluster's id.
+    [[nodiscard]] std::string protocol_name(std::string_view prefix) const {
+        std::array<char, id_digits> digits{};
+        const std::uint64_t id = ring_->protocol().cluster();
+        const char* const end = std::to_chars(digits.begin(), digits.end(), id, 16).ptr;
+        const std::string_view hex(digits.data(), end);
+        return (std::string(prefix) + ' ').append(id_digits - hex.size(), '0').append(hex);
+    }
+
+private:
+    static constexpr std::size_t id_digits = 16;
+    static constexpr std::chrono::milliseconds report_interval{200};
+
+    explicit clustered_map(host& node) : node_(&node) {}
+    std::expected<void, host_error> find_or_add_members(membership::swim_options options);
+    void on_member(const membership::swim_event& e) const;
+    void on_view() const;
+    void report_progress(std::uint64_t number) const;
+
+    host* node_;
+    hosted<ring_manager>* ring_ = nullptr;
+    hosted<map_type>* map_ = nullptr;
+    hosted<membership::swim>* members_ = nullptr;
+};
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class Key, replicated_value Value>
+auto clustered_map<Key, Value>::add(host& node, std::string_view name, const ring_view& first_ring,
+                                    const clustered_map_options& options)
+    -> std::expected<clustered_map, host_error> {
+    const replica_options copies = coterie::detail::checked(options).map.copies;
+    if (name.empty() || name.size() > host::max_protocol_name - id_digits - 1)
+        return std::unexpected(host_error{host_errc::bad_name, "that of a clustered map 1 to 47"});
+    clustered_map cluster(node);
+    const auto ring = node.add(
+        std::string(name) + " ring",
+        ring_manager(node.name(), first_ring,
+                     {.is_new_cluster = copies.is_new_cluster, .is_restored = copies.is_restored}));
+    if (!ring.has_value()) return std::unexpected(ring.error());
+    cluster.ring_ = *ring;
+    // Nodes with different first rings must not meet, because the writes of one would miss the reads of the other.
+    const auto map = node.add(cluster.protocol_name(name),
+                              map_type(node, cluster.view(), options.map, options.secret));
+    if (!map.has_value()) return std::unexpected(map.error());
+    cluster.map_ = *map;
+    if (auto added = cluster.find_or_add_members(options.members); !added.has_value())
+        return std::unexpected(std::move(added).error());
+    cluster.members_->subscribe(
+        [cluster](const membership::swim_event& e) { cluster.on_member(e); });
+    cluster.ring_->subscribe([cluster](const ring_view&) { cluster.on_view(); });
+    // A call would start the map before the program has connected its store.
+    node.after(std::chrono::nanoseconds(0), [cluster] { cluster.on_view(); });
+    return cluster;
+}
+
+template <class Key, replicated_value Value>
+std::expected<void, host_error> clustered_map<Key, Value>::find_or_add_members(
+    membership::swim_options options) {
+    members_ = node_->template find<membership::swim>("members");
+    if (members_ != nullptr) return {};
+    for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
+    const auto added = node_->add(
+        "members",
+        membership::swim({.name = node_->name(), .address = node_->address()}, std::move(options)));
+    if (!added.has_value()) return std::unexpected(added.error());
+    members_ = *added;
+    return {};
+}
+
+template <class Key, replicated_value Value>
+void clustered_map<Key, Value>::on_member(const membership::swim_event& e) const {
+    using kind = membership::swim_event_kind;
+    const bool is_back = e.what == kind::joined || e.what == kind::restarted;
+    if (!is_back && e.what != kind::failed && e.what != kind::left) return;
+    map_->call(
+        [&](map_type& m, steady_time now, auto&) { m.set_reachable(e.member, is_back, now); });
+}
+
+template <class Key, replicated_value Value>
+void clustered_map<Key, Value>::on_view() const {
+    map_->call([this](map_type& m, steady_time now, auto&) {
+        m.set_ring(view());
+        // The map has ignored the verdicts on nodes that were outside its view.
+        for (const membership::member member : members_->protocol().members())
+            m.set_reachable(std::string(member.name()), is_up(member.state()), now);
+    });
+    if (view().next() != nullptr) report_progress(view().number());
+}
+
+/// Repeats itself until the change with this number is over.
+template <class Key, replicated_value Value>
+void clustered_map<Key, Value>::report_progress(std::uint64_t number) const {
+    if (view().number() != number) return;
+    const replica_status store = map_->protocol().status().copies;
+    ring_->call([&](ring_manager& r, steady_time now, auto&) {
+        r.report(number, store.complete, store.ranges, store.ready_for == number, now);
+    });
+    node_->after(report_interval, [*this, number] { report_progress(number); });
+}
+
+}  // namespace coterie::inline v0::replication

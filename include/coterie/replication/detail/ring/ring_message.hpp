@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The messages and records of `ring_manager`, and the id of its cluster.
+
+#include <algorithm>
+#include <array>
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <string>
+
+#include <coterie/core/fields.hpp>
+#include <coterie/core/hash_key.hpp>
+#include <coterie/placement/hash_ring.hpp>
+#include <coterie/placement/node.hpp>
+#include <coterie/replication/ring_view.hpp>
+#include <coterie/replication/ring_view_codec.hpp>
+
+namespace coterie::inline v0::replication::detail {
+
+/// An optional view with a codec of its own, because a program may have specialised `codec<ring_view>`.
+struct optional_view : std::optional<ring_view> {
+    using std::optional<ring_view>::optional;
+    optional_view() = default;
+
+    friend bool operator==(const optional_view& a, const optional_view& b) {
+        return a.has_value() && b.has_value() ? *a == *b : a.has_value() == b.has_value();
+    }
+};
+
+}  // namespace coterie::inline v0::replication::detail
+
+template <>
+struct coterie::codec<coterie::replication::detail::optional_view> {
+    using optional_view = replication::detail::optional_view;
+
+    static void encode(writer& w, const optional_view& view) {
+        w.boolean(view.has_value());
+        if (view.has_value()) replication::detail::encode_view(w, *view);
+    }
+    static std::expected<optional_view, decode_error> decode(reader& r) {
+        if (!r.boolean()) return r.result(optional_view());
+        return replication::detail::decode_view(r);
+    }
+};
+
+namespace coterie::inline v0::replication::detail {
+
+// NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
+
+/// Orders the rounds of Paxos. Round 0 means none.
+struct ring_ballot {
+    std::uint64_t round = 0;
+    std::uint64_t proposer = 0;  // differs between all starts of all nodes
+
+    COTERIE_FIELDS(round, proposer)
+    friend auto operator<=>(const ring_ballot&, const ring_ballot&) = default;
+};
+
+/// What an acceptor has promised and accepted for the next view.
+struct ring_vote {
+    ring_ballot promised{};
+    ring_ballot accepted{};
+    optional_view view{};
+
+    COTERIE_FIELDS(promised, accepted, view)
+    friend bool operator==(const ring_vote&, const ring_vote&) = default;
+
+    /// Keeps the higher promise and the later acceptance.
+    void merge(const ring_vote& other) {
+        promised = std::max(promised, other.promised);
+        if (other.accepted <= accepted) return;
+        accepted = other.accepted;
+        view = other.view;
+    }
+};
+
+enum class ring_message_kind : std::uint8_t {
+    status,     // the sender's number, and its progress in a change
+    view,       // `vote.view` has been chosen
+    prepare,    // phase 1, with the ballot in `vote.promised`
+    promise,    // the acceptor's vote after it; a higher promise is a rejection
+    accept,     // phase 2, with the vote to cast
+    accepted,   // the acceptor's ballots after it
+    ask_vote,   // from a node that has lost its own vote
+    tell_vote,  // the response to that
+};
+
+struct ring_message {
+    ring_message_kind kind = ring_message_kind::status;
+    std::uint64_t cluster = 0;
+    std::uint64_t number = 0;  // of the sender's view
+    std::uint64_t complete = 0;
+    std::uint64_t ranges = 0;
+    bool is_ready = false;
+    ring_vote vote{};
+
+    COTERIE_FIELDS(kind, cluster, number, complete, ranges, is_ready, vote)
+    friend bool operator==(const ring_message&, const ring_message&) = default;
+
+    /// Appends "prepare in view 3".
+    void append_to(std::string& out) const {
+        constexpr std::array names{"status", "view",     "prepare",  "promise",
+                                   "accept", "accepted", "ask vote", "tell vote"};
+        const auto index = static_cast<std::size_t>(kind);
+        out += index < names.size() ? names[index] : "unknown message";
+        out += " in view " + std::to_string(number);
+    }
+};
+
+/// All that a node stores. Each record replaces the one before it.
+struct ring_record {
+    std::uint64_t cluster = 0;
+    optional_view view{};  // It is optional only because a view has no default.
+    bool is_recovering = false;
+    ring_vote vote{};
+
+    COTERIE_FIELDS(cluster, view, is_recovering, vote)
+    friend bool operator==(const ring_record&, const ring_record&) = default;
+};
+
+// NOLINTEND(readability-redundant-member-init)
+
+/// Returns the id of the cluster that begins with a view. For plain nodes and options it hashes only the replication
+/// factor and the names, because the released `kv` names its protocols by that hash.
+[[nodiscard]] inline std::uint64_t cluster_of(const ring_view& first) {
+    const placement::ring_options& options = first.now().options();
+    const placement::ring_options defaults;
+    bool is_plain = first.number() == 1 && first.next() == nullptr &&
+                    options.points == defaults.points && options.seed == defaults.seed;
+    std::string text = std::to_string(options.copies);
+    for (const placement::node& n : first.now().nodes()) {
+        text += ' ' + n.name;
+        is_plain = is_plain && n == placement::node{.name = n.name};
+    }
+    if (!is_plain)
+        for (const std::byte b : encode(optional_view(first))) text += static_cast<char>(b);
+    return hash_of(hash_key(), text);
+}
+
+}  // namespace coterie::inline v0::replication::detail

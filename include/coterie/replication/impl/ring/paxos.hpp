@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How the nodes of `ring_manager` choose the next view: the proposer, the acceptor, and the recovery of a lost vote.
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
+#include <coterie/core/hash_key.hpp>
+#include <coterie/placement/hash_ring.hpp>
+#include <coterie/placement/node.hpp>
+#include <coterie/replication/basic_ring_manager.hpp>
+#include <coterie/replication/detail/ring/ring_message.hpp>
+
+namespace coterie::inline v0::replication {
+
+/// Returns the position of a node among the acceptors, if it is one.
+inline std::optional<std::size_t> ring_manager::rank_of(const std::string& node) const {
+    const auto& nodes = view_.now().nodes();
+    const auto at = std::ranges::lower_bound(nodes, node, {}, &placement::node::name);
+    if (at == nodes.end() || at->name != node) return std::nullopt;
+    return static_cast<std::size_t>(at - nodes.begin());
+}
+
+/// Returns whether a view is one step after the current one: it begins, ends or aborts a change.
+inline bool ring_manager::follows(const ring_view& next) const {
+    if (next.number() != view_.number() + 1) return false;
+    if (view_.next() == nullptr) return next.next() != nullptr && next.now() == view_.now();
+    return next.next() == nullptr && (next.now() == *view_.next() || next.now() == view_.now());
+}
+
+inline auto ring_manager::on_paxos(const std::string& from, const message& m, steady_time now,
+                                   output& out) -> std::expected<void, error> {
+    if (m.vote.view.has_value() ? !follows(*m.vote.view) : m.kind == kind::accept)
+        return std::unexpected(error::invalid_view);
+    highest_round_ = std::max(highest_round_, m.vote.promised.round);
+    if (m.kind == kind::prepare || m.kind == kind::accept) on_request(from, m, now, out);
+    if (m.kind == kind::promise || m.kind == kind::accepted) on_response(from, m, now, out);
+    if (m.kind == kind::ask_vote) send(from, kind::tell_vote, vote_, out);
+    if (m.kind == kind::tell_vote) on_recovered_vote(from, m.vote, out);
+    return {};
+}
+
+// --- details: the proposer ---------------------------------------------------------------------------
+
+inline auto ring_manager::propose_change(const placement::hash_ring& next, steady_time now)
+    -> std::expected<void, error> {
+    if (durable_view_.next() != nullptr) return std::unexpected(error::change_in_progress);
+    if (proposal_.has_value() && proposal_->next() != nullptr) {
+        if (*proposal_->next() != next) return std::unexpected(error::change_in_progress);
+        return {};
+    }
+    ring_view changing = durable_view_;
+    changing.begin_change(next);
+    propose(std::move(changing), now);
+    return {};
+}
+
+inline void ring_manager::propose_abort(steady_time now) {
+    if (durable_view_.next() == nullptr || proposal_.has_value()) return;
+    ring_view aborted = durable_view_;
+    aborted.abort_change();
+    propose(std::move(aborted), now);
+}
+
+inline void ring_manager::propose(ring_view next, steady_time now) {
+    // The next view may be chosen already, and on its way to the disk.
+    if (!follows(next)) return;
+    proposal_ = std::move(next);
+    failed_rounds_ = 0;
+    next_round_ = now;
+}
+
+inline void ring_manager::plan_round(steady_time at) {
+    if (!next_round_.has_value()) next_round_ = at;
+}
+
+inline detail::optional_view ring_manager::wanted_view() const {
+    if (proposal_.has_value()) return proposal_;
+    const bool is_current = durable_view_.number() == view_.number();
+    if (!is_current || view_.next() == nullptr || count_not_ready() > 0) return vote_.view;
+    ring_view ended = view_;
+    ended.end_change();
+    return ended;
+}
+
+inline void ring_manager::begin_round(steady_time now, output& out) {
+    round_.reset();
+    next_round_.reset();
+    if (!wanted_view().has_value()) return;
+    ++counts_.rounds;
+    highest_round_ = std::max(highest_round_, vote_.promised.round) + 1;
+    const detail::ring_ballot ballot{highest_round_, hash_of(hash_key(), name_, boot_)};
+    round_ = round{.ballot = ballot};
+    for (const placement::node& n : view_.now().nodes())
+        send(n.name, kind::prepare, {.promised = ballot}, out);
+    // Rounds get more time after each failure, and a jitter keeps two proposers from preempting each other for ever.
+    const auto least = options_.interval * (1 << std::min(failed_rounds_++, 3U)) / 2;
+    const std::uint64_t draw = coterie::detail::mix64(ballot.proposer + ballot.round);
+    const auto jitter = least / 1024 * static_cast<std::int64_t>(draw % 1024);
+    next_round_ = saturating_add(now, std::max(least + jitter, std::chrono::nanoseconds(1)));
+}
+
+inline void ring_manager::on_response(const std::string& from, const message& m, steady_time now,
+                                      output& out) {
+    if (!round_.has_value() || !rank_of(from).has_value()) return;
+    round& r = *round_;
+    const bool is_phase_2 = m.kind == kind::accepted;
+    const detail::ring_ballot& granted = is_phase_2 ? m.vote.accepted : m.vote.promised;
+    if (is_phase_2 != r.is_phase_2 || granted != r.ballot) return;
+    if (!is_phase_2) r.vote.merge(m.vote);
+    r.responses.insert(from);
+    if (r.responses.size() < majority()) return;
+    // A view that some acceptor has accepted may be chosen, so it takes the place of this node's own.
+    if (!r.vote.view.has_value()) r.vote.view = wanted_view();
+    if (!r.vote.view.has_value()) return round_.reset();
+    if (is_phase_2) return announce(*std::move(r.vote.view), now, out);
+    r.is_phase_2 = true;
+    r.responses.clear();
+    r.vote.accepted = r.ballot;
+    for (const placement::node& n : view_.now().nodes()) send(n.name, kind::accept, r.vote, out);
+}
+
+/// Sends a chosen view to the nodes of the old view and of the new one.
+inline void ring_manager::announce(ring_view chosen, steady_time now, output& out) {
+    for (const std::string& peer : other_nodes())
+        if (!chosen.has_node(peer)) send(peer, kind::view, {.view = chosen}, out);
+    adopt(std::move(chosen), now, out);
+    for (const std::string& peer : other_nodes()) send(peer, kind::view, {.view = view_}, out);
+}
+
+// --- details: the acceptor ---------------------------------------------------------------------------
+
+inline void ring_manager::on_request(const std::string& from, const message& m, steady_time now,
+                                     output& out) {
+    if (is_recovering_) return;
+    if (m.vote.promised >= vote_.promised) {
+        const detail::ring_vote before = vote_;
+        vote_.promised = m.vote.promised;
+        if (m.kind == kind::accept) vote_ = {m.vote.promised, m.vote.promised, m.vote.view};
+        if (vote_ != before) store(out);
+    }
+    if (m.kind == kind::prepare) return send(from, kind::promise, vote_, out);
+    send(from, kind::accepted, {.promised = vote_.promised, .accepted = vote_.accepted}, out);
+    // If the proposer dies now, the view may be chosen although nobody knows it.
+    plan_round(saturating_add(now, 2 * options_.interval));
+}
+
+// --- details: recovery -------------------------------------------------------------------------------
+
+// A node with a new disk may have voted for the next view. If that view was chosen, a majority has accepted it. So the
+// node asks so many other acceptors that one of them is in that majority, and takes their votes for its own.
+
+inline void ring_manager::ask_for_votes(output& out) {
+    for (const placement::node& n : view_.now().nodes())
+        if (n.name != name_ && !recovered_from_.contains(n.name))
+            send(n.name, kind::ask_vote, {}, out);
+    end_recovery_if_possible(out);
+}
+
+inline void ring_manager::on_recovered_vote(const std::string& from, const detail::ring_vote& vote,
+                                            output& out) {
+    if (!is_recovering_ || from == name_ || !rank_of(from).has_value()) return;
+    vote_.merge(vote);
+    recovered_from_.insert(from);
+    end_recovery_if_possible(out);
+}
+
+inline void ring_manager::accept_loss(const std::string& node, output& out) {
+    on_recovered_vote(node, {}, out);
+}
+
+inline void ring_manager::end_recovery_if_possible(output& out) {
+    const std::size_t acceptors = view_.now().nodes().size();
+    const std::size_t others = acceptors - (rank_of(name_).has_value() ? 1 : 0);
+    if (recovered_from_.size() < std::min(others, acceptors - majority() + 1)) return;
+    is_recovering_ = false;
+    store(out);
+}
+
+}  // namespace coterie::inline v0::replication

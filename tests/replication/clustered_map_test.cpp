@@ -1,0 +1,306 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// `clustered_map` on simulated hosts. The cases named "recipe" follow docs/clustered-map.md step by step.
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/call_error.hpp>
+#include <coterie/core/hash_key.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/core/text.hpp>
+#include <coterie/placement/hash_ring.hpp>
+#include <coterie/replication/clustered_map.hpp>
+#include <coterie/sim/host.hpp>
+#include <coterie/sim/world.hpp>
+
+#include "replication/clustered_world.hpp"
+#include "support/catch.hpp"
+#include "support/seed.hpp"
+
+using namespace coterie;
+using namespace coterie::replication;
+using namespace std::chrono_literals;
+using test::clustered_world;
+
+namespace {
+
+const clustered_world::names three_founders{"a", "b", "c"};
+const clustered_world::names five_nodes{"a", "b", "c", "d", "e"};
+constexpr std::uint64_t all_keys = clustered_world::key_count;
+
+std::string error_of(const clustered_world::change_result& result) {
+    return result.has_value() ? "none" : to_string(result.error());
+}
+
+std::vector<std::string> progress_at(const clustered_world& c, const std::string& node) {
+    std::vector<std::string> lines;
+    for (const node_progress& p : c[node].progress()) lines.push_back(to_string(p));
+    return lines;
+}
+
+}  // namespace
+
+TEST_CASE("recipe: adding nodes under load loses nothing", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    c.write_all("a");
+    c.start_load(5ms);
+    c.start("d");
+    c.start("e");
+    CHECK(c.change("b", five_nodes) == ring_view(c.ring(five_nodes), 3));
+    c.world.run_for(5s);
+    c.stop_load();
+
+    std::uint64_t stored = 0;
+    for (const std::string& name : five_nodes) {
+        CHECK(c[name].view().number() == 3);
+        CHECK(c[name].progress().empty());
+        CHECK(c.read_all(name) == all_keys);
+        stored += c.store_of(name).keys;
+    }
+    CHECK(stored == 3 * all_keys);
+    CHECK(c.stale_reads == 0);
+    CHECK(c.failures * 20 < c.reads + c.writes);
+}
+
+TEST_CASE("recipe: a removed node may stop once it is drained", "[clustered_map]") {
+    clustered_world c({"a", "b"}, 1, test::seed());
+    c.write_all("a");
+    CHECK(!c["b"].is_drained());
+    c.start_load(20ms);
+    CHECK(error_of(c.change("b", {"a"})) == "none");
+    CHECK(c.world.run_until([&] { return c["b"].is_drained(); }, 1min));
+    CHECK(!c["a"].is_drained());
+    c.wipe("b");
+    c.stop_load();
+    CHECK(c.read_all("a") == all_keys);
+    CHECK(c.stale_reads == 0);
+}
+
+TEST_CASE("recipe: a dead node is replaced under a new name", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    c.isolate({"b"});
+    c.write_all("a");
+    c.world.heal();
+    c.wipe("c");
+    c.start("d");
+    CHECK(error_of(c.change("d", {"a", "b", "d"})) == "none");
+    c.world.run_for(1s);
+    // Only a and c had acknowledged the writes.
+    c.crash("a");
+    CHECK(c.read_all("d") == all_keys);
+    CHECK(c.stale_reads == 0);
+}
+
+TEST_CASE("recipe: a change that waits for a node shows it, and is aborted", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    c.write_all("a");
+    c.start("d");
+    std::optional<clustered_world::change_result> change;
+    c.begin_change("a", five_nodes, change);
+    c.world.run_for(20s);
+    CHECK(progress_at(c, "b") == std::vector<std::string>{"a: ready", "b: ready", "c: ready",
+                                                          "d: ready", "e: no response"});
+    CHECK(c["b"].ring().protocol().status().not_ready == 1);
+    CHECK(error_of(c.change("c", {"a", "b"})) ==
+          "another change of the ring is in progress (not applied)");
+
+    std::optional<clustered_world::change_result> abort;
+    c["b"].ring().abort_change(1min, [&](auto result) { abort = std::move(result); });
+    CHECK(c.wait_for(abort) == ring_view(c.ring(three_founders), 3));
+    CHECK(error_of(c.wait_for(change)) == "the change of the ring was aborted (not applied)");
+    CHECK(c.world.run_until([&] { return c["d"].is_drained(); }, 1min));
+    CHECK(c.read_all("d") == all_keys);
+    CHECK(c.stale_reads == 0);
+
+    abort.reset();
+    c["b"].ring().abort_change(1min, [&](auto result) { abort = std::move(result); });
+    CHECK(error_of(c.wait_for(abort)) == "no change of the ring is in progress (not applied)");
+}
+
+TEST_CASE("recipe: a node with a new disk recovers the view and its keys", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    c.start("d");
+    REQUIRE(c.change("a", {"a", "b", "d"}).has_value());
+    c.world.run_for(1s);
+    c.write_all("a");
+    c.wipe("b");
+    c.start("b");
+    c.world.run_for(10s);
+    CHECK(c["b"].view() == c["a"].view());
+    CHECK(c.store_of("b").keys == all_keys);
+    CHECK(!c["b"].ring().protocol().status().is_recovering);
+}
+
+TEST_CASE("recipe: the loss of a dead node is accepted", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    c.write_all("a");
+    c.wipe("c");
+    c.wipe("b");
+    c.start("b");
+    c.start("d");
+    CHECK(error_of(c.change("a", {"a", "b", "d"}, 20s)) == "timed out (outcome unknown)");
+    CHECK(c.read_all("a") == 0);
+    for (const char* name : {"a", "b", "d"}) c[name].accept_loss("c");
+    CHECK(error_of(c.change("a", {"a", "b", "d"})) == "none");
+    c.world.run_for(1s);
+    CHECK(c.read_all("d") == all_keys);
+    CHECK(c.stale_reads == 0);
+}
+
+TEST_CASE("recipe: a lost majority starts again with empty disks", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    c.write_all("a");
+    for (const char* name : {"b", "c"}) c.wipe(name);
+    for (const char* name : {"b", "c", "d", "e"}) c.start(name);
+    CHECK(error_of(c.change("a", {"a", "d", "e"})) == "none");
+    c.world.run_for(1s);
+    CHECK(c.read_all("d") == all_keys);
+    CHECK(c.stale_reads == 0);
+}
+
+TEST_CASE("recipe: a cluster of plain maps is converted", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    c.start("d");
+    REQUIRE(c.change("a", {"a", "b", "d"}).has_value());
+    c.world.run_for(1s);
+    c.write_all("a");
+    // A plain map leaves the same stores, and no records of a manager.
+    c.first_ring = c["a"].view();
+    c.map_name = "converted";
+    c.wipe("c");
+    for (const char* name : {"a", "b", "d"}) c.start(name);
+    CHECK(c.read_all("d") == all_keys);
+    CHECK(c.change("d", {"a", "d"}) == ring_view(c.ring({"a", "d"}), 5));
+    CHECK(c.stale_reads == 0);
+}
+
+TEST_CASE("a change reports how many ranges a node has", "[clustered_map]") {
+    clustered_world c(three_founders);
+    c.write_all("a");
+    c.start("d");
+    c["d"].map().call([](auto& map, auto, auto&) { map.pause_copying(true); });
+    std::optional<clustered_world::change_result> change;
+    c.begin_change("a", {"a", "b", "d"}, change);
+    c.world.run_for(10s);
+    CHECK(progress_at(c, "c").back() == "d: copying, 0 of 1 ranges");
+    c["d"].map().call([](auto& map, auto, auto&) { map.pause_copying(false); });
+    CHECK(error_of(c.wait_for(change)) == "none");
+}
+
+TEST_CASE("a change ends although its caller has crashed", "[clustered_map]") {
+    clustered_world c(five_nodes, 3, test::seed());
+    c.write_all("a");
+    std::optional<clustered_world::change_result> change;
+    c.begin_change("a", {"b", "c", "d", "e"}, change);
+    REQUIRE(c.world.run_until([&] { return c["b"].view().next() != nullptr; }, 1min));
+    c.crash("a");
+    // A second call with the same ring waits for the first one's change.
+    CHECK(c.change("b", {"b", "c", "d", "e"}) == ring_view(c.ring({"b", "c", "d", "e"}), 3));
+    CHECK(c.change("b", {"b", "c", "d", "e"}) == ring_view(c.ring({"b", "c", "d", "e"}), 3));
+}
+
+TEST_CASE("a minority cannot change the ring", "[clustered_map]") {
+    clustered_world c(three_founders);
+    c.isolate({"a"});
+    CHECK(error_of(c.change("a", {"a"}, 30s)) == "timed out (outcome unknown)");
+    c.world.heal();
+    c.world.run_for(1min);
+    for (const std::string& name : three_founders) CHECK(c[name].view().number() == 1);
+}
+
+TEST_CASE("the stored view wins over the ring that a node is started with", "[clustered_map]") {
+    clustered_world c({"a", "b"}, 1, test::seed());
+    c.write_all("a");
+    c.start("c");
+    REQUIRE(c.change("a", three_founders).has_value());
+    c.world.run_for(5s);
+    const bool is_edited = GENERATE(false, true);
+    if (is_edited) c.first_ring = c.ring(five_nodes);
+    for (const std::string& name : three_founders) {
+        c.start(name);
+        CHECK(c[name].view() == ring_view(c.ring(three_founders), 3));
+        CHECK(c.read_all(name) == all_keys);
+    }
+    CHECK(c.stale_reads == 0);
+}
+
+TEST_CASE("a new node with another first ring stays apart, and the change says so",
+          "[clustered_map]") {
+    clustered_world c(three_founders);
+    c.write_all("a");
+    const ring_view right = std::exchange(c.first_ring, c.ring({"a", "b", "c", "d"}));
+    c.start("d");
+    std::optional<clustered_world::change_result> change;
+    c.begin_change("a", {"a", "b", "c", "d"}, change);
+    c.world.run_for(10s);
+    CHECK(progress_at(c, "a").back() == "d: started with another first ring");
+    CHECK(c.read_all("d") == 0);
+    c.first_ring = right;
+    c.start("d");
+    CHECK(error_of(c.wait_for(change)) == "none");
+}
+
+TEST_CASE("a node joins through a contact when all founders are gone", "[clustered_map]") {
+    clustered_world c({"a"}, 1, test::seed());
+    c.write_all("a");
+    c.start("b");
+    REQUIRE(c.change("a", {"b"}).has_value());
+    REQUIRE(c.world.run_until([&] { return c["a"].is_drained(); }, 1min));
+    c.wipe("a");
+    c.options.members.contacts = {"b"};
+    c.start("c");
+    c.world.run_for(5s);
+    CHECK(c["c"].view() == c["b"].view());
+    CHECK(c.read_all("c") == all_keys);
+    CHECK(c.stale_reads == 0);
+}
+
+TEST_CASE("the map follows the verdicts of SWIM", "[clustered_map]") {
+    clustered_world c(three_founders);
+    const auto refusal_of_write_to_all = [&] {
+        std::optional<std::string> text;
+        c["a"].map().write("k", "v", {.w = 3}, 5s, [&](const auto& result) {
+            text = result.has_value() ? "none" : to_string(result.error());
+        });
+        c.world.run_for(2s);
+        return text.value_or("no result");
+    };
+    c.crash("c");
+    c.world.run_for(1min);
+    CHECK(refusal_of_write_to_all() ==
+          std::string(describe(not_sent::unavailable)) + " (not applied)");
+    c.start("c");
+    c.world.run_for(10s);
+    CHECK(refusal_of_write_to_all() == "none");
+}
+
+TEST_CASE("two clustered maps on a host share SWIM, and their names are checked",
+          "[clustered_map]") {
+    sim::world world(1);
+    sim::host_network net(world);
+    net.add("a", [](host& node) {
+        const auto ring = placement::hash_ring::make({{.name = "a"}, {.name = "b"}}).value();
+        const auto add = [&](const std::string& name) {
+            return clustered_world::cluster::add(node, name, ring);
+        };
+        const auto first = add("first");
+        const auto second = add(std::string(47, 'x'));
+        REQUIRE(first.has_value());
+        REQUIRE(second.has_value());
+        CHECK(&first->members() == &second->members());
+        // The released kv names its protocols so.
+        const std::string name = first->protocol_name("entries");
+        CHECK(name.size() == 24);
+        CHECK(std::stoull(name.substr(8), nullptr, 16) ==
+              hash_of(hash_key(), std::string("3 a b")));
+        CHECK(add("first").error().code == host_errc::name_taken);
+        CHECK(add("").error().code == host_errc::bad_name);
+        CHECK(add(std::string(48, 'x')).error().code == host_errc::bad_name);
+    });
+    CHECK(world.node_count() == 1);
+}
