@@ -16,6 +16,7 @@
 #include <coterie/membership/member_state.hpp>
 #include <coterie/membership/swim.hpp>
 #include <coterie/membership/swim_event.hpp>
+#include <coterie/membership/swim_options.hpp>
 
 namespace kv {
 
@@ -24,19 +25,24 @@ namespace {
 using coterie::membership::swim;
 using coterie::membership::swim_event;
 using coterie::membership::swim_event_kind;
+using coterie::membership::swim_identity;
 
 constexpr std::size_t most_settings = 400;  // bytes: what members tell each other is limited
 
 class swim_view final : public member_view {
 public:
     swim_view(coterie::hosted<swim>& members, std::string settings,
-              coterie::callback<void(const std::string&)> on_fault,
-              coterie::callback<void(const std::string&, bool)> on_change)
-        : members_(&members),
-          settings_(std::move(settings)),
-          on_fault_(std::move(on_fault)),
-          on_change_(std::move(on_change)) {
-        members.on_event([this](const swim_event& e) {
+              coterie::callback<void(const std::string&)> on_fault)
+        : members_(&members), settings_(std::move(settings)), on_fault_(std::move(on_fault)) {}
+
+    void serve(const std::string& clients,
+               coterie::callback<void(const std::string&, bool)> on_change) override {
+        on_change_ = std::move(on_change);
+        const auto told = members_->call([&](swim& s, coterie::steady_time now, auto& out) {
+            return s.set_metadata(clients + ' ' + settings_, now, out);
+        });
+        if (!told.has_value()) on_fault_("the address for clients is too long to tell the others");
+        members_->on_event([this](const swim_event& e) {
             if (e.what == swim_event_kind::joined || e.what == swim_event_kind::restarted)
                 on_change_(e.member, true);
             if (e.what == swim_event_kind::failed || e.what == swim_event_kind::left)
@@ -90,16 +96,13 @@ private:
 }  // namespace
 
 std::unique_ptr<member_view> member_view::start(
-    coterie::host& node, const std::string& clients, const std::string& settings,
-    coterie::callback<void(const std::string&)> on_fault,
-    coterie::callback<void(const std::string&, bool)> on_change) {
-    const std::string told = settings.substr(0, most_settings);
-    coterie::hosted<swim>& members = *node.add("members", swim({.name = node.name(),
-                                                                .address = node.address(),
-                                                                .boot = node.boot(),
-                                                                .metadata = clients + ' ' + told}))
-                                          .value();
-    return std::make_unique<swim_view>(members, told, std::move(on_fault), std::move(on_change));
+    coterie::host& node, const std::string& settings,
+    coterie::callback<void(const std::string&)> on_fault) {
+    const swim_identity identity{
+        .name = node.name(), .address = node.address(), .boot = node.boot()};
+    coterie::hosted<swim>& members = *node.add("members", swim(identity)).value();
+    return std::make_unique<swim_view>(members, settings.substr(0, most_settings),
+                                       std::move(on_fault));
 }
 
 }  // namespace kv

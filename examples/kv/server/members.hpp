@@ -24,14 +24,17 @@ struct member {
 /// The members that a node knows.
 class member_view {
 public:
-    /// Adds SWIM to the node. `on_change(name, is_reachable)` is called when a member comes, and when it is believed dead.
-    /// `on_fault(text)` is called when a member has other settings, or another process the name of this node.
+    /// Adds SWIM to the node. `on_fault(text)` is called when a member has other settings, or another process the name of this node.
     static std::unique_ptr<member_view> start(
-        coterie::host& node, const std::string& clients, const std::string& settings,
-        coterie::callback<void(const std::string& text)> on_fault,
-        coterie::callback<void(const std::string& name, bool is_reachable)> on_change);
+        coterie::host& node, const std::string& settings,
+        coterie::callback<void(const std::string& text)> on_fault);
     virtual ~member_view() = default;
 
+    /// Tells the others where this node listens for clients. From now on `on_change(name, is_reachable)` is called when a member
+    /// comes, and when it is believed dead. Requires: the host has not run yet.
+    virtual void serve(
+        const std::string& clients,
+        coterie::callback<void(const std::string& name, bool is_reachable)> on_change) = 0;
     /// All members by name, this node among them.
     [[nodiscard]] virtual std::vector<member> all() const = 0;
     /// Tells the others that this node leaves.

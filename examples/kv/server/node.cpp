@@ -309,6 +309,8 @@ int run_node(node_options options) {
         tell("the command line has changed, so the remembered addresses of " +
              join_names(book.ignored()) + " are not used; --nodes or --join must lead to them");
     book.teach(node);
+    // The engine dynamo shares this SWIM.
+    const auto members = member_view::start(node, common_settings(options), tell);
     auto commands = start_guarded_engine(process, options, book);
     if (!commands.has_value()) return fail_to_start(commands.error());
     auto clients = client_server::open(io, node, **commands,
@@ -317,12 +319,10 @@ int run_node(node_options options) {
                                         .max_clients = options.max_clients,
                                         .is_engine_atomic = options.engine == "raft"});
     if (!clients.has_value()) return fail_to_start("--clients " + clients.error());
-    const auto members = member_view::start(
-        node, find_clients((*clients)->address(), node.address()), common_settings(options),
-        [](const std::string& fault) { tell(fault); },
-        [&](const std::string& name, bool is_reachable) {
-            (*commands)->set_reachable(name, is_reachable);
-        });
+    members->serve(find_clients((*clients)->address(), node.address()),
+                   [&](const std::string& name, bool is_reachable) {
+                       (*commands)->set_reachable(name, is_reachable);
+                   });
     update_regularly(node, book, *members);
     (*clients)->start(*members);
     look_for_other_keys(process, *members);

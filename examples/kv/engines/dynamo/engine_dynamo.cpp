@@ -13,16 +13,13 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/format.h>
-
 #include <coterie/core/callback.hpp>
 #include <coterie/core/channel.hpp>
-#include <coterie/core/clock.hpp>
-#include <coterie/core/hash_key.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/replication/clustered_map.hpp>
 #include <coterie/replication/coordinator.hpp>
 #include <coterie/replication/replicated_map.hpp>
 
@@ -39,8 +36,6 @@
 namespace kv {
 
 namespace {
-
-using coterie::steady_time;
 
 /// Returns the number of replicas that a read must ask to see every acknowledged write.
 unsigned sure_quorum(const dynamo_engine_options& o) { return std::max(o.r, o.n - o.w + 1); }
@@ -85,9 +80,6 @@ public:
     void set_reachable(const std::string& node, bool is_reachable) override {
         if (is_reachable) commands_.on_joined();
         listing_.set_reachable(node, is_reachable);
-        map_->call([&](entry_map& m, steady_time now, auto&) {
-            m.set_reachable(node, is_reachable, now);
-        });
     }
 
     [[nodiscard]] status_fields status() const override {
@@ -145,12 +137,6 @@ std::expected<std::unique_ptr<engine>, coterie::host_error> start_dynamo_engine(
     coterie::host& node, const dynamo_engine_options& options, const store_connector& connect) {
     std::vector<coterie::placement::node> nodes;
     for (const std::string& name : options.nodes) nodes.push_back({.name = name});
-    std::ranges::sort(nodes, {}, &coterie::placement::node::name);
-    // Nodes with other rings have nothing to say to each other: writes of one would not meet the reads of another.
-    std::string ring_text = std::to_string(options.n);
-    for (const auto& n : nodes) ring_text += ' ' + n.name;
-    const std::string ring_name =
-        fmt::format("{:016x}", coterie::hash_of(coterie::hash_key(), ring_text));
     const auto ring = coterie::placement::hash_ring::make(nodes, {.copies = options.n});
     if (!ring.has_value())
         return std::unexpected(coterie::host_error{coterie::host_errc::bad_name, "the ring"});
@@ -159,12 +145,12 @@ std::expected<std::unique_ptr<engine>, coterie::host_error> start_dynamo_engine(
     limits.requests.via = limits.copies.via = coterie::channel::stream;
     limits.copies.grace = options.grace;
     limits.copies.is_new_cluster = options.is_new_cluster;
-    const auto map =
-        node.add("entries " + ring_name, entry_map(node, *ring, limits, options.secret));
-    if (!map.has_value()) return std::unexpected(map.error());
-    const auto peers = node.add("listing " + ring_name, key_listing::notes());
+    const auto cluster = coterie::replication::clustered_map<std::string, entry>::add(
+        node, "entries", *ring, {.map = limits, .secret = options.secret});
+    if (!cluster.has_value()) return std::unexpected(cluster.error());
+    const auto peers = node.add(cluster->protocol_name("listing"), key_listing::notes());
     if (!peers.has_value()) return std::unexpected(peers.error());
-    return std::make_unique<dynamo_engine>(node, **map, **peers, *ring, options, connect);
+    return std::make_unique<dynamo_engine>(node, cluster->map(), **peers, *ring, options, connect);
 }
 
 }  // namespace kv

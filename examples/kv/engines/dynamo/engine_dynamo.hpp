@@ -58,7 +58,7 @@ struct dynamo_engine_options {
     std::size_t max_waiting = std::size_t{1} << 20;  ///< keys that wait; the next command gets BUSY
 };
 
-/// Adds its protocol to the node. Errors: those of host::add. Requires: 1 <= n <= nodes, r <= n, w <= n.
+/// Adds its protocols to the node, and SWIM if the node has none. Errors: those of host::add. Requires: 1 <= n <= nodes, r <= n, w <= n.
 [[nodiscard]] std::expected<std::unique_ptr<engine>, coterie::host_error> start_dynamo_engine(
     coterie::host& node, const dynamo_engine_options& options, const store_connector& connect);
 
