@@ -23,6 +23,7 @@
 #include <coterie/replication/leader_follower.hpp>
 #include <coterie/replication/leader_follower_calls.hpp>
 #include <coterie/replication/leader_follower_event.hpp>
+#include <coterie/replication/leader_follower_members.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
 #include <coterie/replication/leader_follower_mistake.hpp>
 #include <coterie/replication/leader_follower_options.hpp>

@@ -167,8 +167,9 @@ public:
     }
     void start(const std::string& name) override {
         machine& m = machines_[name];
+        const names& members = configured_.contains(name) ? configured_.at(name) : members_;
         m.node.emplace(
-            replication::leader_follower_identity{.name = name, .cluster = 7, .members = members_},
+            replication::leader_follower_identity{.name = name, .cluster = 7, .members = members},
             options_);
         if (host_.has_value()) m.node->run_on(*host_);
         launch(name);
@@ -177,6 +178,10 @@ public:
     void set_host(const host_traits& host) { host_ = host; }
     /// How nodes are set up that start from now on.
     void set_options(const options_type& options) { options_ = options; }
+    /// Sets the members that a node starts with from now on. By default these are all nodes.
+    void configure(const std::string& name, names members) {
+        configured_[name] = std::move(members);
+    }
     /// Adds a node that no leader knows.
     void add(const std::string& name) {
         members_.push_back(name);
@@ -254,6 +259,7 @@ private:
     }
 
     names members_;
+    std::map<std::string, names> configured_;
     options_type options_;
     std::optional<host_traits> host_;
     bool keeps_applied_;
@@ -261,14 +267,20 @@ private:
     std::function<void(const std::string&, const event&)> listener_;
 };
 
-/// Returns the message as a node of ec43dc4 sends or receives it.
-inline leader_follower_cluster::letter in_version_1(leader_follower_cluster::letter l) {
+/// Returns the message as it arrives in a version.
+inline leader_follower_cluster::letter in_version(std::uint8_t version,
+                                                  leader_follower_cluster::letter l) {
     std::vector<std::byte> bytes;
     writer w(bytes);
-    versioned_codec<leader_follower_cluster::message>::encode(w, l.what, 1);
+    versioned_codec<leader_follower_cluster::message>::encode(w, l.what, version);
     reader r(bytes);
-    l.what = versioned_codec<leader_follower_cluster::message>::decode(r, 1).value();
+    l.what = versioned_codec<leader_follower_cluster::message>::decode(r, version).value();
     return l;
+}
+
+/// Returns the message as a node of ec43dc4 sends or receives it.
+inline leader_follower_cluster::letter in_version_1(leader_follower_cluster::letter l) {
+    return in_version(1, std::move(l));
 }
 
 }  // namespace coterie::test

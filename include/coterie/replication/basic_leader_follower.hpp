@@ -23,6 +23,7 @@
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/leader_follower_calls.hpp>  // IWYU pragma: export
 #include <coterie/replication/leader_follower_event.hpp>
+#include <coterie/replication/leader_follower_members.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
 #include <coterie/replication/leader_follower_mistake.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
@@ -58,9 +59,9 @@ public:
 
     // What the outside tells.
 
-    /// Makes this node the leader. It sends its log to all members, and all of them count until you call `drop`.
+    /// Makes this node the leader. It sends its log to all `members()`, and all of them count until you call `drop`.
     /// Requires: no other node ever leads in this epoch, and the choice follows "Choosing a leader". Errors: outdated;
-    /// taken, if the epoch has a leader, or this node has led in it before; no_state.
+    /// taken, if the epoch has a leader, or this node has led in it before; no_state; behind.
     result<void> lead(std::uint64_t epoch, steady_time now, output& out);
     /// Makes this node a follower of `leader`, which takes no entries of earlier epochs. Leave `leader` empty if it is
     /// not known yet: the leader itself tells it later. The event `joined` says when the epoch is on the disk. Errors:
@@ -72,12 +73,13 @@ public:
     /// never waits for a certain follower.
     result<void> drop(std::string_view node, steady_time now, output& out);
     /// Counts a dropped follower or a new node again, once it responds that it has all acknowledged entries. Then the
-    /// event `in_sync` comes, and the node may be chosen to lead. Count a new node as a member in the choice of a
-    /// leader before you admit it. Errors: not_leader; unknown_node for this node itself.
+    /// event `in_sync` comes, and the node may be chosen to lead. A new node joins `members()` on all nodes. Count it
+    /// in n before you admit it. Errors: not_leader; unknown_node for this node itself.
     result<void> admit(const std::string& node, steady_time now, output& out);
-    /// Sets the nodes that get the log when this node leads the next time.
+    /// Sets the nodes that get the log when this node leads the next time. Call it just before `lead`, which stores the
+    /// list and sends it to them. Until then a restart or the list of a later leader replaces it, and `admit` extends it.
     void set_members(std::vector<std::string> members) {
-        identity_.members = std::move(members);
+        planned_ = {.epoch = epoch_, .names = std::move(members)};
         has_changed_members_ = true;
     }
 
@@ -118,6 +120,10 @@ public:
     [[nodiscard]] std::uint64_t epoch() const noexcept { return epoch_; }
     /// Returns the leader of this epoch, or an empty name if this node does not know it.
     [[nodiscard]] const std::string& leader() const noexcept { return leader_; }
+    /// Returns the nodes that get the log when this node leads the next time, including dropped ones.
+    [[nodiscard]] const std::vector<std::string>& members() const noexcept {
+        return planned_.has_value() ? planned_->names : current_members();
+    }
     /// Returns how far the log goes. To choose a leader, ask after the event `joined`.
     [[nodiscard]] log_position position() const noexcept {
         return {log_.epoch_at(log_.last()), log_.last()};
@@ -152,7 +158,7 @@ public:
     /// See `member_protocol`.
     std::optional<std::vector<std::string>> take_changed_members() {
         if (!std::exchange(has_changed_members_, false)) return std::nullopt;
-        std::vector<std::string> names = identity_.members;
+        std::vector<std::string> names = members();
         for (const follower& f : followers_) names.push_back(f.name);
         return names;
     }
@@ -185,8 +191,11 @@ private:
         bool wants_state = false;
         bool is_greeted = false;  // it has asked for a message with a tag
         bool is_foreign = false;
-        bool is_doubted = false;  // it has lost entries, and perhaps a later epoch too
+        bool is_doubted = false;        // it has lost entries, and perhaps a later epoch too
+        bool lacks_members = false;     // It gets only heartbeats until it has stored the members.
+        bool may_lack_members = false;  // Its responses have no tag, so they cannot confirm that.
         // These are sequence numbers of the leader's messages.
+        std::uint64_t members_at = 0;     // Later responses confirm that it has the members.
         std::uint64_t ignored_until = 0;  // responses up to here may be from an earlier disk
         std::uint64_t matched_at = 0;     // the last one sent when `matched` was raised
         std::uint64_t answered = 0;       // the last one that it has responded to
@@ -235,8 +244,25 @@ private:
     [[nodiscard]] follower* find(std::string_view name) noexcept;
     [[nodiscard]] result<void> check_message(const std::string& from, const message& m) const;
 
+    // Members.
+    [[nodiscard]] const std::vector<std::string>& current_members() const noexcept {
+        return members_.names.empty() ? identity_.members : members_.names;
+    }
+    [[nodiscard]] shipping_members stored_members() const {
+        return members_.names.empty() ? shipping_members() : members_;
+    }
+    void recover_members();
+    void begin_members(output& out);
+    void add_member(const std::string& node, output& out);
+    void write_members(output& out);
+    void send_members(follower& f, output& out);
+    void take_members(const shipping_members& sent, output& out);
+    void confirm_members(follower& f, const message& m, output& out);
+    [[nodiscard]] bool are_members_known(const follower& admitted) const noexcept;
+
     // Clusters and disks of peers.
     [[nodiscard]] bool is_foreign(const message& m) const noexcept;
+    [[nodiscard]] bool lacks_committed(const message& m) const noexcept;
     void turn_away(const std::string& from, const message& m, steady_time now, output& out);
     bool asks_for_tag(const std::string& from, const message& m, steady_time now, output& out);
     void take_reverted(follower& f, output& out);
@@ -286,6 +312,7 @@ private:
     // On the disk.
     std::uint64_t epoch_ = 0;
     epoch_log log_;
+    shipping_members members_;
     std::uint64_t saved_ =
         0;  // the last entry that the snapshot on disk holds: the log never changes before it
     persist_token last_token_ = 0;
@@ -296,15 +323,19 @@ private:
     std::string leader_;
     bool is_leader_ = false;
     bool has_changed_members_ = true;
+    std::optional<shipping_members>
+        planned_;  // The list of `set_members`, and the epoch of that call.
     // A leader's own, and on a follower those of the leader's last message.
     std::uint64_t tag_ = 0;
     std::uint64_t sequence_ = 0;
+    std::uint64_t refused_tag_ = 0;     // The leader with this tag lacks committed entries.
     std::uint64_t untagged_epoch_ = 0;  // of the leader that was asked for a tag
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     steady_time untagged_from_{};  // when its messages are accepted without one
     std::optional<steady_time> warned_at_{};
     // NOLINTEND(readability-redundant-member-init)
     std::uint64_t commit_ = 0;
+    std::uint64_t leader_commit_ = 0;  // The leader's last message had this commit index.
     std::uint64_t applied_ = 0;
     bool is_state_lost_ = false;  // the state holds entries that were discarded, or was unreadable
     bool is_unreadable_ = false;  // This node's own snapshot could not be loaded.

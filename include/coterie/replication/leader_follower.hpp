@@ -22,7 +22,7 @@
 //   1. Take an epoch that nobody has had.
 //   2. Call `follow(epoch, "")` on at least n - k members. Wait for `joined` on each: it takes nothing from the old leader now.
 //   3. Ask these for their `position()`. Call `lead(epoch)` on the one with the greatest.
-// A member that has lost its disk does not count here until a leader has sent it the log (`in_sync`).
+// A member that is new, was dropped or has lost its disk is not among them until the event `in_sync` names it.
 //
 // Entries up to `committed()` may be applied. In semi-synchronous and synchronous mode they are never taken back. In
 // asynchronous mode a follower may have applied entries that the next leader does not have. The event `discarded` names
@@ -34,6 +34,7 @@
 #include <coterie/replication/basic_leader_follower.hpp>             // IWYU pragma: export
 #include <coterie/replication/impl/leader_follower/epochs.hpp>       // IWYU pragma: export
 #include <coterie/replication/impl/leader_follower/lifecycle.hpp>    // IWYU pragma: export
+#include <coterie/replication/impl/leader_follower/members.hpp>      // IWYU pragma: export
 #include <coterie/replication/impl/leader_follower/peers.hpp>        // IWYU pragma: export
 #include <coterie/replication/impl/leader_follower/persistence.hpp>  // IWYU pragma: export
 #include <coterie/replication/impl/leader_follower/shipping.hpp>     // IWYU pragma: export

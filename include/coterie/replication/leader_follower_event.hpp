@@ -36,6 +36,8 @@ enum class leader_follower_errc : std::uint8_t {
     other_cluster,
     /// A message says what no correct node sends. To do: look for a node with another version, or damaged data.
     contradiction,
+    /// This node lacks entries that were acknowledged. To do: let another node lead, or restart this one to accept the loss.
+    behind,
 };
 
 [[nodiscard]] constexpr const char* describe(leader_follower_errc code) noexcept {
@@ -51,6 +53,7 @@ enum class leader_follower_errc : std::uint8_t {
         case leader_follower_errc::other_mode: return "only in synchronous mode";
         case leader_follower_errc::other_cluster: return "message from another cluster";
         case leader_follower_errc::contradiction: return "protocol violation";
+        case leader_follower_errc::behind: return "this node lacks acknowledged entries";
     }
     return "unknown error of a leader or follower";
 }
@@ -79,7 +82,8 @@ struct leader_follower_event {
         snapshot_wanted,  ///< a follower needs the present state: call `send_snapshot`
         snapshot_ready,   ///< a state has come: call `install_snapshot`
         in_sync,          ///< `node` counts from now on: it has everything that was acknowledged
-        other_cluster,  ///< `node` and this node belong to different clusters, and exchange no entries
+        /// `node` and this node exchange no entries: they belong to different clusters, or the leader lacks committed ones.
+        other_cluster,
         log_reverted,  ///< `node` has lost entries that it had on disk; do not choose it before `in_sync`
         undeliverable,  ///< an entry or a state to or from `node` is above a limit: raise that limit
         snapshot_failed,  ///< no snapshot brings `node` up to date; the leader retries with backoff

@@ -13,6 +13,7 @@
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/epoch_log.hpp>
+#include <coterie/replication/leader_follower_members.hpp>
 
 namespace coterie::inline v0::replication {
 
@@ -62,6 +63,7 @@ struct shipping_message {
     std::uint64_t tag = 0;
     std::uint64_t sequence = 0;  ///< counts the leader's messages; a response repeats it
     epoch_start origin{};        ///< append and state: `origin()` of the leader's log
+    shipping_members members{};  ///< a heartbeat with a tag; not sent if their `epoch` is 0
     // NOLINTEND(readability-redundant-member-init)
 
     friend bool operator==(const shipping_message&, const shipping_message&) = default;
@@ -81,6 +83,8 @@ struct shipping_message {
 struct shipping_record {
     std::uint64_t epoch = 0;
     epoch_log entries;
+    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
+    shipping_members members{};  ///< replace the stored members, unless they have no names
 
     friend bool operator==(const shipping_record&, const shipping_record&) = default;
 };
@@ -91,6 +95,8 @@ struct shipping_snapshot {
     std::uint64_t index = 0;  ///< the last entry that the state holds
     epoch_log log;
     std::vector<std::byte> state;
+    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
+    shipping_members members{};  ///< not stored if they have no names
 
     friend bool operator==(const shipping_snapshot&, const shipping_snapshot&) = default;
 };
@@ -99,14 +105,37 @@ struct shipping_snapshot {
 
 namespace detail {
 
-/// Version 2 of a record or snapshot has tags. One without tags stays readable for ec43dc4.
+/// In a record or snapshot, this number in place of the epoch announces members. No epoch is so high.
+inline constexpr std::uint64_t members_marker = max_log_number + 1;
+
+/// Encodes the beginning of a record or snapshot.
+void encode_members_and_epoch(writer& w, const auto& x) {
+    if (!x.members.names.empty()) {
+        w.varint(members_marker);
+        codec<shipping_members>::encode(w, x.members);
+    }
+    w.varint(x.epoch);
+}
+
+/// Decodes the beginning of a record or snapshot.
+void decode_members_and_epoch(reader& r, auto& x) {
+    x.epoch = r.varint();
+    if (x.epoch != members_marker) return;
+    x.members = r.value<shipping_members>();
+    if (x.members.names.empty()) (void)r.fail(decode_errc::invalid_value);
+    x.epoch = r.varint();
+}
+
+/// Version 2 of a record or snapshot has tags, and version 3 has members. One without them stays readable for the
+/// releases that do not know them.
 template <class T, epoch_log T::* Log>
 struct tagged_versions {
     static constexpr std::uint8_t oldest = 1;
-    static constexpr std::uint8_t newest = 2;
+    static constexpr std::uint8_t newest = 3;
 
     static std::uint8_t version_of(const T& x) noexcept {
-        return (x.*Log).origin().tag == 0 ? oldest : newest;
+        if (!x.members.names.empty()) return 3;
+        return (x.*Log).origin().tag == 0 ? 1 : 2;
     }
     static void encode(writer& w, const T& x, std::uint8_t /*version*/) { codec<T>::encode(w, x); }
     static std::expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/) {
@@ -118,28 +147,32 @@ struct tagged_versions {
 
 }  // namespace coterie::inline v0::replication
 
-/// A kind, then the fields that this kind has. The top bit of the kind announces a tag.
+/// A kind, then the fields that this kind has. The top bit of the kind announces a tag, and the next bit members.
 template <>
 struct coterie::codec<coterie::replication::shipping_message> {
     using message = coterie::replication::shipping_message;
     using kind = coterie::replication::shipping_kind;
     using log = coterie::replication::epoch_log;
+    using members = coterie::replication::shipping_members;
 
     static void encode(writer& w, const message& m) {
-        w.fixed(
-            static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) | (m.tag != 0 ? tagged : 0)));
+        const bool has_members = m.kind == kind::append && m.tag != 0 && m.members.epoch != 0;
+        const unsigned flags = (m.tag != 0 ? tagged : 0) | (has_members ? with_members : 0);
+        w.fixed(static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) | flags));
         if (m.tag != 0) w.fixed(m.tag);
         if (m.tag != 0 && has_entries(m)) w.fixed(m.origin.tag);
         for_each_number(m, [&w](std::uint64_t number) { w.varint(number); });
         if (m.kind == kind::taken) w.boolean(m.wants_state);
         if (has_entries(m)) codec<log>::encode(w, m.entries);
         if (m.kind == kind::state) w.bytes(m.part);
+        if (has_members) codec<members>::encode(w, m.members);
     }
     static std::expected<message, decode_error> decode(reader& r) {
         message m;
         const unsigned what = r.fixed<std::uint8_t>();
         const bool has_tag = what >= tagged;
-        m.kind = static_cast<kind>(what & ~tagged);
+        const bool has_members = what == (tagged | with_members);
+        m.kind = has_members ? kind::append : static_cast<kind>(what & ~tagged);
         if (has_tag) m.tag = r.fixed<std::uint64_t>();
         if (m.kind > (has_tag ? kind::other_cluster : kind::state_answer) ||
             (has_tag && m.tag == 0))
@@ -152,11 +185,13 @@ struct coterie::codec<coterie::replication::shipping_message> {
             const auto part = r.bytes();
             if (r.count_memory(part.size(), 1)) m.part.assign(part.begin(), part.end());
         }
+        if (has_members) m.members = r.value<members>();
         return r.result(std::move(m));
     }
 
 private:
     static constexpr unsigned tagged = 0x80;
+    static constexpr unsigned with_members = 0x40;
 
     static bool has_entries(const message& m) noexcept {
         return m.kind == kind::append || m.kind == kind::state;
@@ -193,20 +228,24 @@ private:
     }
 };
 
-/// Version 1 has no tags.
+/// Version 1 has no tags, and version 2 has no members.
 template <>
 struct coterie::versioned_codec<coterie::replication::shipping_message> {
     using message = coterie::replication::shipping_message;
 
     static constexpr std::uint8_t oldest = 1;
-    static constexpr std::uint8_t newest = 2;
+    static constexpr std::uint8_t newest = 3;
 
     static void encode(writer& w, const message& m, std::uint8_t version) {
-        if (version == newest) return codec<message>::encode(w, m);
-        message untagged = m;
-        untagged.tag = 0;
-        untagged.entries.clear_tags();
-        codec<message>::encode(w, untagged);
+        if (version == newest || (version == 2 && m.members.epoch == 0))
+            return codec<message>::encode(w, m);
+        message older = m;
+        older.members = {};
+        if (version == 1) {
+            older.tag = 0;
+            older.entries.clear_tags();
+        }
+        codec<message>::encode(w, older);
     }
     static std::expected<message, decode_error> decode(reader& r, std::uint8_t /*version*/) {
         return codec<message>::decode(r);
@@ -218,12 +257,12 @@ struct coterie::codec<coterie::replication::shipping_record> {
     using record = coterie::replication::shipping_record;
 
     static void encode(writer& w, const record& x) {
-        w.varint(x.epoch);
+        coterie::replication::detail::encode_members_and_epoch(w, x);
         codec<coterie::replication::epoch_log>::encode(w, x.entries);
     }
     static std::expected<record, decode_error> decode(reader& r) {
         record x;
-        x.epoch = r.varint();
+        coterie::replication::detail::decode_members_and_epoch(r, x);
         x.entries = r.value<coterie::replication::epoch_log>();
         return r.result(std::move(x));
     }
@@ -234,14 +273,14 @@ struct coterie::codec<coterie::replication::shipping_snapshot> {
     using snapshot = coterie::replication::shipping_snapshot;
 
     static void encode(writer& w, const snapshot& x) {
-        w.varint(x.epoch);
+        coterie::replication::detail::encode_members_and_epoch(w, x);
         w.varint(x.index);
         codec<coterie::replication::epoch_log>::encode(w, x.log);
         w.bytes(x.state);
     }
     static std::expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
-        x.epoch = r.varint();
+        coterie::replication::detail::decode_members_and_epoch(r, x);
         x.index = r.varint();
         x.log = r.value<coterie::replication::epoch_log>();
         if (x.index < x.log.base() || x.index > x.log.last())

@@ -34,7 +34,8 @@ struct leader_follower_identity {
     std::string name;  ///< the name that peers use: on a host, the host's name
     /// A number of the cluster; messages of other clusters are refused.
     std::uint64_t cluster = 0;
-    /// All nodes that keep the log. This node may be among them. Only a leader uses the list.
+    /// All nodes that keep the log. This node may be among them. Only a leader uses the list, and only until
+    /// `admit` or `set_members` has changed it. See `leader_follower::members()`.
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::vector<std::string> members{};
 };

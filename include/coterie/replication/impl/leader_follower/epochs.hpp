@@ -27,6 +27,9 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
     if (epoch == epoch_ && (!leader_.empty() || position().epoch == epoch)) return no(error::taken);
     // A node with an unreadable snapshot may have the only complete log, so it must be able to ship it.
     if (is_state_lost_ && !is_unreadable_) return no(error::no_state);
+    // A correct failover never chooses such a node. The others would discard acknowledged entries.
+    if (options_.mode != shipping_mode::asynchronous && log_.last() < leader_commit_)
+        return no(error::behind);
     if (is_leader_) step_down(epoch, out);
     if (!arriving_.is_own) arriving_ = {};
     epoch_ = epoch;
@@ -44,11 +47,15 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
     write_entries(begin_ - 1, out);
     epoch_token_ = last_token_;
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
-    for (const std::string& member : identity_.members)
+    begin_members(out);
+    for (const std::string& member : members())
         if (member != identity_.name && find(member) == nullptr)
             followers_.push_back(
                 {.name = member, .next = begin_, .progress_at = now, .heard_at = now});
-    for (follower& f : followers_) send_entries(f, now, out);
+    for (follower& f : followers_) {
+        send_members(f, out);
+        send_entries(f, now, out);
+    }
     return {};
 }
 
@@ -123,13 +130,13 @@ auto basic_leader_follower<M>::admit(const std::string& node, steady_time now, o
                               .progress_at = now,
                               .heard_at = now});
         f = &followers_.back();
-        has_changed_members_ = true;
     }
     f->is_admitted = true;
     f->is_doubted = false;
     // The node may have got another disk since its last response.
     f->ignored_until = sequence_;
-    send_heartbeat(*f, out);
+    add_member(node, out);
+    for (follower& each : followers_) send_members(each, out);
     return {};
 }
 

@@ -48,6 +48,7 @@ void basic_leader_follower<M>::run_on(const host_traits& host) {
 
 template <class M>
 void basic_leader_follower<M>::start(steady_time /*now*/, output& out) {
+    recover_members();
     if (arriving_.is_own) tell({.what = kind::snapshot_ready, .index = saved_}, out);
 }
 
@@ -101,6 +102,7 @@ auto basic_leader_follower<M>::check_message(const std::string& from, const mess
     const bool is_second =
         m.epoch == epoch_ && (is_leader_ || (!leader_.empty() && leader_ != from));
     if (has_later || is_second) return no(error::contradiction);
+    if (m.members.epoch != 0 && m.members.epoch != m.epoch) return no(error::contradiction);
     if (m.kind == shipping_kind::append) return {};
     if (m.size > options_.max_snapshot_bytes) return no(error::too_large);
     if (m.offset > m.size || m.part.size() > m.size - m.offset || !m.entries.empty())
@@ -130,6 +132,7 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
         leader_ = from;
         tag_ = m.tag;
         sequence_ = m.sequence;
+        take_members(m.members, out);
         return m.kind == shipping_kind::append ? take_append(from, m, out)
                                                : take_state(from, m, out);
     }
@@ -142,6 +145,7 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
     if (m.kind != shipping_kind::state_answer) f->is_foreign = false;
     f->answered = m.tag != 0 ? std::max(f->answered, m.sequence) : sequence_;
     resolve_doubts();
+    confirm_members(*f, m, out);
     if (m.kind == shipping_kind::taken) return take_taken(*f, m, now, out);
     if (m.kind == shipping_kind::refused) return take_refused(*f, m, now, out);
     take_state_answer(*f, m, now, out);

@@ -32,6 +32,7 @@ bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
     if (differs(m.origin) || differs({.epoch = m.epoch, .tag = m.tag})) return true;
     for (const epoch_start& start : m.entries.starts())
         if (differs(start)) return true;
+    if (lacks_committed(m)) return true;
     // The logs may share no epoch. Unless the mode is asynchronous, every later leader has the first committed entry.
     // An earlier leader may lack it, but then it has committed nothing.
     const std::uint64_t first = log_.epoch_at(1);
@@ -39,9 +40,24 @@ bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
            first != 0 && first != m.origin.epoch && (m.epoch >= epoch_ || m.index > 0);
 }
 
+// A synchronous leader that lacks a committed entry was promoted while it was dropped or not in sync. It acknowledges
+// nothing without this node, so a refusal keeps the entry until the operator has chosen again. Its heartbeats do not
+// show where the logs differ, so the refusal holds for its whole epoch.
+template <class M>
+bool basic_leader_follower<M>::lacks_committed(const message& m) const noexcept {
+    if (options_.mode != shipping_mode::synchronous || m.epoch < epoch_) return false;
+    if (m.tag != 0 && m.tag == refused_tag_) return true;
+    for (const epoch_start& start : m.entries.starts()) {
+        const std::uint64_t own = log_.epoch_at(start.index);
+        if (start.index <= commit_ && own != 0 && own != start.epoch) return true;
+    }
+    return false;
+}
+
 template <class M>
 void basic_leader_follower<M>::turn_away(const std::string& from, const message& m, steady_time now,
                                          output& out) {
+    if (m.tag != 0 && lacks_committed(m)) refused_tag_ = m.tag;
     // Version 1 has no `other_cluster`, but any response shows the leader this node's `cluster`.
     if (m.origin.tag != 0)
         send(from, shipping_kind::other_cluster, out).tag = m.tag;
@@ -51,6 +67,8 @@ void basic_leader_follower<M>::turn_away(const std::string& from, const message&
     if (f == nullptr) return warn(kind::other_cluster, from, now, out);
     if (m.kind == shipping_kind::other_cluster) {
         if (m.tag != tag_) return;
+        // A synchronous follower may have responded to a heartbeat before it saw that this node lacks entries.
+        if (options_.mode == shipping_mode::synchronous && f->matched < begin_) f->matched = 0;
         if (f->matched > 0) take_reverted(*f, out);
         f->is_probed = f->is_asked = true;
     }
@@ -87,6 +105,7 @@ void basic_leader_follower<M>::take_reverted(follower& f, output& out) {
     tell({.what = kind::log_reverted, .node = f.name}, out);
     f.matched = 0;
     f.ignored_until = sequence_;
+    send_members(f, out);
     const bool was_admitted = std::exchange(f.is_admitted, f.is_admitted || f.counts);
     if (was_admitted || !f.counts || options_.mode != shipping_mode::semi_synchronous) return;
     f.counts = f.is_admitted = false;

@@ -56,6 +56,7 @@ void basic_leader_follower<M>::restore(persist_token token, const snapshot& s) {
     last_token_ = durable_token_ = token;
     epoch_ = s.epoch;
     log_ = s.log;
+    members_ = s.members;
     saved_ = applied_ = commit_ = s.index;
     arriving_ = {.number = 1, .starts = {}, .bytes = s.state, .is_ready = true, .is_own = true};
 }
@@ -64,6 +65,7 @@ template <class M>
 void basic_leader_follower<M>::replay(persist_token token, const record& r) {
     last_token_ = durable_token_ = token;
     epoch_ = r.epoch;
+    if (!r.members.names.empty()) members_ = r.members;
     if (!r.entries.empty()) {
         log_.truncate(r.entries.base());
         log_.add(r.entries, r.entries.base(), r.entries.last());

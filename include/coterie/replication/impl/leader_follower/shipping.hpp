@@ -71,6 +71,7 @@ auto basic_leader_follower<M>::open_message(const follower& f, std::size_t more,
 
 template <class M>
 void basic_leader_follower<M>::send_entries(follower& f, steady_time now, output& out) {
+    if (f.lacks_members) return;
     while (f.next <= log_.last() && !f.is_full && !(f.is_probed && f.is_asked)) {
         const std::uint64_t before = f.next - 1;
         if (before < log_.base()) return want_state(f, log_.base(), now, out);
@@ -104,6 +105,8 @@ void basic_leader_follower<M>::send_heartbeat(follower& f, output& out) {
     message& m = send(f.name, shipping_kind::append, out);
     m.index = commit_;
     m.entries = log_.part(before, before);
+    // Every heartbeat repeats them, since the follower may have been upgraded or restored since it responded.
+    if (members_.epoch == epoch_) m.members = members_;
 }
 
 template <class M>
@@ -163,7 +166,7 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
 // Who was admitted counts as soon as it has all that was acknowledged, in this epoch and before.
 template <class M>
 void basic_leader_follower<M>::count_in(follower& f, output& out) {
-    if (!f.is_admitted || f.matched < std::max(commit_, begin_)) return;
+    if (!f.is_admitted || f.matched < std::max(commit_, begin_) || !are_members_known(f)) return;
     f.is_admitted = false;
     f.counts = true;
     tell({.what = kind::in_sync, .node = f.name}, out);
@@ -205,6 +208,7 @@ void basic_leader_follower<M>::advance(output& out) {
 template <class M>
 auto basic_leader_follower<M>::take_append(const std::string& from, const message& m, output& out)
     -> result<void> {
+    leader_commit_ = m.index;
     const epoch_log& sent = m.entries;
     std::uint64_t equal = log_.common_with(sent);
     if (equal < sent.base()) {

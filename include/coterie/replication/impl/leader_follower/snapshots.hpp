@@ -47,7 +47,8 @@ void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, outpu
                     .snapshot = {.epoch = epoch_,
                                  .index = index,
                                  .log = log_.part(base, log_.last(), true),
-                                 .state = {}}};
+                                 .state = {},
+                                 .members = stored_members()}};
     out.snapshot->snapshot.state = std::move(state);
 }
 
@@ -177,7 +178,7 @@ template <class M>
 void basic_leader_follower<M>::send_parts(follower& f, steady_time now, output& out) {
     if (std::exchange(f.part_of, leaving_.number) != leaving_.number) f.transfer = {};
     f.catch_up_from = leaving_.starts.base() + 1;
-    if (f.is_full) return;
+    if (f.is_full || f.lacks_members) return;
     const auto send_part = [&](std::uint64_t offset, std::size_t size) {
         message& m = send(f.name, shipping_kind::state, out);
         out.messages.back().via = channel::stream;
@@ -282,9 +283,12 @@ void basic_leader_follower<M>::replace_log(arriving_state a, output& out) {
     is_length_told_ = false;
     ++snapshots_installed_;
     installed_token_ = ++last_token_;
-    out.snapshot = {
-        .covers = last_token_,
-        .snapshot = {.epoch = epoch_, .index = saved_, .log = log_, .state = std::move(a.bytes)}};
+    out.snapshot = {.covers = last_token_,
+                    .snapshot = {.epoch = epoch_,
+                                 .index = saved_,
+                                 .log = log_,
+                                 .state = std::move(a.bytes),
+                                 .members = stored_members()}};
     if (!leader_.empty()) answer(leader_, saved_, out);
 }
 
