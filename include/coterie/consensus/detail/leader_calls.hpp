@@ -84,6 +84,7 @@ public:
                 return refusal(why, raft.leader());
             }
             index_ = *index;
+            before_ = raft.members();
             term_ = raft.term();
         }
         // An entry of another term that is committed at this index, or a later term before it, has replaced the change. The
@@ -107,15 +108,19 @@ private:
         return true;
     }
 
-    [[nodiscard]] static bool has_role(const configuration& members, const member_change& c) {
+    [[nodiscard]] bool has_role(const configuration& members, const member_change& c) const {
         if (c.what == change_kind::add_voter) return members.counts(c.node);
         if (c.what == change_kind::add_learner) return members.is_learner(c.node);
-        // A voter that a quorum rule names keeps its place, and only its disk is removed.
-        if (has_rule(members) && members.is_voter(c.node)) return !members.counts(c.node);
+        // A voter that a quorum rule names keeps its place, and only its disk is removed. It may count again with
+        // a new disk before the next poll.
+        if (has_rule(members) && members.is_voter(c.node))
+            return !members.counts(c.node) ||
+                   disk_number(members, c.node) != disk_number(before_, c.node);
         return !members.contains(c.node);
     }
 
     std::vector<member_change> changes_;
+    configuration before_;
     std::uint64_t index_ = 0;  // of the entry that begins the change
 };
 
