@@ -34,11 +34,13 @@ set(slow_files
     check/all_orders
     compat/.*
     consensus/backup
+    consensus/backup_recipes
     consensus/calls
     consensus/large_commands
     consensus/options
     consensus/raft_hostile
     consensus/raft_mistakes
+    consensus/recipes
     consensus/requests
     consensus/slow_state
     consensus/snapshot_flow
@@ -88,7 +90,9 @@ set(slow_files
     replication/clustered_map
     replication/copying_holes
     replication/holes
+    replication/leader_follower_members
     replication/leader_follower_mistakes
+    replication/leader_follower_recipes
     replication/leader_follower_swarm
     replication/long_life
     replication/lost_updates

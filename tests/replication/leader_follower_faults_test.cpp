@@ -150,7 +150,12 @@ TEST_CASE("version 2 of log shipping has the documented bytes") {
     const auto check = []<class T>(const T& x, const std::vector<int>& expected) {
         std::vector<std::byte> bytes;
         writer w(bytes);
-        encode_newest(w, x);
+        if constexpr (requires { x.kind; }) {
+            w.version(2);
+            versioned_codec<T>::encode(w, x, 2);
+        } else {
+            encode_newest(w, x);
+        }
         std::vector<int> numbers(bytes.size());
         for (std::size_t i = 0; i < bytes.size(); ++i) numbers[i] = std::to_integer<int>(bytes[i]);
         CHECK(numbers == expected);
