@@ -4,6 +4,7 @@
 // The whole simulated world, with the sweep of seeds, which has threads. Not a part of coterie.hpp: it is for
 // tests and experiments. Including just what you use compiles faster.
 
+#include <coterie/sim/clock_faults.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/draw_script.hpp>
 #include <coterie/sim/duration_text.hpp>

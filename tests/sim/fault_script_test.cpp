@@ -59,6 +59,12 @@ at 16s    disk n3 wipe
 at 16s    disk n3 well
 at 17s    suspend n1 for 3s
 at 17s    suspend n1
+at 18s    clock n1 step 48h
+at 18s    clock n1 step -30y
+at 18s    clock n1 offset 400d for 5s
+at 18s    clock n1 offset -3153599999999ms
+at 19s    clock n1 reset for 1ms
+at 19s    clock n1 reset
 from 20s  calm
 )";
 
@@ -72,7 +78,7 @@ TEST_CASE("every fault has a text that is read back", "[sim]") {
     const auto script = parse_fault_script(everything);
     REQUIRE(script.has_value());
     CHECK(to_string(*script) == everything);
-    for (std::size_t kind = 0; kind <= static_cast<std::size_t>(fault_kind::calm); ++kind)
+    for (std::size_t kind = 0; kind <= static_cast<std::size_t>(fault_kind::clock_reset); ++kind)
         CHECK(std::any_of(script->faults.begin(), script->faults.end(), [&](const sim::fault& f) {
             return f.kind == static_cast<fault_kind>(kind);
         }));
@@ -104,6 +110,12 @@ TEST_CASE("the text says what the value is", "[sim]") {
     CHECK(faults[21].sync == sim::delay_range{100ms, 1s});
     CHECK(faults[22].failing == sim::percent(20));
     CHECK(faults[23].file == "wal/1.log");
+    CHECK(faults[30].amount == -30 * 365 * 24h);
+    CHECK(faults[31] == sim::fault{.at = 18s,
+                                   .kind = fault_kind::clock_offset,
+                                   .node = "n1",
+                                   .amount = 5s,
+                                   .offset = 400 * 24h});
     CHECK(faults.back() == sim::fault{.at = 20s, .kind = fault_kind::calm});
 }
 
@@ -153,7 +165,9 @@ TEST_CASE("what is no script says why and where", "[sim]") {
     CHECK(error_of("at 1s heal n2") == E{script_errc::expected_end, 1, 12});
     CHECK(error_of("at 1s clock n1 stop") == E{script_errc::expected_fault, 1, 16});
     CHECK(error_of("at 1s clock n1 step") == E{script_errc::expected_step, 1, 20});
-    CHECK(error_of("at 1s clock n1 step 101h") == E{script_errc::expected_step, 1, 21});
+    CHECK(error_of("at 1s clock n1 step 101y") == E{script_errc::expected_step, 1, 21});
+    CHECK(error_of("at 1s clock n1 offset -876001h") == E{script_errc::expected_step, 1, 23});
+    CHECK(error_of("at 1s clock n1 offset --1d") == E{script_errc::expected_step, 1, 23});
     CHECK(error_of("at 1s clock n1 drift 400001ppm") == E{script_errc::expected_drift, 1, 22});
     CHECK(error_of("at 1s clock n1 drift 1s") == E{script_errc::expected_drift, 1, 22});
     CHECK(error_of("at 1s pause n1 3s") == E{script_errc::expected_end, 1, 16});

@@ -10,6 +10,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/sim/clock_faults.hpp>
 #include <coterie/sim/explore.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/link_change.hpp>
@@ -161,6 +162,42 @@ TEST_CASE("options of a random fault script") {
     SET_ALONE(bad, lasting) = seconds(-1);
     SET_ALONE(bad, drift) = sim::ppm(-1);
     SET_ALONE(bad, drift) = sim::ppm(500'000);
+    test::check_aborts(bad, run);
+}
+
+TEST_CASE("options of random clock faults") {
+    test::option_rows<sim::clock_fault_profile> good, bad;
+    SET_ALONE(good, duration) = seconds(0);
+    SET_ALONE(good, duration) = hours(1);
+    SET_ALONE(good, between) = seconds(0);
+    SET_ALONE(good, lasting) = seconds(0);
+    SET_ALONE(good, lasting) = hours(100);
+    SET_ALONE(good, min_offset) = std::chrono::nanoseconds(1);
+    SET_ALONE(good, max_offset) = seconds(1);
+    SET_ALONE(good, max_offset) = hours(100 * 365 * 24);
+    SET_ALONE(good, at_restart) = sim::percent(100);
+    SET_ALONE(good, max_wrong) = 0;
+    SET_ALONE(good, max_wrong) = test::no_size_limit;
+    const auto run = [](const sim::clock_fault_profile& o) {
+        sim::world w(1);
+        add_three(w);
+        sim::fault_script script;
+        sim::add_clock_faults(script, o, three, rng(1));
+        sim::run_script(w, script);
+        w.run_for(o.duration + seconds(1));
+        for (const std::string& name : three)
+            CHECK(w.at(w.find(name).value_or(0)).wall_now() == w.wall_now());
+    };
+    test::check_good(good, run);
+
+    SET_ALONE(bad, duration) = test::no_time_limit;
+    SET_ALONE(bad, between) = seconds(-1);
+    SET_ALONE(bad, between) = test::no_time_limit;
+    SET_ALONE(bad, lasting) = seconds(-1);
+    SET_ALONE(bad, lasting) = test::no_time_limit;
+    SET_ALONE(bad, min_offset) = seconds(0);
+    SET_ALONE(bad, max_offset) = milliseconds(1);
+    SET_ALONE(bad, max_offset) = test::no_time_limit;
     test::check_aborts(bad, run);
 }
 

@@ -46,7 +46,7 @@ inline sim::fault random_fault(rng& random) {
     using kind = sim::fault_kind;
     sim::fault f{.at = random_duration(random),
                  .kind = static_cast<kind>(
-                     uniform_below(random, static_cast<std::uint64_t>(kind::calm) + 1))};
+                     uniform_below(random, static_cast<std::uint64_t>(kind::clock_reset) + 1))};
     switch (f.kind) {
         case kind::heal:
         case kind::calm:
@@ -71,6 +71,10 @@ inline sim::fault random_fault(rng& random) {
             f.to = "m";
             f.change = random_change(random);
             break;
+        case kind::clock_offset:
+            f.offset = 50'000 * (random_duration(random) - random_duration(random));
+            [[fallthrough]];
+        case kind::clock_reset:
         case kind::pause:
         case kind::freeze: f.amount = random_duration(random); break;
         case kind::step: f.amount = random_duration(random) - random_duration(random); break;

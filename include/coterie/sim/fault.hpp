@@ -29,13 +29,14 @@ struct fault {
     std::string node{};  ///< the node, or the sender of a link
     std::string to{};    ///< the receiver
     std::vector<std::vector<std::string>> groups{};
-    /// The step of a clock, or how long a pause or a frozen clock lasts; 0: until another fault ends it.
+    /// The step of a clock, or how long a pause or a fault of a clock lasts; 0: until another fault ends it.
     std::chrono::nanoseconds amount{};
     sim::drift rate = {};
     delay_range sync = {};
     probability failing = {};
     std::string file{};
     link_change change = {};
+    std::chrono::nanoseconds offset{};  ///< how far a wall clock is ahead of the true time
     // NOLINTEND(readability-redundant-member-init)
 
     /// Appends "at 6s     crash n3".
@@ -119,7 +120,8 @@ constexpr void fault::append_what(Out& out) const {
                     append_duration(out, amount);
                 }
                 break;
-            case detail::operand::step: append_duration(after_blank(), amount); break;
+            case detail::operand::step: detail::append_offset(after_blank(), amount); break;
+            case detail::operand::offset: detail::append_offset(after_blank(), offset); break;
             case detail::operand::drift: detail::append_drift(after_blank(), rate); break;
             case detail::operand::range: detail::append_range(after_blank(), sync); break;
             case detail::operand::share: detail::append_probability(after_blank(), failing); break;

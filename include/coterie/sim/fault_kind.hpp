@@ -47,6 +47,8 @@ enum class fault_kind : std::uint8_t {
     disk_wipe,       ///< disk n1 wipe: nothing is left
     disk_well,       ///< disk n1 well: neither full nor slow nor failing
     calm,            ///< calm: ends all faults
+    clock_offset,    ///< clock n1 offset -30d, or: clock n1 offset 1y for 5s; from the true time
+    clock_reset,     ///< clock n1 reset, or: clock n1 reset for 5s; to 1970
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -67,6 +69,7 @@ enum class operand : std::uint8_t {
     share,    // a probability in percent
     file,     // the name of a file
     changes,  // of a link
+    offset,   // of a wall clock from the true time
 };
 
 /// A fixed word, or an operand.
@@ -124,16 +127,21 @@ inline constexpr fault_syntax fault_table[] = {
     {fault_kind::disk_wipe, "disk", {operand::node, "wipe"}},
     {fault_kind::disk_well, "disk", {operand::node, "well"}},
     {fault_kind::calm, "calm"},
+    {fault_kind::clock_offset,
+     "clock",
+     {operand::node, "offset", operand::offset, operand::lasting}},
+    {fault_kind::clock_reset, "clock", {operand::node, "reset", operand::lasting}},
 };
 
 /// Whether each kind has exactly one row.
 [[nodiscard]] constexpr bool is_complete(std::span<const fault_syntax> table) noexcept {
-    for (std::size_t kind = 0; kind <= static_cast<std::size_t>(fault_kind::calm); ++kind)
+    constexpr std::size_t kinds = static_cast<std::size_t>(fault_kind::clock_reset) + 1;
+    for (std::size_t kind = 0; kind < kinds; ++kind)
         if (std::count_if(table.begin(), table.end(), [kind](const fault_syntax& row) {
                 return static_cast<std::size_t>(row.kind) == kind;
             }) != 1)
             return false;
-    return table.size() == static_cast<std::size_t>(fault_kind::calm) + 1;
+    return table.size() == kinds;
 }
 
 static_assert(is_complete(fault_table), "each kind of fault has exactly one row");

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -47,6 +48,7 @@ private:
     bool apply_to_link(const fault& f, trace::node_id from, trace::node_id to);
     void apply_to_node(const fault& f, trace::node_id id);
     void apply_to_clock(const fault& f, trace::node_id id);
+    void set_clock(const fault& f, trace::node_id id);
     void apply_to_disk(const fault& f, trace::node_id id);
     void apply_to_all(const fault& f);
     void partition(const std::vector<std::vector<std::string>>& groups);
@@ -65,6 +67,8 @@ private:
     /// By from and to.
     std::vector<link_profile> links_;
     std::vector<disk_profile> disks_;
+    /// The nodes whose wall clocks `calm` corrects.
+    std::set<trace::node_id> wrong_clocks_;
 };
 
 /// Applies each fault of a script at its time in the world. Past faults are applied at once. Complexity: that of the
@@ -145,6 +149,8 @@ inline void nemesis::apply_to_node(const fault& f, trace::node_id id) {
         case fault_kind::drift:
         case fault_kind::freeze:
         case fault_kind::thaw: apply_to_clock(f, id); break;
+        case fault_kind::clock_offset:
+        case fault_kind::clock_reset: set_clock(f, id); break;
         default: apply_to_disk(f, id); break;
     }
 }
@@ -160,6 +166,15 @@ inline void nemesis::apply_to_clock(const fault& f, trace::node_id id) {
             break;
         default: world_->thaw_clock(id); break;
     }
+}
+
+inline void nemesis::set_clock(const fault& f, trace::node_id id) {
+    const bool is_reset = f.kind == fault_kind::clock_reset;
+    world_->set_clock(id, is_reset ? wall_time() : world_->wall_now());
+    if (!is_reset) world_->step_clock(id, f.offset);
+    wrong_clocks_.insert(id);
+    if (f.amount.count() > 0)
+        world_->after(f.amount, [w = world_, id] { w->set_clock(id, w->wall_now()); });
 }
 
 inline void nemesis::apply_to_disk(const fault& f, trace::node_id id) {
@@ -212,6 +227,7 @@ inline void nemesis::calm() {
         make_disk_well(id);
         world_->thaw_clock(id);
         world_->set_drift(id, {});
+        if (wrong_clocks_.erase(id) > 0) world_->set_clock(id, world_->wall_now());
         world_->resume(id);
         if (world_->at(id).state() == node_state::down) world_->restart(id);
     }

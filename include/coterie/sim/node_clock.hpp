@@ -48,9 +48,22 @@ struct ntp_discipline {
     }
 };
 
+namespace detail {
+
+/// Returns the sum, or the nearest value that the type can hold. The sum can always be negated.
+[[nodiscard]] constexpr std::chrono::nanoseconds clamped_sum(std::chrono::nanoseconds a,
+                                                             std::chrono::nanoseconds b) noexcept {
+    constexpr std::chrono::nanoseconds most = std::chrono::nanoseconds::max();
+    if (b.count() >= 0) return a > most - b ? most : std::max(a + b, -most);
+    return a < -most - b ? -most : a + b;
+}
+
+}  // namespace detail
+
 /// The two clocks of a simulated machine, as functions of the true time.
 ///
-/// Every `now` is the world's true time, and must not go back from call to call.
+/// Every `now` is the world's true time, and must not go back from call to call. No step takes the wall clock beyond
+/// the range of `wall_time`, the years 1677 to 2262.
 class node_clock {
 public:
     /// Makes a right wall clock, and a steady clock that shows `steady` at true time zero.
@@ -64,7 +77,7 @@ public:
 
     /// Returns the time of the wall clock.
     [[nodiscard]] constexpr wall_time wall(steady_time now) const noexcept {
-        return wall_time(steady(now).time_since_epoch() + wall_offset_);
+        return wall_time(detail::clamped_sum(steady(now).time_since_epoch(), wall_offset_));
     }
 
     /// Returns the first true time at which the steady clock shows `local` or more; the end of time if a frozen clock
@@ -101,7 +114,14 @@ public:
     }
 
     /// Moves the wall clock forward or back.
-    constexpr void step(std::chrono::nanoseconds by) noexcept { wall_offset_ += by; }
+    constexpr void step(std::chrono::nanoseconds by) noexcept {
+        wall_offset_ = detail::clamped_sum(wall_offset_, by);
+    }
+
+    /// Sets the wall clock to a time.
+    constexpr void set_wall(steady_time now, wall_time to) noexcept {
+        wall_offset_ = detail::clamped_sum(to.time_since_epoch(), -steady(now).time_since_epoch());
+    }
 
     /// Corrects the clocks once. `error` is how far the wall clock was found to be ahead.
     constexpr void correct(steady_time now, std::chrono::nanoseconds error,
@@ -110,7 +130,10 @@ public:
             step(-error);
             slew_ = {};
         } else {
-            const std::int64_t wanted = -error.count() * 1000 / (how.interval.count() / 1'000'000);
+            // A `step_above` of years lets an error through whose product would overflow.
+            constexpr std::int64_t most = std::chrono::nanoseconds::max().count() / 1000;
+            const std::int64_t wanted =
+                std::clamp(-error.count(), -most, most) * 1000 / (how.interval.count() / 1'000'000);
             slew_ = {std::clamp(wanted, -how.max_slew.parts_per_billion,
                                 how.max_slew.parts_per_billion)};
         }

@@ -142,7 +142,10 @@ private:
                 return read_node(result.to);
             case operand::groups: return read_groups();
             case operand::lasting: return read_for();
-            case operand::step: return read_step();
+            case operand::step:
+                return take(read_offset(next()), result.amount, script_errc::expected_step);
+            case operand::offset:
+                return take(read_offset(next()), result.offset, script_errc::expected_step);
             case operand::drift:
                 return take(read_drift(next()), result.rate, script_errc::expected_drift);
             case operand::range:
@@ -209,14 +212,6 @@ private:
         if (next() != "for") return fail(script_errc::expected_end);
         ++at_;
         return take(read_positive(next()), result.amount, script_errc::expected_duration);
-    }
-
-    constexpr bool read_step() {
-        const auto d = parse_duration(next());
-        if (!d.has_value()) return fail(script_errc::expected_step);
-        result.amount = *d;
-        ++at_;
-        return true;
     }
 
     constexpr bool read_file() {

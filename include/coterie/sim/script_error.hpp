@@ -32,7 +32,7 @@ enum class script_errc : std::uint8_t {
     whole_cluster,
     /// A duration is missing or not positive. To do: write one such as `200ms`.
     expected_duration,
-    /// The step of a clock is missing or wrong. To do: write a time such as `-2s`.
+    /// The step or offset of a clock is missing or wrong. To do: write a time such as `-2s`.
     expected_step,
     /// A range of times is missing or wrong. To do: write the shorter time first, such as `50ms..200ms`.
     expected_range,

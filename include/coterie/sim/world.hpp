@@ -178,6 +178,8 @@ public:
     void set_drift(trace::node_id id, drift error);
     /// Moves the wall clock of a machine forward or back.
     void step_clock(trace::node_id id, std::chrono::nanoseconds by);
+    /// Sets the wall clock of a machine. `wall_now()` corrects it, and `wall_time()` is the start of 1970.
+    void set_clock(trace::node_id id, wall_time to);
     /// Stops both clocks of a machine, and its timers, until `thaw_clock`.
     void freeze_clock(trace::node_id id);
     void thaw_clock(trace::node_id id);
@@ -421,6 +423,8 @@ inline void world::step_clock(trace::node_id id, std::chrono::nanoseconds by) {
     at(id).clock_.step(by);
 }
 
+inline void world::set_clock(trace::node_id id, wall_time to) { at(id).clock_.set_wall(now(), to); }
+
 inline void world::freeze_clock(trace::node_id id) { at(id).clock_.freeze(now()); }
 
 inline void world::thaw_clock(trace::node_id id) {
@@ -438,7 +442,9 @@ inline void world::correct_clock(trace::node_id id, ntp_discipline how, std::uin
     node& n = at(id);
     const auto bound = how.precision.count();
     const std::chrono::nanoseconds wrong(uniform_between(clocks_random_, -bound, bound));
-    if (!n.clock_.frozen()) n.clock_.correct(now(), n.wall_now() - wall_now() + wrong, how);
+    const std::chrono::nanoseconds ahead =
+        detail::clamped_sum(n.wall_now().time_since_epoch(), wrong - wall_now().time_since_epoch());
+    if (!n.clock_.frozen()) n.clock_.correct(now(), ahead, how);
     n.arm();
     after(how.interval, [this, id, how, number] { correct_clock(id, how, number); });
 }

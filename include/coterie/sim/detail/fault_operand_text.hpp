@@ -40,6 +40,11 @@ inline constexpr scaled_unit rate_units[] = {
     {"GB/s", 1'000'000'000}, {"MB/s", 1'000'000}, {"kB/s", 1'000}, {"B/s", 1}};
 inline constexpr scaled_unit drift_units[] = {{"ppm", 1'000}, {"ppb", 1}};
 
+/// A year has 365 days.
+inline constexpr scaled_unit calendar_units[] = {{"y", 31'536'000'000'000'000},
+                                                 {"d", 86'400'000'000'000}};
+
+inline constexpr std::chrono::nanoseconds max_clock_offset = std::chrono::days(100 * 365);
 inline constexpr std::uint64_t max_rate = 1'000'000'000'000;
 inline constexpr std::uint64_t max_drift = 400'000'000;
 
@@ -88,6 +93,35 @@ constexpr void append_probability(Out& out, probability p) {
     std::string_view text) noexcept {
     const auto d = parse_duration(text);
     return d.has_value() && d->count() > 0 ? std::optional(*d) : std::nullopt;
+}
+
+/// Reads a step or an offset of a clock: a duration that may also be in days or years.
+[[nodiscard]] constexpr std::optional<std::chrono::nanoseconds> read_offset(
+    std::string_view text) noexcept {
+    const bool is_behind = text.starts_with('-');
+    text.remove_prefix(is_behind ? 1 : 0);
+    constexpr auto most = static_cast<std::uint64_t>(max_clock_offset.count());
+    std::optional<std::uint64_t> size = read_scaled(text, calendar_units, most);
+    const std::size_t digits = count_decimal(text);
+    for (const duration_unit& unit : duration_units) {
+        if (text.substr(digits) != unit.name) continue;
+        const auto number = read_decimal(text.substr(0, digits),
+                                         static_cast<std::uint64_t>(unit.nanoseconds), most);
+        if (number.has_value()) size = *number;
+    }
+    if (!size) return {};
+    const std::chrono::nanoseconds ahead(static_cast<std::int64_t>(*size));
+    return is_behind ? -ahead : ahead;
+}
+
+template <class Out>
+constexpr void append_offset(Out& out, std::chrono::nanoseconds d) {
+    // The text of a fault is part of a run's hash, so "48h" must not become "2d".
+    const bool is_long = d > max_text_duration || d < -max_text_duration;
+    if (!is_long || (d % std::chrono::days(1)).count() != 0) return append_duration(out, d);
+    if (d.count() < 0) out.push_back('-');
+    append_scaled(out, static_cast<std::uint64_t>(d.count() < 0 ? -d.count() : d.count()),
+                  calendar_units);
 }
 
 [[nodiscard]] constexpr std::optional<delay_range> read_range(std::string_view text) noexcept {
