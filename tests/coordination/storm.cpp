@@ -25,6 +25,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/sim/clock_faults.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/latency.hpp>
 #include <coterie/sim/nemesis.hpp>
@@ -46,7 +47,10 @@ using coordination::key_value;
 using coordination::store_errc;
 
 constexpr std::size_t clients = 4;
-constexpr auto max_clock_error = 2s;
+constexpr auto reserved_ahead = 4s;
+
+/// Three runs in four have wrong clocks. The others show that a release is safe with a smaller `max_clock_error`.
+constexpr bool has_wrong_clocks(std::uint64_t seed) { return seed / 2 % 4 != 3; }
 
 /// A transaction that somebody has begun, and what came of it.
 struct written {
@@ -128,6 +132,7 @@ public:
         claim& c = record_->claims[claim_];
         c.first = std::min(c.first, now);
         c.last = std::max(c.last, now);
+        last_id_at_ = record_->world.now();
     }
 
     /// Gives everything back, one by one or at once.
@@ -150,6 +155,7 @@ public:
     [[nodiscard]] const coordination::configuration& copy() const noexcept { return copy_; }
     [[nodiscard]] const std::string& name() const noexcept { return node_->name(); }
     [[nodiscard]] std::uint64_t boot() const noexcept { return node_->boot(); }
+    [[nodiscard]] steady_time last_id_at() const noexcept { return last_id_at_; }
     [[nodiscard]] bool has_closed() const noexcept { return has_closed_; }
     [[nodiscard]] std::uint64_t acquired() const noexcept { return acquired_; }
 
@@ -193,10 +199,14 @@ private:
             if (bernoulli(node_->random(), 0.3)) options.wait = up_to(1'000);
             lock(names[uniform_below(node_->random(), names.size())], options);
         }
+        begin([&](auto& c, steady_time now, auto&) { c.set_wall(node_->wall_now(), now); });
         if (worker_ == 0)
             begin([&](auto& c, steady_time now, auto& out) {
                 worker_ = c.claim_worker(
-                    {.count = clients, .max_clock_error = max_clock_error, .ahead = 4s},
+                    {.count = clients,
+                     .max_clock_error =
+                         has_wrong_clocks(record_->world.seed()) ? reserved_ahead : 2s,
+                     .ahead = reserved_ahead},
                     node_->wall_now(), now, out);
             });
         else if (has_worker_ && bernoulli(node_->random(), 0.2))
@@ -289,6 +299,7 @@ private:
     std::size_t claim_ = 0;
     wall_time from_{};
     wall_time until_{};
+    steady_time last_id_at_;
     std::map<std::uint64_t, held> locks_;
     std::map<std::uint64_t, std::uint64_t> written_;  // by number: what they write
     coordination::configuration copy_;
@@ -344,6 +355,8 @@ private:
         run_for(steady_time(calm + 40s) - world_.now());
         for_each_application([&](application& a) {
             record_.require(a.longest_wait() < 20s, "somebody waits for ever");
+            record_.require(a.last_id_at() > steady_time(calm + 15s), "no ids in the calm",
+                            a.name());
         });
     }
 
@@ -578,6 +591,8 @@ sim::scenario_setup coordination_storm::setup(std::uint64_t seed) const {
             return f.node == "s1" &&
                    (f.kind == sim::fault_kind::crash || f.kind == sim::fault_kind::restart);
         });
+    if (has_wrong_clocks(seed))
+        sim::add_clock_faults(script, {.duration = rough.duration, .max_wrong = 2}, all, random);
     return {seed, static_cast<trace::node_id>(all.size()), 1, std::move(script)};
 }
 

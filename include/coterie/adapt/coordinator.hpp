@@ -293,6 +293,8 @@ inline coordinator::coordinator(std::unique_ptr<store_link> link,
         [this](const event& e) { take(e); });
     link_->open([this](coordination::store_message&& m) {
         thread_->post([this, m = std::move(m)](client& c, steady_time now, output& out) {
+            // Responses come regularly, so a claim that waits also learns that the clock was corrected.
+            c.set_wall(system_clock().now(), now);
             [[maybe_unused]] const auto taken = c.receive({}, m, now, out);
             const steady_time until = c.held_until().value_or(steady_time::min());
             life_->held_until.store(until.time_since_epoch().count(), std::memory_order_release);
@@ -345,9 +347,6 @@ inline void coordinator::take(const event& e) {
     const auto at = listeners_.find(e.number);
     if (at == listeners_.end()) return;
     if (!at->second.is_gone) at->second.handler(e);
-    if (e.what == event::extended)
-        thread_->post(
-            [](client& c, steady_time now, output&) { c.set_wall(system_clock().now(), now); });
     if (!e.is_last) return;
     if (at->second.at_end) at->second.at_end->tell(e);
     listeners_.erase(at);

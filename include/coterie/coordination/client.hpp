@@ -120,8 +120,8 @@ public:
         const detail::wait_limit limit(options.wait, session_.options(), now);
         return begin(detail::worker_task(std::move(options), limit, rng(random_())), now, out);
     }
-    /// Tells the client the wall time. A holder of a worker id calls it from time to time, for example at each
-    /// `extended`. Otherwise, if the client ends without giving the worker id back, the id stays unused for longer: by
+    /// Tells the client the wall time. Call it every few seconds while a worker id is held or awaited. Otherwise the
+    /// client does not notice a step of the clock, and an id that is not given back stays unused for longer: by
     /// max_drift_ppm of the time that has passed.
     void set_wall(wall_time wall, steady_time now) noexcept {
         wall_ = {.offset = wall.time_since_epoch() - now.time_since_epoch(), .told_at = now};

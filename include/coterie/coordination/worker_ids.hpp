@@ -4,9 +4,12 @@
 // Worker ids for Snowflakes (id/snowflake_generator.hpp), for `client::claim_worker`. One client at a time has a worker
 // id.
 //
-// For each worker id the store keeps a time that none of its ids has reached. The holder moves it on before its ids
-// come there, and the next holder begins after it. So ids differ even if clocks disagree, or if an old holder was
-// paused and goes on. A worker id that was given back stays unused until the longest clock error has passed.
+// For each worker id the store keeps the times that its ids may have. The holder reserves time before its ids come
+// there, and the next holder gets other times. So ids differ even if clocks disagree, or if an old holder was paused
+// and goes on. A worker id that was given back stays unused until the longest clock error has passed.
+//
+// A reservation never follows a large step of the wall clock, because all the time in between would count as used.
+// The holder outlasts a glitch. If the step stays, the holder loses the worker id and can claim one for the new time.
 
 #include <algorithm>
 #include <charconv>
@@ -23,6 +26,7 @@
 
 #include <coterie/coordination/client_event.hpp>
 #include <coterie/coordination/detail/held_keys.hpp>
+#include <coterie/coordination/detail/worker_times.hpp>
 #include <coterie/coordination/lease.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/session.hpp>
@@ -38,7 +42,7 @@ struct worker_options {
     std::uint64_t count = 1024;      ///< worker ids go from 0 to count - 1
     /// A text that others can read: which process has the worker id.
     std::string value{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
-    /// The largest difference between two clocks.
+    /// The largest difference between two clocks. A worker id that was given back stays unused for this long.
     std::chrono::nanoseconds max_clock_error = std::chrono::seconds(1);
     /// How far ahead the holder reserves time for ids. If it dies, its worker id stays unused for up to this long.
     std::chrono::nanoseconds ahead = std::chrono::seconds(30);
@@ -117,7 +121,7 @@ private:
     /// A worker id in the store.
     struct record {
         std::uint64_t modified = 0;
-        sys_milliseconds until = sys_milliseconds::min();
+        worker_times times;
         bool is_held = false;
     };
 
@@ -129,16 +133,44 @@ private:
     [[nodiscard]] std::string key_of(std::uint64_t worker) const {
         return options_.folder + '/' + std::to_string(worker);
     }
-    [[nodiscard]] static sys_milliseconds wall(const task_context& c) {
+    [[nodiscard]] static std::chrono::milliseconds rounded_up(std::chrono::nanoseconds d) {
         // NOLINTNEXTLINE(misc-include-cleaner): <chrono> has it
-        return std::chrono::ceil<std::chrono::milliseconds>(c.wall.at(c.now));
+        return std::chrono::ceil<std::chrono::milliseconds>(d);
     }
-    /// So long after now, whatever the wall clock says by then.
-    [[nodiscard]] static sys_milliseconds after(std::chrono::nanoseconds d, const task_context& c) {
-        const std::uint32_t drift = c.store.options().lease.max_drift_ppm;
-        return wall(c) +
-               // NOLINTNEXTLINE(misc-include-cleaner): <chrono> has it
-               std::chrono::ceil<std::chrono::milliseconds>(d + c.wall.error(c.now, drift));
+    [[nodiscard]] static sys_milliseconds time_of(const wall_guess& guess, const task_context& c) {
+        return sys_milliseconds(rounded_up(guess.at(c.now).time_since_epoch()));
+    }
+    [[nodiscard]] sys_milliseconds wall(const task_context& c) const { return time_of(wall_, c); }
+    [[nodiscard]] std::chrono::nanoseconds drift(const task_context& c) const {
+        return wall_.error(c.now, c.store.options().lease.max_drift_ppm);
+    }
+    /// So long after the latest time that an id may have, whatever the wall clock says by then.
+    [[nodiscard]] sys_milliseconds after(std::chrono::nanoseconds d, const task_context& c) const {
+        return std::max(latest_, wall(c)) + rounded_up(d + drift(c));
+    }
+    /// Takes the wall time that the client was told last. Returns: false, without taking it, after a large step.
+    bool follow_wall(const task_context& c) {
+        const std::chrono::milliseconds moved = time_of(c.wall, c) - wall(c);
+        const auto largest = rounded_up(options_.ahead + options_.max_clock_error + drift(c));
+        if (moved > largest || -moved > largest) {
+            // On its way the clock may have shown any time that is reserved.
+            latest_ = std::max(latest_, until_);
+            return false;
+        }
+        // Ids that were made before a step back have later times than the clock shows after it.
+        latest_ = std::max(latest_, wall(c));
+        wall_ = c.wall;
+        return true;
+    }
+    /// Returns the changes that record the times from `from_` to `until` as used.
+    [[nodiscard]] transaction reserve(sys_milliseconds until) const {
+        const worker_times times = claimed_.with_used({.from = from_, .until = until});
+        transaction t{.when = {{.key = key_of(worker_), .modified = modified_}},
+                      .then = {put(key_of(worker_), text_of(times.mark))}};
+        // Above the old mark only the claim changes the unused spans.
+        if (step_ == step::claiming || from_ < claimed_.mark)
+            t.then.push_back(put(key_of(worker_) + ".gaps", times.unused_text()));
+        return t;
     }
     [[nodiscard]] static std::string text_of(sys_milliseconds t) {
         return std::to_string(t.time_since_epoch().count());
@@ -159,12 +191,7 @@ private:
     [[nodiscard]] std::map<std::uint64_t, record> read(const std::vector<key_value>& keys) const;
     void choose(const reply& all, const task_context& c);
     void claim(std::uint64_t worker, const record& as, const task_context& c);
-    void extend(const task_context& c) {
-        asked_until_ = std::max(until_, after(options_.ahead, c));
-        is_committing_ = true;
-        c.commit({.when = {{.key = key_of(worker_), .modified = modified_}},
-                  .then = {put(key_of(worker_), text_of(asked_until_))}});
-    }
+    void extend(const task_context& c);
     void hold(const reply& a, const task_context& c) {
         modified_ = a.revision;
         until_ = asked_until_;
@@ -192,6 +219,9 @@ private:
     std::uint64_t lease_ = 0;
     std::uint64_t worker_ = 0;
     std::uint64_t modified_ = 0;  // the revision of the record, which this client made
+    worker_times claimed_;        // as the claim has found them
+    wall_guess wall_;             // the client's, without its large steps
+    sys_milliseconds latest_;     // the latest time that the clock may have shown so far
     sys_milliseconds from_;
     sys_milliseconds until_;
     sys_milliseconds asked_until_;
@@ -199,6 +229,7 @@ private:
     bool is_committing_ = false;  // and has no answer yet
     bool is_ending_ = false;
     bool has_rested_ = false;
+    bool was_stepped_ = false;  // at the last extension
     client_event why_;
 };
 
@@ -211,19 +242,25 @@ inline auto worker_task::read(const std::vector<key_value>& keys) const
         name.remove_prefix(options_.folder.size() + 1);
         const bool is_holder = name.ends_with(".holder");
         if (is_holder) name.remove_suffix(std::string_view(".holder").size());
+        const bool is_gaps = !is_holder && name.ends_with(".gaps");
+        if (is_gaps) name.remove_suffix(std::string_view(".gaps").size());
         const auto worker = parse<std::uint64_t>(name);
         if (!worker || *worker >= options_.count) continue;
         if (is_holder) {
             all[*worker].is_held = true;
             continue;
         }
+        if (is_gaps) {
+            all[*worker].times.unused = worker_times::read_unused(k.value);
+            continue;
+        }
         all[*worker].modified = k.modified;
         // A record that makes no sense is never over: one after the year 2200, say.
         constexpr std::int64_t last = std::int64_t{230} * 366 * 86'400'000;
         const std::int64_t until = parse<std::int64_t>(k.value).value_or(last + 1);
-        all[*worker].until = 0 <= until && until <= last
-                                 ? sys_milliseconds(std::chrono::milliseconds(until))
-                                 : sys_milliseconds::max();
+        all[*worker].times.mark = 0 <= until && until <= last
+                                      ? sys_milliseconds(std::chrono::milliseconds(until))
+                                      : sys_milliseconds::max();
     }
     return all;
 }
@@ -231,15 +268,22 @@ inline auto worker_task::read(const std::vector<key_value>& keys) const
 /// Any one that is free, so that many who begin together do not all try the same.
 inline void worker_task::choose(const reply& all, const task_context& c) {
     const std::map<std::uint64_t, record> known = read(all.keys);
-    const sys_milliseconds now = wall(c);
+    wall_ = c.wall;
+    // A mark before 1970 would make no sense to its readers.
+    const sys_milliseconds now = std::max(wall(c), sys_milliseconds());
+    const std::chrono::milliseconds ahead = rounded_up(options_.ahead);
     std::vector<std::uint64_t> free;
+    std::vector<std::uint64_t> last_choices;
     sys_milliseconds first = sys_milliseconds::max();
     for (const auto& [worker, r] : known) {
         if (r.is_held) continue;
-        if (r.until <= now) free.push_back(worker);
-        first = std::min(first, r.until);
+        // A release lowers the mark by up to `ahead`, which relies on `max_clock_error`. A span below the mark ends.
+        const sys_milliseconds from = r.times.first_unused(now, ahead);
+        if (from == now) (r.times.mark <= now - ahead ? free : last_choices).push_back(worker);
+        first = std::min(first, from);
     }
     const std::uint64_t never_used = options_.count - known.size();
+    if (never_used + free.size() == 0) free = std::move(last_choices);
     if (never_used + free.size() == 0) {
         if (!limit_.waits) return leave({.what = client_event::timed_out}, c);
         step_ = step::resting;
@@ -249,6 +293,7 @@ inline void worker_task::choose(const reply& all, const task_context& c) {
                       .revision = all.revision,
                       .keys = all_below(options_.folder + '/')});
     }
+    from_ = now;
     std::uint64_t n = random_() % (never_used + free.size());
     if (n < free.size()) {
         const std::uint64_t worker = free[static_cast<std::size_t>(n)];
@@ -262,14 +307,34 @@ inline void worker_task::choose(const reply& all, const task_context& c) {
 inline void worker_task::claim(std::uint64_t worker, const record& as, const task_context& c) {
     step_ = step::claiming;
     worker_ = worker;
-    from_ = std::max(as.until, wall(c));
-    // NOLINTNEXTLINE(misc-include-cleaner): <chrono> has it
-    asked_until_ = from_ + std::chrono::ceil<std::chrono::milliseconds>(options_.ahead);
+    claimed_ = as.times;
+    latest_ = from_;
+    asked_until_ = from_ + rounded_up(options_.ahead);
     const std::string key = key_of(worker);
+    transaction t = reserve(asked_until_);
+    t.when = {{.key = key, .modified = as.modified}, absent(key + ".holder")};
+    t.then.push_back(put(key + ".holder", options_.value, own_lease));
     is_committing_ = true;
-    c.commit({.when = {{.key = key, .modified = as.modified}, absent(key + ".holder")},
-              .then = {put(key, text_of(asked_until_)),
-                       put(key + ".holder", options_.value, own_lease)}});
+    c.commit(std::move(t));
+}
+
+inline void worker_task::extend(const task_context& c) {
+    // The holder makes ids until it is told of the loss, so all that is reserved stays reserved.
+    const auto give_up = [&](const char* reason) {
+        latest_ = std::max(latest_, until_);
+        leave({.what = client_event::lost, .reason = reason}, c);
+    };
+    const bool is_stepped = !follow_wall(c);
+    if (std::exchange(was_stepped_, is_stepped) && is_stepped)
+        return give_up("the wall clock was stepped");
+    const sys_milliseconds until =
+        std::max(until_, wall(c) + rounded_up(options_.ahead + drift(c)));
+    if (claimed_.first_unused(from_, until - from_) != from_)
+        return give_up("a clock that was ahead has used the next times");
+    asked_until_ = until;
+    latest_ = std::max(latest_, until - rounded_up(options_.ahead));
+    is_committing_ = true;
+    c.commit(reserve(until));
 }
 
 inline void worker_task::stop(const task_context& c) { leave({.what = client_event::released}, c); }
@@ -290,10 +355,10 @@ inline void worker_task::leave(client_event why, const task_context& c) {
 inline void worker_task::give_back(const task_context& c) {
     if (modified_ == 0) return finish(why_, c);
     step_ = step::leaving;
-    const std::string key = key_of(worker_);
-    c.give_back({.when = {{.key = key, .modified = modified_}},
-                 .then = {put(key, text_of(std::min(after(options_.max_clock_error, c), until_))),
-                          erase(key + ".holder")}});
+    follow_wall(c);
+    transaction t = reserve(std::min(after(options_.max_clock_error, c), until_));
+    t.then.push_back(erase(key_of(worker_) + ".holder"));
+    c.give_back(std::move(t));
 }
 
 inline void worker_task::take(const session_result& r, const task_context& c) {
