@@ -18,6 +18,7 @@
 #include <coterie/core/error.hpp>
 #include <coterie/core/fields.hpp>
 #include <coterie/core/file_system.hpp>
+#include <coterie/core/filtered_clock.hpp>
 #include <coterie/core/fork.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/hash_key.hpp>

@@ -13,6 +13,7 @@
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/file_system.hpp>
+#include <coterie/core/filtered_clock.hpp>
 #include <coterie/core/fork.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/hashable.hpp>

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// A wall clock that ignores glitches. It compares each reading with the steady clock. After a large step it goes on at
+// the old time, and follows the step only once that has lasted.
+//
+//   filtered_clock clock;
+//   causality::hybrid_logical_clock<filtered_clock<>&> timestamps({}, clock);
+//
+// Use it for hybrid clocks and id generators. Their times never go back, so one reading that is a year ahead would
+// stay with them for a year. The filter has nothing to compare its first reading with. Start the program after the
+// machine's clock is synchronized.
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <utility>
+
+#include <coterie/core/assert.hpp>
+#include <coterie/core/clock.hpp>
+
+namespace coterie::inline v0 {
+
+/// The options of a `filtered_clock`.
+struct filtered_clock_options {
+    /// The largest step that is followed at once. Keep it below the `max_offset` of a hybrid clock.
+    std::chrono::nanoseconds max_step = std::chrono::milliseconds(200);
+    /// How long a larger step must last before it is followed. With the longest duration only `accept` follows it.
+    std::chrono::nanoseconds patience = std::chrono::minutes(1);
+
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (max_step < std::chrono::milliseconds(1)) return "max_step: expected 1 ms or more";
+        if (patience.count() < 0) return "patience: expected 0 or more";
+        return nullptr;
+    }
+};
+
+/// A wall clock that follows a large step, forward or back, only after two readings `patience` apart have shown it.
+///
+/// Both clocks may be reference types: then the filter shares them. A suspend of the machine looks like a step, unless
+/// the steady clock counts it, as adapt::boottime_clock does.
+/// Complexity: one read of each clock. Thread safety: any number of threads, if the two clocks allow it.
+template <wall_clock Clock = system_clock, monotonic_clock SteadyClock = steady_clock>
+class filtered_clock {
+public:
+    /// Reads both clocks, and trusts that reading. Requires: options.find_bad() == nullptr.
+    explicit filtered_clock(const filtered_clock_options& options = {}, Clock clock = Clock(),
+                            SteadyClock steady = SteadyClock()) noexcept
+        : options_(options),
+          clock_(std::forward<Clock>(clock)),
+          steady_(std::forward<SteadyClock>(steady)) {
+        COTERIE_DETAIL_REQUIRE_VALID(options);
+        accept();
+    }
+
+    /// Returns the wall time, without a step that has not lasted yet.
+    [[nodiscard]] wall_time now() noexcept {
+        const reading r = read();
+        const std::uint64_t trusted = trusted_.load(std::memory_order_relaxed);
+        if (is_near(r.offset, trusted, options_.max_step) || has_lasted(r)) {
+            // Threads would contend for the words if every jitter between the two clocks were written.
+            if (!is_near(r.offset, trusted, std::chrono::microseconds(100)))
+                trusted_.store(r.offset, std::memory_order_relaxed);
+            if (stepped_at_.load(std::memory_order_relaxed) != never)
+                stepped_at_.store(never, std::memory_order_relaxed);
+            return r.wall;
+        }
+        const auto steady = static_cast<std::uint64_t>(r.steady.time_since_epoch().count());
+        return wall_time(std::chrono::nanoseconds(static_cast<std::int64_t>(steady + trusted)));
+    }
+
+    /// Trusts the wall clock as it is now. Call it when you know that the clock was corrected.
+    void accept() noexcept { trusted_.store(read().offset, std::memory_order_relaxed); }
+
+private:
+    struct reading {
+        wall_time wall;
+        steady_time steady;
+        std::uint64_t offset;  // from steady to wall time, modulo 2^64, so that no step overflows
+    };
+    static constexpr steady_time::rep never = steady_time::max().time_since_epoch().count();
+
+    [[nodiscard]] reading read() noexcept {
+        const wall_time wall = clock_.now();
+        const steady_time steady = steady_.now();
+        return {.wall = wall,
+                .steady = steady,
+                .offset = static_cast<std::uint64_t>(wall.time_since_epoch().count()) -
+                          static_cast<std::uint64_t>(steady.time_since_epoch().count())};
+    }
+
+    [[nodiscard]] static bool is_near(std::uint64_t a, std::uint64_t b,
+                                      std::chrono::nanoseconds most) noexcept {
+        return std::min(a - b, b - a) <= static_cast<std::uint64_t>(most.count());
+    }
+
+    /// Returns whether a reading shows the step that an earlier one showed `patience` ago. Another step starts anew.
+    [[nodiscard]] bool has_lasted(const reading& r) noexcept {
+        // The time is written before the offset and read after it, so no thread pairs a new step with an old time.
+        const std::uint64_t stepped_to = stepped_to_.load(std::memory_order_acquire);
+        const steady_time::rep since = stepped_at_.load(std::memory_order_relaxed);
+        if (since != never && is_near(r.offset, stepped_to, options_.max_step))
+            return r.steady - steady_time(std::chrono::nanoseconds(since)) >= options_.patience;
+        stepped_at_.store(r.steady.time_since_epoch().count(), std::memory_order_relaxed);
+        stepped_to_.store(r.offset, std::memory_order_release);
+        return false;
+    }
+
+    filtered_clock_options options_;
+    [[no_unique_address]] Clock clock_;
+    [[no_unique_address]] SteadyClock steady_;
+    std::atomic<std::uint64_t> trusted_{0};
+    std::atomic<std::uint64_t> stepped_to_{0};
+    std::atomic<steady_time::rep> stepped_at_{never};
+};
+
+}  // namespace coterie::inline v0
