@@ -26,6 +26,7 @@
 #include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/journal.hpp>
+#include <coterie/crdt/detail/next_timestamp.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -76,6 +77,16 @@ public:
     /// Removes a key, unless it has a later assignment. Returns: the delta, in any case.
     lww_map remove(const Replica& r, Timestamp timestamp, Key key) {
         return write({std::move(key), std::move(timestamp), r, std::nullopt});
+    }
+
+    /// Returns a timestamp with which a change replaces the key's last assignment or remove: `now`, unless a clock
+    /// that was ahead has written. For hybrid and integer timestamps. The largest one cannot be replaced.
+    [[nodiscard]] Timestamp next_timestamp(const Key& key, Timestamp now) const
+        requires detail::countable_timestamp<Timestamp>
+    {
+        const held_row* const found = rows_.find(key);
+        return detail::next_timestamp(
+            found != nullptr ? &detail::value_in(*found).timestamp : nullptr, now);
     }
 
     /// Returns the value of a key, or null.

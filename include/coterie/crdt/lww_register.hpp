@@ -27,6 +27,7 @@
 #include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/next_timestamp.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
@@ -51,6 +52,14 @@ public:
         delta.last_ = last_type(std::in_place, std::move(timestamp), r, std::move(v));
         merge(delta);
         return delta;
+    }
+
+    /// Returns a timestamp with which an assignment replaces this one: `now`, unless a clock that was ahead has
+    /// written. For hybrid and integer timestamps. The largest one cannot be replaced.
+    [[nodiscard]] Timestamp next_timestamp(Timestamp now) const noexcept
+        requires detail::countable_timestamp<Timestamp>
+    {
+        return detail::next_timestamp(timestamp(), now);
     }
 
     /// Returns the value, or null before the first assignment. The first assignment wins over none, whatever its
