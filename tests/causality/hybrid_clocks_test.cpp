@@ -32,7 +32,8 @@ std::vector<test::planted> mistakes() {
 }  // namespace
 
 TEST_CASE("hybrid clocks stay near the true time, though one of them does not") {
-    test::check_holds(hybrid_clocks{}, 150);
+    test::check_holds(hybrid_clocks{}, 75);
+    test::check_holds(hybrid_clocks{.is_stray_wild = true}, 75);
 }
 
 TEST_CASE("hybrid clocks within their bound refuse nothing") {

@@ -33,6 +33,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/sim/clock_faults.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/nemesis.hpp>
 #include <coterie/sim/scenario_setup.hpp>
@@ -874,6 +875,7 @@ sim::scenario_setup raft_storm::setup(std::uint64_t seed) const {
     sim::fault_script faults = sim::draw_script(rough, names, random);
     if (p.is_frantic) add_restarts(faults, names, timeout, random);
     if (p.loses_disk) add_lost_disks(faults, names, random);
+    sim::add_clock_faults(faults, {.duration = rough.duration}, names, random);
     return {seed, nodes, operations, std::move(faults)};
 }
 

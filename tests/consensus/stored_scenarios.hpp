@@ -22,6 +22,7 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include <coterie/check/history.hpp>
 #include <coterie/check/key_value_model.hpp>
@@ -32,7 +33,10 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/sim/clock_faults.hpp>
+#include <coterie/sim/fault.hpp>
 #include <coterie/sim/latency.hpp>
+#include <coterie/sim/nemesis.hpp>
 #include <coterie/sim/node.hpp>
 #include <coterie/trace/node_id.hpp>
 
@@ -240,7 +244,7 @@ void check_recovery(faulty_ledger<Disk>& c) {
     c.check_converges(c.patience);
 }
 
-/// Clients write and read through crashes, partitions, lost messages and the faults of the disks.
+/// Clients write and read through crashes, partitions, lost messages, wrong clocks and the faults of the disks.
 template <class Disk>
 void check_random_faults(std::uint64_t seed, int steps, fault_counts& counts) {
     using std::chrono::milliseconds;
@@ -255,6 +259,11 @@ void check_random_faults(std::uint64_t seed, int steps, fault_counts& counts) {
         {.delay = sim::latency::uniform(std::chrono::microseconds(200), milliseconds(8)),
          .loss = seed % 2 == 0 ? 0.05 : 0.0,
          .duplication = 0.05});
+    sim::fault_script wrong_clocks;
+    const std::vector<std::string> names{"a", "b", "c"};
+    sim::add_clock_faults(wrong_clocks, {.duration = steps * milliseconds(40)}, names,
+                          rng(seed, "clock faults"));
+    sim::run_script(c.world, wrong_clocks);
     // The first write is not in the history.
     const std::string unrecorded = c.acknowledged.begin()->second.first;
     // One flip in a run, because the cluster can spare one node.

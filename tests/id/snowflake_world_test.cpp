@@ -44,11 +44,13 @@ std::vector<test::planted> mistakes_of_leases() {
 }  // namespace
 
 TEST_CASE("workers with numbers of their own make no id twice, whatever clocks do") {
-    test::check_holds(numbered_workers{}, 200);
+    test::check_holds(numbered_workers{}, 100);
+    test::check_holds(numbered_workers{.has_wrong_clock = true}, 100);
 }
 
 TEST_CASE("workers with leased numbers make no id twice, whatever clocks do") {
-    test::check_holds(leased_workers{}, 200);
+    test::check_holds(leased_workers{}, 100);
+    test::check_holds(leased_workers{.has_wrong_clock = true}, 100);
 }
 
 TEST_CASE("leases without their start will do where clocks are as good as the margin says") {

@@ -18,6 +18,8 @@
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/sim/clock_faults.hpp>
+#include <coterie/sim/fault_kind.hpp>
 #include <coterie/sim/network.hpp>
 #include <coterie/sim/node_clock.hpp>
 #include <coterie/sim/scenario_setup.hpp>
@@ -43,9 +45,21 @@ struct hybrid_clocks {
     std::chrono::milliseconds clock_error{200};
     /// One more node, whose clock is further ahead than the bound allows.
     bool has_stray = true;
+    /// The stray node also has the faults of sim/clock_faults.hpp, and restarts with them.
+    bool is_stray_wild = false;
 
     [[nodiscard]] sim::scenario_setup setup(std::uint64_t seed) const {
-        return draw_setup(seed, 4, 200, {.clock_error = clock_error, .drift = sim::ppm(1000)});
+        sim::scenario_setup s =
+            draw_setup(seed, 4, 200, {.clock_error = clock_error, .drift = sim::ppm(1000)});
+        if (!is_stray_wild) return s;
+        const std::vector<std::string> stray{"stray"};
+        for (const int second : {1, 8, 14})
+            s.faults.faults.push_back({.at = std::chrono::seconds(second),
+                                       .kind = sim::fault_kind::restart,
+                                       .node = stray[0]});
+        sim::add_clock_faults(s.faults, {.duration = std::chrono::seconds(20)}, stray,
+                              rng(seed, "clock faults"));
+        return s;
     }
     [[nodiscard]] sim::scenario_result run(const sim::scenario_setup& s,
                                            trace::trace* recorder) const;
@@ -205,9 +219,11 @@ inline sim::scenario_result hybrid_clocks::run(const sim::scenario_setup& s,
     }
     world.run_for(std::chrono::seconds(20));
 
-    // As far as any clock is, by what it was stepped and what it drifted; and as the mark is ahead.
+    // As far as any clock is, by what it was stepped and what it drifted; and as the mark is ahead. A wild
+    // clock passes through the bound, and takes the others that far with it.
     const std::chrono::nanoseconds most =
-        clock_error + std::chrono::milliseconds(20 + 2) + detail::hybrid_mark_ahead;
+        clock_error + std::chrono::milliseconds(20 + 2) + detail::hybrid_mark_ahead +
+        (is_stray_wild ? detail::hybrid_bound : std::chrono::milliseconds(0));
     for (std::uint32_t i = 0; i < s.nodes; ++i)
         w.require(all[i].worst <= most, [&] {
             return "wrong time: " + world.at(i).name() + " was " +
@@ -221,7 +237,8 @@ inline sim::scenario_result hybrid_clocks::run(const sim::scenario_setup& s,
         refused += all[i].refused;
     }
     w.require(received > 0, [] { return "nothing was received"; });
-    w.require(!has_stray || refused > 0, [] { return "nothing of the stray node was refused"; });
+    w.require(!has_stray || is_stray_wild || refused > 0,
+              [] { return "nothing of the stray node was refused"; });
     w.require(has_stray || refused == 0,
               [] { return "a message was refused, of a clock within the bound"; });
     return w.verdict(world);

@@ -12,7 +12,6 @@
 #include <tuple>
 #include <vector>
 
-#include <coterie/causality/hybrid_logical_clock.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/lww_register.hpp>
@@ -22,16 +21,20 @@
 
 namespace coterie::test {
 
-/// Who writes has seen what he replaces: no write loses to one that it knows of. Hybrid timestamps see to that;
-/// those of the wall clock alone do not.
-template <bool IsHybrid>
+/// Who writes has seen what he replaces: no write loses to one that it knows of. `next_timestamp` sees to that;
+/// the wall clock alone does not.
+template <bool FollowsSeen>
 struct stamped_register_case {
     using state = crdt::lww_register<std::string, std::uint64_t>;
     using op = std::tuple<std::uint64_t, std::uint64_t, std::string>;
 
     static op any_op(std::mt19937_64& random, const sim::node& self, const state& s) {
-        const std::uint64_t seen = s.timestamp() != nullptr ? *s.timestamp() : 0;
-        return {stamp(self, seen), self.id(), std::string(random() % 5, 'v')};
+        const auto wall = std::chrono::floor<std::chrono::milliseconds>(self.wall_now());
+        // A clock that is stepped back from 1970 is before it.
+        const auto now =
+            static_cast<std::uint64_t>(std::max<std::int64_t>(wall.time_since_epoch().count(), 0));
+        return {FollowsSeen ? s.next_timestamp(now) : now, self.id(),
+                std::string(random() % 5, 'v')};
     }
     static state apply(state& s, std::uint64_t, const op& o) {
         return s.assign({std::get<1>(o), 0}, std::get<0>(o), std::get<2>(o));
@@ -43,18 +46,6 @@ struct stamped_register_case {
         const auto* const winner =
             *std::ranges::max_element(last, {}, [](auto* e) { return e->op; });
         return "'" + std::get<2>(winner->op) + "'";
-    }
-
-private:
-    static std::uint64_t stamp(const sim::node& self, std::uint64_t seen) {
-        if constexpr (IsHybrid) {
-            causality::hybrid_logical_clock clock({.max_offset = std::chrono::hours(1)},
-                                                  self.wall_clock());
-            return clock.receive(causality::hybrid_timestamp::from_word(seen)).value().word();
-        } else {
-            const auto ms = std::chrono::floor<std::chrono::milliseconds>(self.wall_now());
-            return static_cast<std::uint64_t>(ms.time_since_epoch().count());
-        }
     }
 };
 

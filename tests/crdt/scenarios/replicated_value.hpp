@@ -98,7 +98,8 @@ struct replicated_value {
                           {.faults = 15,
                            .freezes = true,
                            .clock_error = std::chrono::seconds(100),
-                           .drift = sim::ppm(200'000)});
+                           .drift = sim::ppm(200'000),
+                           .wrong_clocks = sim::node_names(4)});
     }
     [[nodiscard]] sim::scenario_result run(const sim::scenario_setup& s,
                                            trace::trace* recorder) const;

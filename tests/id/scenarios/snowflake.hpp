@@ -60,6 +60,9 @@ public:
     /// From a time on everybody must make ids, and not pause for long.
     explicit issued_ids(steady_time calm) : calm_(calm) {}
 
+    /// Lets one node pause for ever.
+    void excuse(std::string node) { excused_ = std::move(node); }
+
     void add(sim::node& by, std::uint64_t id, witness& w) {
         by.world().observe(id);
         const auto [at, is_new] = made_.try_emplace(id, by.id());
@@ -73,17 +76,23 @@ public:
     void end_pause(const sim::node& n, witness& w) {
         const steady_time now = n.world().now();
         const steady_time last = std::max(std::exchange(last_made_[n.id()], now), calm_);
-        w.require(now < last + std::chrono::seconds(2),
+        w.require(now < last + std::chrono::seconds(2) || n.name() == excused_,
                   [&] { return "no progress: " + n.name() + " makes no ids in the calm"; });
     }
 
 private:
     steady_time calm_;
+    std::string excused_;
     std::unordered_map<std::uint64_t, trace::node_id> made_;
     std::unordered_map<trace::node_id, steady_time> last_made_;
 };
 
 inline constexpr std::chrono::seconds storm{20}, lull{10};
+
+/// Returns the one worker whose clock may be wrong by years, or none.
+inline std::vector<std::string> wrong_worker(bool has_wrong_clock) {
+    return has_wrong_clock ? std::vector<std::string>{"n2"} : std::vector<std::string>();
+}
 
 /// Asks a source for ids, in bursts, as long as it lives.
 template <class Source>
@@ -108,6 +117,8 @@ struct numbered_workers {
         number_taken_by_two,  ///< two workers are given one number
     };
     mistakes mistake = mistakes::none;
+    /// That worker may stop for good, because its mark follows a clock that is ahead. The others go on.
+    bool has_wrong_clock = false;
 
     [[nodiscard]] sim::scenario_setup setup(std::uint64_t seed) const {
         return draw_setup(seed, 4, 200,
@@ -115,7 +126,8 @@ struct numbered_workers {
                            .partitions = false,
                            .freezes = true,
                            .clock_error = std::chrono::seconds(5),
-                           .drift = sim::ppm(100'000)});
+                           .drift = sim::ppm(100'000),
+                           .wrong_clocks = wrong_worker(has_wrong_clock)});
     }
     [[nodiscard]] sim::scenario_result run(const sim::scenario_setup& s,
                                            trace::trace* recorder) const;
@@ -203,6 +215,7 @@ inline sim::scenario_result numbered_workers::run(const sim::scenario_setup& s,
     world.record_to(recorder);
     witness w;
     issued_ids issued(steady_time(storm + lull - std::chrono::milliseconds(2500)));
+    for (const std::string& node : wrong_worker(has_wrong_clock)) issued.excuse(node);
     for (std::uint32_t i = 0; i < s.nodes; ++i) {
         const auto n =
             world.add<detail::numbered_worker>("n" + std::to_string(i + 1), mistake, issued, w);
@@ -229,11 +242,16 @@ struct leased_workers {
     sim::drift drift = sim::ppm(100'000);
     /// Whether clocks may stand still, which makes them wrong by as much.
     bool freezes = true;
+    /// That worker must recover, because its lease refuses the readings that are far ahead.
+    bool has_wrong_clock = false;
 
     [[nodiscard]] sim::scenario_setup setup(std::uint64_t seed) const {
-        return draw_setup(
-            seed, 4, 200,
-            {.duration = storm, .freezes = freezes, .clock_error = clock_error, .drift = drift});
+        return draw_setup(seed, 4, 200,
+                          {.duration = storm,
+                           .freezes = freezes,
+                           .clock_error = clock_error,
+                           .drift = drift,
+                           .wrong_clocks = wrong_worker(has_wrong_clock)});
     }
     [[nodiscard]] sim::scenario_result run(const sim::scenario_setup& s,
                                            trace::trace* recorder) const;

@@ -158,7 +158,8 @@ struct sortable_ids {
                            .partitions = false,
                            .freezes = true,
                            .clock_error = std::chrono::seconds(8),
-                           .drift = sim::ppm(100'000)});
+                           .drift = sim::ppm(100'000),
+                           .wrong_clocks = sim::node_names(4)});
     }
     [[nodiscard]] sim::scenario_result run(const sim::scenario_setup& s,
                                            trace::trace* recorder) const {

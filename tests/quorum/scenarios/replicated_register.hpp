@@ -378,7 +378,7 @@ struct scenario {
     /// The nodes are replicas, fallbacks and clients.
     [[nodiscard]] sim::scenario_setup setup(std::uint64_t seed) const {
         const unsigned nodes = program.replicas + program.fallbacks + 3;
-        return {seed, nodes, 45, sim::draw_script(rough, names(nodes), rng(seed, "faults"))};
+        return {seed, nodes, 45, draw_faults(rough, names(nodes), seed)};
     }
 
     [[nodiscard]] sim::scenario_result run(const sim::scenario_setup& s,

@@ -397,8 +397,7 @@ struct scenario {
 
     /// The nodes are those that may lead, and the store.
     [[nodiscard]] sim::scenario_setup setup(std::uint64_t seed) const {
-        return {seed, program.nodes + 1, 100,
-                sim::draw_script(rough, names(program.nodes), rng(seed, "faults"))};
+        return {seed, program.nodes + 1, 100, draw_faults(rough, names(program.nodes), seed)};
     }
 
     [[nodiscard]] sim::scenario_result run(const sim::scenario_setup& s,

@@ -57,9 +57,11 @@ struct payments {
     mistakes mistake = mistakes::none;
 
     [[nodiscard]] sim::scenario_setup setup(std::uint64_t seed) const {
-        return draw_setup(
-            seed, 4, 200,
-            {.faults = 30, .clock_error = std::chrono::seconds(100), .drift = sim::ppm(100'000)});
+        return draw_setup(seed, 4, 200,
+                          {.faults = 30,
+                           .clock_error = std::chrono::seconds(100),
+                           .drift = sim::ppm(100'000),
+                           .wrong_clocks = sim::node_names(4)});
     }
     [[nodiscard]] sim::scenario_result run(const sim::scenario_setup& s,
                                            trace::trace* recorder) const;

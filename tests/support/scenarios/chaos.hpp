@@ -14,6 +14,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/sim/clock_faults.hpp>
 #include <coterie/sim/event_queue.hpp>
 #include <coterie/sim/fault_script.hpp>
 #include <coterie/sim/nemesis.hpp>
@@ -37,6 +38,8 @@ struct chaos {
     sim::drift drift{};
     /// How long a crash, a pause, a partition or a frozen clock lasts at most.
     std::chrono::nanoseconds lasting = std::chrono::seconds(3);
+    /// The nodes that also get the faults of sim/clock_faults.hpp, which `clock_error` does not bound.
+    std::vector<std::string> wrong_clocks{};  // NOLINT(readability-redundant-member-init)
 };
 
 /// A setup for nodes "n1" and so on, whose faults are drawn from the seed's stream "nemesis".
@@ -193,7 +196,10 @@ private:
 inline sim::scenario_setup draw_setup(std::uint64_t seed, trace::node_id nodes,
                                       std::uint64_t operations, const chaos& how) {
     detail::chaos_drawer drawer(how, sim::node_names(nodes), rng(seed, "nemesis"));
-    return {seed, nodes, operations, drawer.draw()};
+    sim::fault_script script = drawer.draw();
+    sim::add_clock_faults(script, {.duration = how.duration}, how.wrong_clocks,
+                          rng(seed, "clock faults"));
+    return {seed, nodes, operations, std::move(script)};
 }
 
 }  // namespace coterie::test

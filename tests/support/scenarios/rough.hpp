@@ -13,6 +13,8 @@
 
 #include <coterie/check/verdict.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/sim/clock_faults.hpp>
+#include <coterie/sim/fault.hpp>
 #include <coterie/sim/latency.hpp>
 #include <coterie/sim/link_change.hpp>
 #include <coterie/sim/links.hpp>
@@ -37,6 +39,15 @@ namespace coterie::test {
             .sync = 60ms,
             .disk_failing = sim::percent(10),
             .minority_down = false};
+}
+
+/// Draws the faults of a profile, and wrong wall clocks beside them.
+[[nodiscard]] inline sim::fault_script draw_faults(const sim::nemesis_profile& rough,
+                                                   std::span<const std::string> nodes,
+                                                   std::uint64_t seed) {
+    sim::fault_script script = sim::draw_script(rough, nodes, rng(seed, "faults"));
+    sim::add_clock_faults(script, {.duration = rough.duration}, nodes, rng(seed, "clock faults"));
+    return script;
 }
 
 /// A network that loses, doubles and reorders, each seed another.
