@@ -12,12 +12,15 @@
 
 #include <all_mutants.hpp>
 
+#include <coterie/coordination/client.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/session.hpp>
+#include <coterie/coordination/worker_ids.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 
 #include "coordination/lossy_store.hpp"
+#include "coordination/scripted_store.hpp"
 #include "coordination/storm.hpp"
 #include "support/catch.hpp"
 #include "support/mutants.hpp"
@@ -51,12 +54,26 @@ bool outlives_slow_renewal() {
     respond({});
     s.tick(renewed);
     respond(renewed + seconds(3));
-    return s.own().is_held(renewed + seconds(10));
+    // A server whose clock is 1% fast has ended the lease by then.
+    return s.own().is_held(renewed + std::chrono::milliseconds(9'901));
+}
+
+/// Returns whether a holder may make ids beyond the stored mark. In storms a worker id mostly rests for longer.
+bool outlasts_mark() {
+    scripted_store s;
+    const std::uint64_t number = s.call(&coordination::client::claim_worker,
+                                        coordination::worker_options{.count = 1}, wall_time());
+    s.run_for(std::chrono::seconds(16));
+    const coordination::reply mark =
+        s.keys.read({.what = coordination::request::list, .keys = {.key = "workers/0"}});
+    return s.last(number).until >
+           wall_time(std::chrono::milliseconds(std::stoll(mark.keys.at(0).value)));
 }
 
 /// What the first seed that finds something has found. Sessions are tried first: they cost little.
 std::string find(std::uint64_t most) {
     if (outlives_slow_renewal()) return "script: the holder outlives its lease";
+    if (outlasts_mark()) return "script: ids outlast the mark";
     for (std::uint64_t seed = 1; seed <= most; ++seed)
         if (std::string found = run_session(seed); !found.empty())
             return "session " + std::to_string(seed) + ": " + found;
