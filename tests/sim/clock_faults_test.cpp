@@ -30,7 +30,7 @@ namespace {
 using namespace coterie;
 using namespace std::chrono_literals;
 
-constexpr std::chrono::days one_year(365);
+constexpr std::chrono::hours one_year(365 * 24);
 
 /// Records the wall time at each start.
 struct boot_recorder {
@@ -122,7 +122,7 @@ TEST_CASE("steps of centuries saturate, and NTP corrects them") {
 
 TEST_CASE("an error of years is slewed at the largest rate if NTP may not step") {
     three_clocks c;
-    const std::chrono::days years = GENERATE(range(1, 6)) * one_year;
+    const std::chrono::hours years = GENERATE(range(1, 6)) * one_year;
     c.world.step_clock(0, years);
     c.world.discipline_clock(0, {.step_above = std::chrono::nanoseconds::max()});
     c.world.run_for(10s);

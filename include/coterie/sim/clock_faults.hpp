@@ -43,7 +43,7 @@ struct clock_fault_profile {
     /// The smallest offset from the true time. Each order of magnitude up to `max_offset` is equally likely.
     std::chrono::nanoseconds min_offset = std::chrono::seconds(1);
     /// The largest offset. It does not limit the one fault in five that sets the clock to 1970.
-    std::chrono::nanoseconds max_offset = std::chrono::days(50 * 365);
+    std::chrono::nanoseconds max_offset = std::chrono::hours(50 * 365 * 24);
     /// The share of the script's restarts that begin with a wrong clock, if `max_wrong` allows it.
     probability at_restart = percent(50);
     /// The largest number of clocks that are wrong at once.
@@ -149,7 +149,7 @@ private:
         while (least << doublings <= most / 2) ++doublings;
         const std::int64_t low = least << uniform_below(random_, doublings + 1);
         const nanoseconds size(uniform_between(random_, low, std::min(2 * low, most)));
-        const nanoseconds unit = size > max_text_duration ? nanoseconds(std::chrono::days(1))
+        const nanoseconds unit = size > max_text_duration ? nanoseconds(std::chrono::hours(24))
                                                           : std::chrono::milliseconds(1);
         return std::max(size - size % unit, profile_.min_offset);
     }

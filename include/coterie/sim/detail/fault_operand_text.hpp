@@ -44,7 +44,7 @@ inline constexpr scaled_unit drift_units[] = {{"ppm", 1'000}, {"ppb", 1}};
 inline constexpr scaled_unit calendar_units[] = {{"y", 31'536'000'000'000'000},
                                                  {"d", 86'400'000'000'000}};
 
-inline constexpr std::chrono::nanoseconds max_clock_offset = std::chrono::days(100 * 365);
+inline constexpr std::chrono::nanoseconds max_clock_offset = std::chrono::hours(100 * 365 * 24);
 inline constexpr std::uint64_t max_rate = 1'000'000'000'000;
 inline constexpr std::uint64_t max_drift = 400'000'000;
 
@@ -118,7 +118,7 @@ template <class Out>
 constexpr void append_offset(Out& out, std::chrono::nanoseconds d) {
     // The text of a fault is part of a run's hash, so "48h" must not become "2d".
     const bool is_long = d > max_text_duration || d < -max_text_duration;
-    if (!is_long || (d % std::chrono::days(1)).count() != 0) return append_duration(out, d);
+    if (!is_long || (d % std::chrono::hours(24)).count() != 0) return append_duration(out, d);
     if (d.count() < 0) out.push_back('-');
     append_scaled(out, static_cast<std::uint64_t>(d.count() < 0 ? -d.count() : d.count()),
                   calendar_units);
