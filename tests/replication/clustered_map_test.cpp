@@ -174,12 +174,72 @@ TEST_CASE("recipe: a cluster of plain maps is converted", "[clustered_map]") {
     c.map_name = "converted";
     c.wipe("c");
     for (const char* name : {"a", "b", "d"}) c.start(name);
+    c.world.run_for(3s);
     CHECK(c.read_all("d") == all_keys);
     CHECK(c.change("d", {"a", "d"}) == ring_view(c.ring({"a", "d"}), 5));
     CHECK(c.stale_reads == 0);
 }
 
-TEST_CASE("a change reports how many ranges a node has", "[clustered_map]") {
+TEST_CASE("recipe: two dead nodes are removed", "[clustered_map]") {
+    clustered_world c(five_nodes, 3, test::seed());
+    c.write_all("a");
+    for (const char* name : {"d", "e"}) c.wipe(name);
+    CHECK(error_of(c.change("a", three_founders, 20s)) == "timed out (outcome unknown)");
+    for (const std::string& name : three_founders)
+        for (const char* dead : {"d", "e"}) c[name].accept_loss(dead);
+    CHECK(error_of(c.change("a", three_founders)) == "none");
+    c.world.run_for(1s);
+    CHECK(c.read_all("a") == all_keys);
+    CHECK(c.stale_reads == 0);
+}
+
+TEST_CASE("a founder with a new disk does not serve by the first ring", "[clustered_map]") {
+    // By either first ring, a is a quorum by itself.
+    const bool is_alone = GENERATE(true, false);
+    clustered_world c(is_alone ? clustered_world::names{"a"} : clustered_world::names{"a", "b"}, 1);
+    for (const char* name : {"b", "c"}) c.start(name);
+    c.copies = 3;
+    REQUIRE(c.change("a", three_founders).has_value());
+    c.world.run_for(1s);
+    c.write_all("b");
+    c.wipe("a");
+    c.isolate({"a"});
+    c.start("a");
+    c.world.run_for(5s);
+    CHECK(c.read_all("a") == 0);
+    CHECK(error_of(c.change("a", {"a", "x"}, 10s)) == "timed out (outcome unknown)");
+    CHECK(!c["a"].ring().protocol().is_confirmed());
+
+    c.world.heal();
+    c.start_load(5ms);
+    c.world.run_for(10s);
+    c.stop_load();
+    CHECK(c["a"].view() == c["b"].view());
+    CHECK(c.read_all("a") == all_keys);
+    CHECK(c.stale_reads == 0);
+}
+
+TEST_CASE("recipe: a cluster of one node needs is_new_cluster once", "[clustered_map]") {
+    clustered_world c({"a"}, 1);
+    CHECK(c.read_all("a") == 0);
+    c.options.map.copies.is_new_cluster = true;
+    c.start("a");
+    c.write_all("a");
+    c.options = {};
+    c.start("a");
+    CHECK(c.read_all("a") == all_keys);
+    CHECK(c.stale_reads == 0);
+}
+
+TEST_CASE("a node with a new disk is not drained before it knows the view", "[clustered_map]") {
+    clustered_world c(three_founders);
+    c.start("d");
+    c.isolate({"d"});
+    c.world.run_for(5s);
+    CHECK(!c["d"].is_drained());
+}
+
+TEST_CASE("a change reports how many ranges a node has, and that it has died", "[clustered_map]") {
     clustered_world c(three_founders);
     c.write_all("a");
     c.start("d");
@@ -188,7 +248,10 @@ TEST_CASE("a change reports how many ranges a node has", "[clustered_map]") {
     c.begin_change("a", {"a", "b", "d"}, change);
     c.world.run_for(10s);
     CHECK(progress_at(c, "c").back() == "d: copying, 0 of 1 ranges");
-    c["d"].map().call([](auto& map, auto, auto&) { map.pause_copying(false); });
+    c.crash("d");
+    c.world.run_for(10s);
+    CHECK(progress_at(c, "c").back() == "d: no response");
+    c.start("d");
     CHECK(error_of(c.wait_for(change)) == "none");
 }
 
@@ -247,8 +310,9 @@ TEST_CASE("a new node with another first ring stays apart, and the change says s
 
 TEST_CASE("a node joins through a contact when all founders are gone", "[clustered_map]") {
     clustered_world c({"a"}, 1, test::seed());
-    c.write_all("a");
     c.start("b");
+    c.world.run_for(3s);
+    c.write_all("a");
     REQUIRE(c.change("a", {"b"}).has_value());
     REQUIRE(c.world.run_until([&] { return c["a"].is_drained(); }, 1min));
     c.wipe("a");

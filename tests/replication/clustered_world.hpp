@@ -38,13 +38,13 @@ public:
     using change_result = call_result<replication::ring_view, replication::ring_errc>;
     static constexpr int key_count = 60;
 
-    explicit clustered_world(const names& founders, std::uint32_t copies = 3,
+    explicit clustered_world(const names& founders, std::uint32_t replicas = 3,
                              std::uint64_t seed = 1, replication::clustered_map_options how = {})
         : world(seed),
+          copies(replicas),
           first_ring(ring_of(founders, copies)),
           options(std::move(how)),
           net_(world),
-          copies_(copies),
           random_(seed, "clients") {
         for (const std::string& name : founders) start(name);
         world.run_for(std::chrono::seconds(5));
@@ -81,7 +81,7 @@ public:
         return running_.at(name).map().protocol().status().copies;
     }
     [[nodiscard]] placement::hash_ring ring(const names& nodes) const {
-        return ring_of(nodes, copies_);
+        return ring_of(nodes, copies);
     }
 
     /// Begins a change of the ring. Its result is put into `result`.
@@ -127,6 +127,7 @@ public:
     }
 
     sim::world world;
+    std::uint32_t copies;  ///< in the rings that `ring` makes
     replication::ring_view first_ring;
     std::string map_name = "names";
     replication::clustered_map_options options;
@@ -161,7 +162,7 @@ private:
     // The values count up, and so do their timestamps, because all clocks are right.
     void write(const cluster& through, int key) {
         const std::uint64_t number = ++last_value_;
-        const replication::write_options durable{.dw = copies_ / 2 + 1};
+        const replication::write_options durable{.dw = copies / 2 + 1};
         through.map().write(std::to_string(key), std::to_string(number), durable,
                             std::chrono::seconds(1), [this, key, number](const auto& result) {
                                 ++(result.has_value() ? writes : failures);
@@ -181,7 +182,6 @@ private:
     }
 
     sim::host_network net_;
-    std::uint32_t copies_;
     rng random_;
     std::map<std::string, cluster> running_;
     std::map<int, std::uint64_t> acknowledged_;

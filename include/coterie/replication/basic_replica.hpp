@@ -242,6 +242,11 @@ public:
     /// Stops the copying of ranges, or goes on with it. Copied keys stay.
     void pause_copying(bool is_paused) noexcept { is_copying_paused_ = is_paused; }
 
+    /// Refuses all requests and moves no keys, or goes on. It is for a node that does not know whether its view is current.
+    void pause_serving(bool is_paused, steady_time now) noexcept {
+        if (std::exchange(is_serving_paused_, is_paused) && is_indexed_) next_comparison_ = now;
+    }
+
     /// Returns the secret that `carry_out` needs.
     [[nodiscard]] const hash_key& secret() const noexcept { return identity_.secret; }
 
@@ -395,7 +400,9 @@ private:
         std::erase_if(comparisons_, [](const comparison& c) { return c.search == 0; });
     }
     void adopt_view();
-    [[nodiscard]] bool has_old_view() const noexcept { return view_.number() < needed_ring_; }
+    [[nodiscard]] bool may_have_old_view() const noexcept {
+        return is_serving_paused_ || view_.number() < needed_ring_;
+    }
     void on_mark(std::uint64_t mark);
     bool judge_mark(steady_time now, output& out);
     void update_mark(bool is_complete, output& out);
@@ -442,6 +449,7 @@ private:
     steady_time next_turn_ = steady_time::min();  // of the comparisons by compare_interval
     bool is_indexed_ = false;                     // items_ has all keys
     bool is_copying_paused_ = false;
+    bool is_serving_paused_ = false;
     detail::view_marks marks_;
     std::uint64_t marked_ = 0;
     bool is_mark_judged_ = false;

@@ -29,7 +29,7 @@ namespace coterie::inline v0::replication {
 struct ring_manager_options {
     /// The time between two status messages, and about that until a proposal is repeated; > 0, up to a day.
     std::chrono::nanoseconds interval = std::chrono::seconds(1);
-    /// Whether this is the first start of a new cluster. A node without records then votes at once.
+    /// Whether a node without records may take the first view for the current one, as at the first start of a cluster.
     bool is_new_cluster = false;
     /// Whether the records come from a backup. The node then asks the others for their votes, as with a new disk.
     bool is_restored = false;
@@ -42,7 +42,7 @@ struct ring_manager_options {
     }
 };
 
-/// Agrees on the views of a ring with the other nodes. Its event is each new view, once that is durable.
+/// Agrees on the views of a ring with the other nodes. Its event is each view, once that is confirmed and durable.
 ///
 /// It is a protocol (core/protocol.hpp). Complexity: a node sends one message in each interval, and during a change one
 /// to each node. Thread safety: none.
@@ -66,6 +66,8 @@ public:
 
     /// Returns the latest view that is durable on this node.
     [[nodiscard]] const ring_view& view() const noexcept { return durable_view_; }
+    /// Returns false while a node without records waits for others to tell whether the first view is still current.
+    [[nodiscard]] bool is_confirmed() const noexcept { return is_confirmed_; }
     /// Returns the id of the cluster, which is a hash of its first view.
     [[nodiscard]] std::uint64_t cluster() const noexcept { return cluster_; }
     /// Returns the last report of each node of the next ring, in the order of their names. It is empty without a change.
@@ -118,6 +120,7 @@ private:
     // Views and progress.
     void adopt(ring_view chosen, steady_time now, output& out);
     void list_progress();
+    void expire_progress(steady_time now);
     void note_progress(const node_progress& report, steady_time now);
     void send_status(output& out);
     void send(const std::string& to, kind what, detail::ring_vote vote, output& out) const;
@@ -143,6 +146,7 @@ private:
     void end_recovery_if_possible(output& out);
 
     static constexpr std::size_t max_met = 8;
+    static constexpr int intervals_until_silent = 5;
     static constexpr persist_token records_per_snapshot = 32;
 
     std::string name_;
@@ -156,6 +160,8 @@ private:
 
     detail::ring_vote vote_;
     bool is_recovering_;
+    bool is_confirmed_;
+    bool has_heard_ = false;  // from another node of the cluster
     std::set<std::string> recovered_from_;
 
     detail::optional_view proposal_;
@@ -165,6 +171,7 @@ private:
     unsigned failed_rounds_ = 0;
 
     std::vector<node_progress> progress_;
+    std::vector<steady_time> reported_at_;  // for each entry of progress_
     std::deque<std::string>
         met_;  // A node whose view is very old may know no live node of the ring.
     std::size_t status_turn_ = 0;

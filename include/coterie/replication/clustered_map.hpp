@@ -42,6 +42,8 @@ struct clustered_map_options {
     membership::swim_options members{};
     hash_key secret{};  ///< see store_identity
     // NOLINTEND(readability-redundant-member-init)
+    /// Whether the program never changes the ring. A node without a stored view then need not ask the others for it.
+    bool is_ring_fixed = false;
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -83,8 +85,9 @@ public:
     /// Returns whether this node is outside the ring and has handed off all its keys, so that it may stop for good.
     [[nodiscard]] bool is_drained() const {
         const replica_status store = map_->protocol().status().copies;
+        const bool is_outside = ring_->protocol().is_confirmed() && !view().has_node(node_->name());
         // The keys are counted by the first pass over the store.
-        return !view().has_node(node_->name()) && store.passes > 0 && store.keys == 0;
+        return is_outside && store.passes > 0 && store.keys == 0;
     }
     /// Stops waiting for a dead node after this one has lost its disk. **Writes that only the dead node had are lost.**
     void accept_loss(const std::string& node) const {
@@ -127,15 +130,17 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
     if (name.empty() || name.size() > host::max_protocol_name - id_digits - 1)
         return std::unexpected(host_error{host_errc::bad_name, "that of a clustered map 1 to 47"});
     clustered_map cluster(node);
-    const auto ring = node.add(
-        std::string(name) + " ring",
-        ring_manager(node.name(), first_ring,
-                     {.is_new_cluster = copies.is_new_cluster, .is_restored = copies.is_restored}));
+    const ring_manager_options managing{
+        .is_new_cluster = copies.is_new_cluster || options.is_ring_fixed,
+        .is_restored = copies.is_restored};
+    const auto ring =
+        node.add(std::string(name) + " ring", ring_manager(node.name(), first_ring, managing));
     if (!ring.has_value()) return std::unexpected(ring.error());
     cluster.ring_ = *ring;
+    map_type unstarted(node, cluster.view(), options.map, options.secret);
+    unstarted.pause_serving(!cluster.ring_->protocol().is_confirmed(), node.now());
     // Nodes with different first rings must not meet, because the writes of one would miss the reads of the other.
-    const auto map = node.add(cluster.protocol_name(name),
-                              map_type(node, cluster.view(), options.map, options.secret));
+    const auto map = node.add(cluster.protocol_name(name), std::move(unstarted));
     if (!map.has_value()) return std::unexpected(map.error());
     cluster.map_ = *map;
     if (auto added = cluster.find_or_add_members(options.members); !added.has_value())
@@ -175,6 +180,7 @@ template <class Key, replicated_value Value>
 void clustered_map<Key, Value>::on_view() const {
     map_->call([this](map_type& m, steady_time now, auto&) {
         m.set_ring(view());
+        m.pause_serving(!ring_->protocol().is_confirmed(), now);
         // The map has ignored the verdicts on nodes that were outside its view.
         for (const membership::member member : members_->protocol().members())
             m.set_reachable(std::string(member.name()), is_up(member.state()), now);

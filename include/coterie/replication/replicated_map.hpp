@@ -139,6 +139,10 @@ public:
     /// \copydoc compare_now
     void pause_copying(bool is_paused) noexcept { copies_.pause_copying(is_paused); }
     /// \copydoc compare_now
+    void pause_serving(bool is_paused, steady_time now) noexcept {
+        copies_.pause_serving(is_paused, now);
+    }
+    /// \copydoc compare_now
     void verify_now(steady_time now) noexcept { copies_.verify_now(now); }
     /// \copydoc compare_now
     [[nodiscard]] std::vector<std::string> awaited_peers() const { return copies_.awaited_peers(); }

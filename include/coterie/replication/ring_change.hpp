@@ -42,7 +42,7 @@ enum class ring_errc : std::uint8_t {
 
 /// The stage of a node in a change of the ring.
 enum class change_stage : std::uint8_t {
-    no_response,    ///< it has not reported since the change began
+    no_response,    ///< it has not reported for five intervals, or since the change began
     other_cluster,  ///< it was started with another first ring
     copying,        ///< it lacks some ranges
     ready,          ///< it has all its ranges on disk

@@ -146,7 +146,7 @@ std::expected<std::unique_ptr<engine>, coterie::host_error> start_dynamo_engine(
     limits.copies.grace = options.grace;
     limits.copies.is_new_cluster = options.is_new_cluster;
     const auto cluster = coterie::replication::clustered_map<std::string, entry>::add(
-        node, "entries", *ring, {.map = limits, .secret = options.secret});
+        node, "entries", *ring, {.map = limits, .secret = options.secret, .is_ring_fixed = true});
     if (!cluster.has_value()) return std::unexpected(cluster.error());
     const auto peers = node.add(cluster->protocol_name("listing"), key_listing::notes());
     if (!peers.has_value()) return std::unexpected(peers.error());

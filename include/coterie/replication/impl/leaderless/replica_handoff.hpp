@@ -31,7 +31,8 @@ namespace coterie::inline v0::replication {
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::is_ours(std::uint64_t token) const {
     // Others know a ring by which any key may be.
-    return newest_ring_ > view_.number() || has_old_view() || is_replica(identity_.name, token);
+    return newest_ring_ > view_.number() || may_have_old_view() ||
+           is_replica(identity_.name, token);
 }
 
 /// Whether a node has a key, or is getting it.

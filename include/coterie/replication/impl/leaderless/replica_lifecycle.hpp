@@ -62,7 +62,7 @@ template <class Key, replicated_value Value, class Mistakes>
 replica_status basic_replica<Key, Value, Mistakes>::status() const {
     replica_status s = counts_;
     s.ring = view_.number();
-    s.needs_ring = has_old_view() ? needed_ring_ : 0;
+    s.needs_ring = view_.number() < needed_ring_ ? needed_ring_ : 0;
     s.waiting = waiting_.size();
     s.unsynced = unsynced_.size();
     s.hint_bytes = hints_.bytes();

@@ -82,7 +82,7 @@ void basic_replica<Key, Value, Mistakes>::refuse(const std::string& to, std::uin
 /// Why a request is not carried out, if it is not.
 template <class Key, replicated_value Value, class Mistakes>
 std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const message& m) const {
-    if (has_old_view()) return refusal::wrong_ring;
+    if (may_have_old_view()) return refusal::wrong_ring;
     if (waiting_.size() >= options_.max_waiting) return refusal::overloaded;
     const auto* const write = std::get_if<write_request<Key, Value>>(&m.what);
     const bool needs_sync = write != nullptr

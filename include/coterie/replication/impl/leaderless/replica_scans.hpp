@@ -138,7 +138,7 @@ void basic_replica<Key, Value, Mistakes>::on_damaged(std::uint64_t token, steady
     }
     // The blocked tokens are only in memory, so a restart must not trust the store.
     marked_ = detail::incomplete_mark;
-    if (!has_old_view()) update_mark(false, out);
+    if (!may_have_old_view()) update_mark(false, out);
 }
 
 /// Replaces what the index has for a token.
@@ -181,7 +181,7 @@ void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result
     const auto at = std::ranges::find(scans_, t.request, &scan_slot::first);
     if (at == scans_.end()) return;
     const std::uint64_t last = page.has_more ? page.entries.back().token : last_token;
-    const bool is_whole = page.outcome.has_value() && !has_old_view() &&
+    const bool is_whole = page.outcome.has_value() && !may_have_old_view() &&
                           ranges_.complete() == ranges_.size() &&
                           !blocked_.is_missing(t.key.first, last);
     if (is_whole) {

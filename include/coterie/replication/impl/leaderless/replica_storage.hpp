@@ -40,7 +40,7 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         return refuse(t.from, t.request, refusal::incomplete, out);
     note_change(t.key.first, result.before, result.after);
     // The request has come before the mark was read.
-    if (t.what <= purpose::update && has_old_view())
+    if (t.what <= purpose::update && may_have_old_view())
         return refuse(t.from, t.request, refusal::wrong_ring, out);
     if (result.before != result.after) {
         unsynced_keys_.insert(t.key.first);

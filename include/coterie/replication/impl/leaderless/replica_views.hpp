@@ -11,6 +11,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/detail/leaderless/store_mark.hpp>
+#include <coterie/replication/held_ranges.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
@@ -20,6 +21,10 @@ namespace coterie::inline v0::replication {
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     if (view.number() < view_.number() || view == view_) return;
+    // A node that has missed a whole change may be complete for its old ring only because it had no peers in it.
+    const bool is_next = view_.next() != nullptr && view.now() == *view_.next();
+    if (!is_next && view.now() != view_.now())
+        ranges_ = held_ranges(identity_.name, options_.least_w);
     view_ = view;
     // What is under way begins anew. Little of it is lost: what has been copied does not differ any more.
     for (const comparison& c : comparisons_) items_.cancel(c.search);
@@ -53,7 +58,7 @@ void basic_replica<Key, Value, Mistakes>::on_mark(std::uint64_t mark) {
 /// Decides once whether the store is complete. Returns: false as long as the index or the right view is missing.
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::judge_mark(steady_time now, output& out) {
-    if (!compares() || !is_indexed_ || has_old_view()) return false;
+    if (!compares() || !is_indexed_ || may_have_old_view()) return false;
     if (std::exchange(is_mark_judged_, true)) return true;
     next_comparison_ = now;
     const bool is_complete = marked_ == 0 ? options_.is_new_cluster : marks_.is_complete(marked_);

@@ -182,6 +182,8 @@ inline void ring_manager::end_recovery_if_possible(output& out) {
     const std::size_t acceptors = view_.now().nodes().size();
     const std::size_t others = acceptors - (rank_of(name_).has_value() ? 1 : 0);
     if (recovered_from_.size() < std::min(others, acceptors - majority() + 1)) return;
+    // The only node of a first ring may have lost its disk after the ring has grown. Only another node can tell.
+    if (!is_confirmed_ && !has_heard_ && others == 0) return;
     is_recovering_ = false;
     store(out);
 }

@@ -28,7 +28,8 @@ inline ring_manager::ring_manager(std::string name, const ring_view& first,
       cluster_(detail::cluster_of(first)),
       view_(first),
       durable_view_(first),
-      is_recovering_(options.is_restored || !options.is_new_cluster) {
+      is_recovering_(options.is_restored || !options.is_new_cluster),
+      is_confirmed_(options.is_new_cluster) {
     list_progress();
 }
 
@@ -39,14 +40,17 @@ inline auto ring_manager::restore(persist_token token, const snapshot& stored)
     cluster_ = stored.cluster;
     view_ = *stored.view;
     durable_view_ = view_;
+    is_confirmed_ = true;
     vote_ = stored.vote;
     is_recovering_ = stored.is_recovering || options_.is_restored;
     list_progress();
     return {};
 }
 
-inline void ring_manager::start(steady_time now, output& /*out*/) {
+inline void ring_manager::start(steady_time now, output& out) {
     next_status_ = now;
+    // The next start, without `is_new_cluster`, must find the view.
+    if (is_confirmed_ && last_token_ == 0) store(out);
     // The proposer of the stored vote may be dead.
     if (vote_.view.has_value()) plan_round(saturating_add(now, options_.interval));
 }
@@ -60,7 +64,9 @@ inline void ring_manager::store(output& out) {
 
 // A replica that has acted on a view must not go back to an earlier one after a crash.
 inline void ring_manager::persisted(persist_token token, steady_time /*now*/, output& out) {
-    if (token < view_token_ || durable_view_.number() == view_.number()) return;
+    if (token < view_token_) return;
+    // A node without records writes its first one when it has learned that its view is current.
+    if (std::exchange(is_confirmed_, true) && durable_view_.number() == view_.number()) return;
     durable_view_ = view_;
     list_progress();
     out.events.push_back(durable_view_);
@@ -86,6 +92,7 @@ inline auto ring_manager::receive(const address& from, const message& m, steady_
         note_progress({.node = from, .stage = change_stage::other_cluster}, now);
         return std::unexpected(error::other_cluster);
     }
+    if (from != name_ && m.number == view_.number()) has_heard_ = true;
     if (m.kind == kind::view) {
         if (!m.vote.view.has_value()) return std::unexpected(error::invalid_view);
         if (m.vote.view->number() > view_.number()) adopt(*m.vote.view, now, out);
@@ -151,6 +158,7 @@ inline void ring_manager::tick(steady_time now, output& out) {
     if (now >= next_status_) {
         next_status_ = saturating_add(now, options_.interval);
         send_status(out);
+        expire_progress(now);
         if (is_recovering_) ask_for_votes(out);
     }
     if (next_round_.has_value() && now >= *next_round_) begin_round(now, out);
@@ -167,6 +175,17 @@ inline void ring_manager::list_progress() {
     if (durable_view_.next() == nullptr) return;
     for (const placement::node& n : durable_view_.next()->nodes())
         progress_.push_back({.node = n.name});
+    reported_at_.resize(progress_.size());
+}
+
+inline void ring_manager::expire_progress(steady_time now) {
+    for (std::size_t i = 0; i < progress_.size(); ++i) {
+        node_progress& p = progress_[i];
+        // A node of another cluster knows of no change, and so does not report in each interval.
+        if (p.node == name_ || p.stage == change_stage::other_cluster) continue;
+        if (now >= saturating_add(reported_at_[i], intervals_until_silent * options_.interval))
+            p.stage = change_stage::no_response;
+    }
 }
 
 inline void ring_manager::report(std::uint64_t number, std::uint64_t complete, std::uint64_t ranges,
@@ -182,6 +201,7 @@ inline void ring_manager::note_progress(const node_progress& report, steady_time
     const auto known = std::ranges::find(progress_, report.node, &node_progress::node);
     if (known == progress_.end()) return;
     *known = report;
+    reported_at_[static_cast<std::size_t>(known - progress_.begin())] = now;
     const std::optional<std::size_t> rank = rank_of(name_);
     // All acceptors learn at about the same time that the change may end. They take turns, so that their rounds do not
     // collide.
