@@ -68,6 +68,7 @@ TEST_CASE("options of swim") {
     SET_ALONE(good, max_reports) = 0;
     SET_ALONE(good, max_reports) = 8;
     SET_ALONE(good, staggers) = false;
+    SET_ALONE(good, max_removed) = 0;
     test::check_good(good, [](const swim_options& o) {
         test::cluster c(5, o, 1);
         c.run_for(seconds(2));

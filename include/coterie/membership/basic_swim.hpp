@@ -78,6 +78,9 @@ public:
         return rows_[self].state == member_state::left &&
                (!rumors_.has(self) || rows_.up().empty());
     }
+    /// Removes the present process of a member on all nodes, for good. Each node gets the event `removed`, and so does
+    /// that process if it still runs. A new process of that name joins like any other. Errors: unknown_member.
+    std::expected<void, error> remove(std::string_view name, steady_time now, output& out);
     /// Changes the metadata of this node, which all members see. Errors: too_large.
     std::expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
     /// Sends a payload to all members. Nearly all get it, and each at most once. Members that join later do not get it.
@@ -224,6 +227,12 @@ private:
     void forget(row_id id);
     bool forget_somebody();
 
+    // Those that were removed.
+    void believe_removed(row_id id, steady_time t, output& out);
+    bool is_outdated_by_removal(row_id id, const swim_news& n, steady_time t);
+    void end_removal(row_id id);
+    void forget_surplus_removal(steady_time t);
+
     // Messages.
     void send(std::string_view to, swim_kind kind, std::uint32_t sequence, output& out,
               row_id asked_for = nobody);
@@ -261,6 +270,7 @@ private:
     std::vector<request> requests_;
     std::vector<doubt> doubts_;
     std::vector<row_id> reporters_;  // members that cannot reach somebody
+    std::vector<row_id> removed_;    // the oldest removal first
     std::size_t next_doubt_ = 0;
     std::size_t next_dead_ = 0;     // to be told
     std::size_t next_old_ = 0;      // to be forgotten

@@ -48,11 +48,13 @@ struct member_row {
     std::uint32_t place = 0;                // among those that are up, or those that are not
     std::uint32_t suspicion = 0;            // of a suspect
     std::uint32_t round_trip = 0;           // in microseconds; 0: not measured
+    std::uint32_t removed_process = 0;      // the last one of this name that was removed; 0: none
     std::uint16_t size = 0;                 // of the announcement, in bytes
     std::uint16_t profile_size = 0;         // at its end
     member_state state = member_state::alive;
     // A process at another address was refused under this name, and the known one has not responded since.
     bool is_contested = false;
+    bool is_removed = false;  // its state is `left`, and its profile is that of `removed_process`
 
     [[nodiscard]] std::span<const std::byte> news() const noexcept { return {announcement, size}; }
     [[nodiscard]] std::span<const std::byte> profile() const noexcept {
@@ -73,6 +75,8 @@ public:
     /// Returns the name of the member, and the state that this node believes it to be in.
     [[nodiscard]] std::string_view name() const noexcept { return row_->name(); }
     [[nodiscard]] member_state state() const noexcept { return row_->state; }
+    /// Returns whether the member was removed with `swim::remove`. Its state is then `left`.
+    [[nodiscard]] bool is_removed() const noexcept { return row_->is_removed; }
     /// Returns a number that grows with each change that the member announces of itself.
     [[nodiscard]] std::uint64_t incarnation() const noexcept { return row_->incarnation; }
     /// Returns the address that the member has announced.

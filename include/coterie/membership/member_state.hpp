@@ -15,7 +15,7 @@ enum class member_state : std::uint8_t {
     alive,
     suspect,  ///< does not answer; the others soon believe it dead unless it objects
     dead,     ///< has crashed or is cut off, as far as this node knows
-    left,     ///< has said that it leaves
+    left,     ///< has said that it leaves, or was removed
 };
 
 [[nodiscard]] constexpr const char* describe(member_state s) noexcept {

@@ -26,6 +26,7 @@
 #include <coterie/membership/impl/gossip.hpp>         // IWYU pragma: export
 #include <coterie/membership/impl/lifecycle.hpp>      // IWYU pragma: export
 #include <coterie/membership/impl/probes.hpp>         // IWYU pragma: export
+#include <coterie/membership/impl/removal.hpp>        // IWYU pragma: export
 #include <coterie/membership/impl/suspicion.hpp>      // IWYU pragma: export
 #include <coterie/membership/impl/updates.hpp>        // IWYU pragma: export
 

@@ -22,6 +22,7 @@ enum class swim_event_kind : std::uint8_t {
     unanswered,     ///< the member has not answered this node, neither directly nor through others
     name_conflict,  ///< another process uses the name of this node: end one of them
     broadcast,      ///< an application has sent `payload` to all members
+    removed,        ///< some node has removed the member; if that is this node, end the process
 };
 
 [[nodiscard]] constexpr const char* describe(swim_event_kind kind) noexcept {
@@ -36,6 +37,7 @@ enum class swim_event_kind : std::uint8_t {
         case swim_event_kind::unanswered: return "unanswered";
         case swim_event_kind::name_conflict: return "name conflict";
         case swim_event_kind::broadcast: return "broadcast";
+        case swim_event_kind::removed: return "removed";
     }
     return "unknown event";
 }
@@ -54,6 +56,7 @@ struct swim_event {
 /// Why a message or a call was refused. Only a counter of swim_status has changed.
 enum class swim_errc : std::uint8_t {
     /// A request comes from a node that is no member here, or asks for one. To do: nothing. Nodes join by themselves.
+    /// Or `remove` has got a name that this node does not know.
     unknown_member,
     /// Too many requests of other nodes, or broadcasts, are in flight. To do: try again after a second.
     busy,

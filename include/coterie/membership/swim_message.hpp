@@ -132,6 +132,11 @@ struct swim_news {
     std::string_view payload{};
     // NOLINTEND(readability-redundant-member-init)
 
+    /// Returns whether it says that the process of its profile was removed. A member that leaves sends no profile.
+    [[nodiscard]] bool is_removal() const noexcept {
+        return is == kind::profile && state == member_state::left;
+    }
+
     /// Appends it in its one encoding.
     void encode(writer& w) const {
         w.fixed(static_cast<std::uint8_t>(static_cast<int>(is) << 4 | static_cast<int>(state)));

@@ -90,6 +90,10 @@ struct swim_options {
     /// Whether timers begin at a random moment of their interval. If false, the nodes of a test tick together.
     bool staggers = true;
 
+    /// How many removed members a node remembers. It forgets the oldest of any more, 300 probe intervals after their
+    /// removal at the earliest.
+    std::size_t max_removed = 64;
+
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (probe_interval.count() <= 0 || probe_interval > std::chrono::hours(24))

@@ -32,7 +32,7 @@ void basic_swim<M>::encode_belief(writer& w, row_id id, bool with_profile) const
         return w.raw(row.news());
     swim_news n{.state = row.state, .name = row.name(), .incarnation = row.incarnation};
     if (row.state == member_state::suspect) n.accuser = suspicions_.last_accuser(row.suspicion);
-    if (row.state == member_state::alive || (with_profile && is_up(row.state))) {
+    if (row.state == member_state::alive || row.is_removed || (with_profile && is_up(row.state))) {
         n.is = swim_news::kind::profile;
         n.profile = row.profile();
         n.profile_incarnation = row.profile_incarnation;
@@ -56,7 +56,8 @@ void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequ
     if (std::exchange(must_object_, false)) encode_belief(w, self, false);
     const row_id receiver = is_everybody_alive() ? nobody : rows_.id_of(to).value_or(nobody);
     const member_state believed = receiver == nobody ? member_state::alive : rows_[receiver].state;
-    if (options_.tells_suspects && believed != member_state::alive) {
+    const bool is_to_removed = receiver != nobody && rows_[receiver].is_removed;
+    if (is_to_removed || (options_.tells_suspects && believed != member_state::alive)) {
         const std::size_t before = news_.size();
         encode_belief(w, receiver, false);
         if (news_.size() > most) news_.resize(before);

@@ -277,6 +277,7 @@ void basic_swim<M>::note_reporter(row_id id) {
 template <class M>
 void basic_swim<M>::care_for_the_dead(steady_time t, output& out) {
     const nanoseconds age = options_.forget_after;
+    forget_surplus_removal(t);
     ++next_old_;
     for (int i = 0; i < 4; ++i) {
         const auto down = i % 2 == 0 ? rows_.dead() : rows_.left();
@@ -301,6 +302,7 @@ template <class M>
 void basic_swim<M>::forget(row_id id) {
     if (probe_.target == id) probe_.target = nobody;
     rumors_.take(id);
+    end_removal(id);
     std::erase(reporters_, id);
     const bool was_reported = std::ranges::any_of(
         doubts_, [&](const doubt& d) { return d.target == id && d.report.has_value(); });

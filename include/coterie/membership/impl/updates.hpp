@@ -56,7 +56,11 @@ std::expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, c
     }
     const bool is_state =
         m.kind() == swim_kind::state_request || m.kind() == swim_kind::state_answer;
-    if (is_state) {
+    if (sender.has_value() && rows_[*sender].is_removed &&
+        rows_[*sender].removed_process == m.process()) {
+        // A removed process has no say: it may have been cut off, and believe that all others are dead. It still gets
+        // its response, which tells it of the removal.
+    } else if (is_state) {
         m.for_each([&](const swim_news& n, std::span<const std::byte>) { learn(n, m, t, out); });
     } else {
         learn_news(m, t, out);
@@ -134,6 +138,7 @@ bool basic_swim<M>::learn(const swim_news& n, const message& in, steady_time t, 
     }
     const row_id id = *known;
     const detail::member_row& row = rows_[id];
+    if (is_outdated_by_removal(id, n, t)) return false;
     if (n.is == swim_news::kind::profile && n.profile_incarnation == row.profile_incarnation &&
         process_of(n.profile) != process_of(row.profile())) {
         // One of two processes has started anew with the incarnation that the other had. It hears so, and takes a higher one.
@@ -144,6 +149,13 @@ bool basic_swim<M>::learn(const swim_news& n, const message& in, steady_time t, 
     if (n.is == swim_news::kind::profile) changed = take_profile(id, n, out);
     if (n.is == swim_news::kind::profile && row.profile_incarnation < n.profile_incarnation)
         return false;  // refused: it is at another address
+    if (n.is_removal()) {
+        // A removal is of one process, whichever incarnation that has reached.
+        if (process_of(n.profile) != process_of(row.profile())) return false;
+        rows_[id].incarnation = std::max(row.incarnation, n.incarnation);
+        believe_removed(id, t, out);
+        return true;
+    }
     member_state state = n.state;
     // Who was cut off believes many dead that are not: these get the time to object.
     const bool is_state =
@@ -200,6 +212,7 @@ void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_
         reader r(n.profile);
         const member_profile p = member_profile::decode(r);
         if (p.process != process_) other = p.process;
+        if (other == 0 && n.is_removal()) return believe_removed(self, t, out);
         // Another process has heard of this one; or who was told of this one goes on to believe in the other.
         // An earlier process of this name may have asked as well.
         const bool is_told = in.kind() == swim_kind::state_answer &&
@@ -279,6 +292,7 @@ std::optional<swim_event_kind> basic_swim<M>::take_profile(row_id id, const swim
         change = swim_event_kind::changed;
     if (before.process != p.process) change = swim_event_kind::restarted;
     if (has_moved) out.addresses.push_back({std::string(n.name), std::string(p.address)});
+    end_removal(id);
     rows_.announce(id, n);
     note_reporter(id);
     return change;
