@@ -3,6 +3,7 @@
 
 // Everything that knows who is there. Not a part of coterie.hpp. Including just what you use compiles faster.
 
+#include <coterie/membership/basic_split_brain_resolver.hpp>
 #include <coterie/membership/basic_swim.hpp>
 #include <coterie/membership/cluster_view.hpp>
 #include <coterie/membership/failure_detector.hpp>
@@ -15,7 +16,11 @@
 #include <coterie/membership/pause_detector.hpp>
 #include <coterie/membership/phi.hpp>
 #include <coterie/membership/phi_accrual.hpp>
+#include <coterie/membership/resolver_event.hpp>
+#include <coterie/membership/resolver_options.hpp>
+#include <coterie/membership/roster.hpp>
 #include <coterie/membership/split_brain.hpp>
+#include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/membership/stable_after.hpp>
 #include <coterie/membership/swim.hpp>
 #include <coterie/membership/swim_event.hpp>

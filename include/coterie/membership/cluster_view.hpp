@@ -7,7 +7,7 @@
 //   const membership::cluster_member members[] = {{"a"}, {"b"}, {.name = "c", .is_reachable = false}};
 //   const membership::cluster_view view{.members = members};
 //
-// Build a view from a member list and a failure detector. split_brain.hpp decides from it.
+// split_brain.hpp decides from a view. split_brain_resolver.hpp builds views that are safe to decide from.
 
 #include <cstddef>
 #include <cstdint>

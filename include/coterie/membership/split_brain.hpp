@@ -9,8 +9,8 @@
 //   if (!survives(strategy, view, "a")) shut_down();
 //   for (const std::string_view name : resolve(strategy, view).removed) remove(name);
 //
-// Decide only after the view has been quiet for a while: stable_after.hpp. All nodes need the same strategy with the
-// same settings. If the views differ, two sides can survive: docs/split-brain.md says when.
+// All nodes need the same strategy with the same settings. If the views differ, two sides can survive, and views from
+// SWIM do differ. Give the strategy to split_brain_resolver.hpp, unless your nodes agree on their members already.
 //
 // Source: the rules of Akka's split brain resolver, from its documentation and SplitBrainResolverSpec.
 

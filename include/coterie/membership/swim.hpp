@@ -15,7 +15,7 @@
 //   }
 //
 // Do not use it for decisions that must be made once, such as who leads. Two nodes may disagree for some seconds, and
-// for as long as a partition lasts. membership/split_brain.hpp decides which part of a partition goes on.
+// for as long as a partition lasts. membership/split_brain_resolver.hpp decides which part of a partition goes on.
 //
 // Source: Das, Gupta, Motivala, "SWIM: Scalable Weakly-consistent Infection-style Process Group Membership Protocol", DSN
 // 2002; Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness for More Accurate Failure Detection",

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How `split_brain_resolver` finds out on which side it is. In each round it calls all nodes, and counts only those
+// that respond to that call. When a surviving side has confirmed the roster, this node may run for `stop_after` from
+// the beginning of the round.
+//
+// A node that has accepted a change confirms no more. The side that accepts a change has a member in common with each
+// side that could confirm the old roster. So a loser's last confirmed round began before its removal was chosen.
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/clock.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/membership/basic_split_brain_resolver.hpp>
+#include <coterie/membership/cluster_view.hpp>
+#include <coterie/membership/detail/side_rule.hpp>
+#include <coterie/membership/member_list.hpp>
+#include <coterie/membership/member_state.hpp>
+#include <coterie/membership/resolver_event.hpp>
+#include <coterie/membership/roster.hpp>
+#include <coterie/membership/split_brain.hpp>
+#include <coterie/membership/stable_after.hpp>
+
+namespace coterie::inline v0::membership {
+
+// The members that count, and the nodes that may want to join.
+inline detail::name_set split_brain_resolver::candidates() const {
+    detail::name_set names;
+    for (const roster_member& m : roster_.members) {
+        if (!m.is_down) names.insert(m.name);
+    }
+    for (const member& m : members()) {
+        if (is_up(m.state())) names.emplace(m.name());
+    }
+    return names;
+}
+
+inline void split_brain_resolver::begin_round(steady_time now, output& out) {
+    this_round_ = {};
+    round_ = random_();
+    round_began_ = now;
+    // All nodes begin a round with a new epoch. They must not all propose the next change at the same moment.
+    const auto spread = static_cast<std::uint64_t>(round_length().count() / 8);
+    round_ends_ =
+        saturating_add(now, round_length() - nanoseconds(uniform_below(random_, spread + 1)));
+    repeat_requests(now, out);
+}
+
+inline void split_brain_resolver::repeat_requests(steady_time now, output& out) {
+    repeat_at_ = saturating_add(now, round_length() / 4 + nanoseconds(1));
+    for (const std::string& name : candidates()) {
+        if (this_round_.confirming.contains(name) || this_round_.joiners.contains(name)) continue;
+        send(name, {.kind = roster_kind::roll_call, .round = round_}, out);
+    }
+    ask_for_votes(out);
+}
+
+inline void split_brain_resolver::take_presence(const std::string& from, const roster_message& m,
+                                                steady_time now, output& out) {
+    if (m.round != round_ || m.value.members.size() != 1) return;
+    const roster_member& sender = m.value.members.front();
+    if (sender.name != from) return;
+    const bool is_same_epoch = m.cluster == roster_.cluster && m.epoch == roster_.epoch;
+    if (is_same_epoch) next_.highest_count = std::max(next_.highest_count, m.number.count);
+    if (roster_.find(sender) == nullptr) {
+        if (m.epoch == 0 && find_process(sender).has_value()) this_round_.joiners[from] = sender;
+        return;
+    }
+    // A member that another cluster has admitted first is lost to this one.
+    if (m.epoch != 0 && m.cluster != roster_.cluster) return;
+    this_round_.present.insert(from);
+    if (!is_same_epoch) return;
+    if (m.accepted.count != 0) {
+        this_round_.has_unfinished_change = true;
+        return;
+    }
+    this_round_.confirming.insert(from);
+    if (state_ == resolver_state::leaving) propose_to_leave(now, out);
+    const steady_time renewed = saturating_add(round_began_, self_.stop_after);
+    const bool is_confirmed_already = stop_at_ == renewed && state_ != resolver_state::joining;
+    if (is_confirmed_already) return;
+    if (!m.holds_lease && !rule_.survives(roster_, this_round_.confirming)) return;
+    stop_at_ = renewed;
+    if (state_ != resolver_state::joining) return;
+    state_ = resolver_state::active;
+    out.events.push_back(event{.what = resolver_event_kind::activated});
+}
+
+inline void split_brain_resolver::end_round(steady_time now, output& out) {
+    last_round_ = std::move(this_round_);
+    // A view that never becomes stable needs no `down_all` here, because the decision rests on the roll call.
+    if (waiting_.take(now) != split_step::wait) {
+        may_remove_ = true;
+    } else if (waiting_.next_deadline().has_value()) {
+        may_remove_ = false;
+    }
+    ask_for_lease(now, out);
+    const bool is_idle = now >= next_.busy_until;
+    if (is_idle) next_.own.reset();
+    begin_round(now, out);
+    if (is_idle) propose_if_due(now, out);
+}
+
+// The rounds of two nodes are up to one round apart. The larger side asks two rounds earlier, and so comes first. The
+// smaller side still has a round to remove the others before its nodes must stop.
+inline void split_brain_resolver::ask_for_lease(steady_time now, output& out) {
+    const std::optional<lease_majority>& lease = rule_.lease();
+    if (!lease.has_value() || !has_roster()) return;
+    const std::vector<cluster_member> view = detail::view_of(roster_, last_round_.present);
+    const cluster_view side{.members = view};
+    const int rounds_left = lease->asks_at_once(side) ? 5 : 3;
+    if (!side.is_split() || stop_at_ - now > rounds_left * round_length()) return;
+    out.events.push_back(event{.what = resolver_event_kind::lease_wanted,
+                               .lease = {.asked_at = now, .hold_for = time_to_hold_lease()}});
+}
+
+// The holder confirms and removes members for half of its `stop_after`, and they may then run for all of theirs. The
+// rest is a margin for the rates of the clocks.
+inline std::chrono::nanoseconds split_brain_resolver::time_to_hold_lease() const noexcept {
+    nanoseconds longest = self_.stop_after;
+    for (const roster_member& m : roster_.members) longest = std::max(longest, m.stop_after);
+    return 2 * longest;
+}
+
+// A member with a longer `stop_after` may have been admitted since the request.
+inline bool split_brain_resolver::holds_lease(steady_time now) const noexcept {
+    return granted_.has_value() && now < saturating_add(granted_->asked_at, self_.stop_after / 2) &&
+           granted_->hold_for >= time_to_hold_lease();
+}
+
+}  // namespace coterie::inline v0::membership
