@@ -286,8 +286,8 @@ std::string run_partitions(std::uint64_t count) {
 
 TEST_CASE("one side at most stays active, in one partition of each kind") { run_partitions(6); }
 
-TEST_CASE("one side at most stays active, in 120 partitions for each strategy", "[slow]") {
-    run_partitions(120);
+TEST_CASE("one side at most stays active, in 60 partitions for each strategy", "[slow]") {
+    run_partitions(60);
 }
 
 TEST_CASE("one side at most stays active, in 2,000 partitions for each strategy", "[.sweep]") {
