@@ -73,7 +73,8 @@ public:
 
         const node_ids active = cluster_.active();
         CAPTURE(size_, first_, active, is_wan_, cluster_.describe_nodes());
-        CHECK(cluster_.violations == std::string());
+        INFO(cluster_.violations);
+        CHECK(cluster_.violations.empty());
         CHECK(cluster_.is_settled());
         CHECK(is_connected(active));
         if (cut_ <= cut_kind::one_way) CHECK(active == modelled_survivors());

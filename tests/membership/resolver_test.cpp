@@ -3,7 +3,6 @@
 // `split_brain_resolver`: the timing and the procedures of docs/split-brain.md, its options and its messages.
 #include <chrono>
 #include <cstddef>
-#include <cstdint>
 #include <span>
 #include <string>
 #include <tuple>
@@ -124,6 +123,7 @@ TEST_CASE("steps of the wall clocks change no event and no time") {
         }
         check_survivors(c, {0, 1});
         std::vector<std::tuple<node_id, steady_time, membership::resolver_event>> events;
+        events.reserve(c.history.size());
         for (const auto& r : c.history) events.emplace_back(r.node, r.when, r.event);
         return events;
     };

@@ -14,7 +14,7 @@
 
 #include <coterie/core/error.hpp>
 #include <coterie/core/fields.hpp>
-#include <coterie/core/text.hpp>
+#include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/membership/roster.hpp>

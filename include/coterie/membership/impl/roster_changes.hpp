@@ -5,7 +5,6 @@
 // in two steps. It is marked as down, and is dropped when it has had the time to stop.
 
 #include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 
