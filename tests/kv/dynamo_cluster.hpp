@@ -26,6 +26,7 @@
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
+#include "kv/clock_faults.hpp"
 #include "kv/engines/dynamo/engine_dynamo.hpp"
 #include "kv/engines/dynamo/entry.hpp"
 #include "kv/engines/engine.hpp"
@@ -39,9 +40,10 @@ class dynamo_cluster {
 public:
     using store = replication::logged_store<std::string, kv::entry, sim::disk>;
 
-    /// The first node may have been told of another number of copies.
-    dynamo_cluster(std::uint64_t seed, std::size_t size, unsigned first_n = 3)
-        : world(seed), first_n_(first_n), net_(world), engines_(size) {
+    /// The first node may have been told of another number of copies. Guarded nodes compare their clocks.
+    dynamo_cluster(std::uint64_t seed, std::size_t size, unsigned first_n = 3,
+                   bool is_guarded = false)
+        : world(seed), first_n_(first_n), is_guarded_(is_guarded), net_(world), engines_(size) {
         for (std::size_t i = 0; i < size; ++i) names_.push_back("n" + std::to_string(i + 1));
         for (std::size_t i = 0; i < size; ++i)
             net_.add(names_[i], [this, i](host& node) { run_node(i, node); });
@@ -127,9 +129,11 @@ private:
                 node, {.nodes = names_, .n = i == 0 ? first_n_ : 3, .is_new_cluster = is_new},
                 connect)
                 .value();
+        if (is_guarded_) engines_[i] = with_clock_guard(node, std::move(engines_[i]), names_, true);
     }
 
     unsigned first_n_;
+    bool is_guarded_;
     sim::host_network net_;
     std::vector<std::string> names_;
     std::vector<std::unique_ptr<kv::engine>> engines_;

@@ -4,14 +4,10 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <set>
-#include <span>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -19,19 +15,18 @@
 #include <coterie/check/linearizable.hpp>
 #include <coterie/check/model.hpp>
 #include <coterie/check/verdict.hpp>
-#include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/disk.hpp>
-#include <coterie/sim/host.hpp>
 #include <coterie/sim/node.hpp>
 #include <coterie/sim/node_clock.hpp>
-#include <coterie/sim/scenario_setup.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
+#include "kv/clock_faults.hpp"
 #include "kv/engines/engine.hpp"
 #include "kv/engines/operation.hpp"
 #include "kv/engines/raft/founding_state.hpp"
+#include "kv/raft_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/scenarios/chaos.hpp"
 #include "support/scenarios/seeds.hpp"
@@ -41,105 +36,9 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr auto election_timeout = 500ms;
+using cluster = test::raft_cluster;
 
-/// Nodes n1, n2 ... that each run the engine.
-class cluster {
-public:
-    cluster(std::uint64_t seed, trace::node_id first, trace::node_id later = 0,
-            kv::read_mode reads = kv::read_mode::by_index)
-        : world(seed), net_(world), engines_(first + later) {
-        const std::vector<std::string> names = sim::node_names(first + later);
-        const std::vector<std::string> voters(names.begin(), names.begin() + first);
-        for (trace::node_id n = 0; n < names.size(); ++n) {
-            kv::raft_engine_options options{
-                .first_voters = n < first ? voters : std::vector<std::string>(),
-                .reads = reads,
-                .election_timeout = election_timeout,
-                .timeout = 2s};
-            net_.add(names[n], [this, n, options](host& node) mutable {
-                options.founding = founding;
-                options.max_state_bytes = max_state_bytes;
-                engines_[n] = kv::start_raft_engine(node, options).value();
-            });
-        }
-    }
-
-    /// Sends commands that fit together to a node. Returns: whether it is up.
-    bool send(trace::node_id to, const std::vector<kv::words>& commands, kv::reply_handler done,
-              bool is_transaction = false) {
-        return world.on<sim::host>(to, [&](const sim::host& node) {
-            std::vector<kv::operation> operations;
-            for (const kv::words& c : commands)
-                operations.push_back(kv::parse_operation(c, kv::milliseconds_of(node)).value());
-            for (kv::operation& o : operations) o.is_in_transaction = is_transaction;
-            REQUIRE(engines_[to]->execute(operations, std::move(done)) == commands.size());
-        });
-    }
-
-    /// Sends commands, and waits for their replies. "nothing": there were none.
-    std::string ask_all(trace::node_id to, const std::vector<kv::words>& commands) {
-        return wait([&](kv::reply_handler done) { send(to, commands, std::move(done)); });
-    }
-    std::string ask(trace::node_id to, const kv::words& command) { return ask_all(to, {command}); }
-    std::string transact(trace::node_id to, const std::vector<kv::words>& commands) {
-        return wait([&](kv::reply_handler done) { send(to, commands, std::move(done), true); });
-    }
-    /// Takes one step of a scan, and waits for it.
-    std::expected<kv::key_page, std::string> scan(trace::node_id at, std::uint64_t cursor) {
-        const auto page =
-            std::make_shared<std::expected<kv::key_page, std::string>>(std::unexpect, "nothing");
-        wait([&](kv::reply_handler done) {
-            world.on<sim::host>(at, [&](const sim::host&) {
-                engines_[at]->scan(cursor, 3,
-                                   [page, done = std::move(done)](
-                                       std::expected<kv::key_page, std::string> p) mutable {
-                                       *page = std::move(p);
-                                       done("");
-                                   });
-            });
-        });
-        return *page;
-    }
-    /// Sends a command KV, and waits for its reply.
-    std::string administer(trace::node_id to, const kv::words& command) {
-        return wait([&](kv::reply_handler done) {
-            world.on<sim::host>(
-                to, [&](const sim::host&) { engines_[to]->administer(command, std::move(done)); });
-        });
-    }
-    void meet(trace::node_id at, const std::string& name) {
-        engines_[at]->set_reachable(name, true);
-    }
-    std::string field(trace::node_id of, std::string_view name) {
-        for (const auto& [field, value] : engines_[of]->status())
-            if (field == name) return value;
-        return "?";
-    }
-    trace::node_id leader() {
-        for (trace::node_id n = 0; n < engines_.size(); ++n)
-            if (field(n, "role") == "leader") return n;
-        FAIL("nobody leads");
-        return 0;
-    }
-
-    sim::world world;
-    kv::founding_state founding = kv::founding_state::settled;  ///< Nodes start in this state.
-    std::size_t max_state_bytes = kv::raft_engine_options().max_state_bytes;
-
-private:
-    template <class Start>
-    std::string wait(Start start) {
-        // It may come when nobody waits any more.
-        const auto reply = std::make_shared<std::optional<std::string>>();
-        start([reply](std::string r) { *reply = std::move(r); });
-        world.run_until([&] { return reply->has_value(); }, 3s);
-        return reply->value_or("nothing");
-    }
-
-    sim::host_network net_;
-    std::vector<std::unique_ptr<kv::engine>> engines_;
-};
+constexpr auto election_timeout = cluster::election_timeout;
 
 /// One key of a store: a text, which may end by itself from some time on.
 struct text_model {
@@ -203,6 +102,7 @@ public:
                               .drift = sim::ppm(500),
                               .lasting = 2s};
         test::unleash(nodes_.world, test::draw_setup(seed, nodes, 0, how).faults, duration);
+        if (seed % 3 == 0) test::spoil_clock(nodes_.world, 0, duration, 500);
         for (trace::node_id client = 0; client < 2 * nodes; ++client) go_on(client, nodes);
     }
 
@@ -408,6 +308,23 @@ TEST_CASE("keys end in time after a node has begun with a clock that is an hour 
     nodes.world.run_for(1s);
     CHECK(nodes.ask(2, {"GET", "b"}) == "$1\r\n1\r\n");
     nodes.world.run_for(1500ms);
+    CHECK(nodes.ask(2, {"GET", "b"}) == "$-1\r\n");
+}
+
+TEST_CASE("keys end in time although the log has a time that is an hour ahead") {
+    cluster nodes(1, 3);
+    for (const auto error : {1h, 0h}) {
+        for (trace::node_id n = 0; n < 3; ++n) {
+            test::set_clock_error(nodes.world, n, error);
+            nodes.world.restart(n);
+        }
+        nodes.world.run_for(3s);
+        CHECK(nodes.ask(1, {"SET", "a", "1"}) == "+OK\r\n");
+    }
+    CHECK(nodes.ask(0, {"SET", "b", "1", "PX", "5000"}) == "+OK\r\n");
+    nodes.world.run_for(4s);
+    CHECK(nodes.ask(2, {"GET", "b"}) == "$1\r\n1\r\n");
+    nodes.world.run_for(2s);
     CHECK(nodes.ask(2, {"GET", "b"}) == "$-1\r\n");
 }
 

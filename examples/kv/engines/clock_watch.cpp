@@ -14,6 +14,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/host.hpp>
 
 namespace kv {
 
@@ -29,11 +30,20 @@ constexpr auto longest_use = 10s;       // of a reading, while later ones are le
 // Of the wall time: the year 2116. Two of these can be subtracted.
 constexpr std::int64_t latest = std::numeric_limits<std::int64_t>::max() / 2;
 
+/// Returns how far a clock is ahead of the median of all clocks, its own included, given how far it is ahead of each
+/// other one.
+nanoseconds offset_from_median(std::vector<nanoseconds> all) {
+    if (all.empty()) return {};
+    std::ranges::sort(all);
+    // Of an even number two are in the middle. Between them this clock is right.
+    return std::clamp(nanoseconds(), all[(all.size() - 1) / 2], all[all.size() / 2]);
+}
+
 }  // namespace
 
 clock_watch::clock_watch(std::function<coterie::wall_time()> clock,
-                         const std::vector<std::string>& others)
-    : clock_(std::move(clock)) {
+                         const std::vector<std::string>& others, std::string own_name)
+    : clock_(std::move(clock)), own_name_(std::move(own_name)) {
     for (const std::string& name : others) others_.emplace(name, std::nullopt);
 }
 
@@ -51,6 +61,8 @@ void clock_watch::tick(steady_time now, output& out) {
 }
 
 void clock_watch::met(const address& peer, steady_time now, output& out) {
+    // A node that sends to itself meets itself. Its clock would count twice, and confirm itself.
+    if (peer == own_name_) return;
     others_.try_emplace(peer);
     ask(peer, now, out);
 }
@@ -120,13 +132,36 @@ clock_state clock_watch::judge(steady_time now) const {
 nanoseconds clock_watch::offset(steady_time now) const {
     std::vector<nanoseconds> all;
     for_each_heard(now, [&](nanoseconds by, nanoseconds) { all.push_back(by); });
-    if (all.empty()) return {};
-    std::ranges::sort(all);
-    // Of an even number two are in the middle. Between them this clock is right.
-    return std::clamp(nanoseconds(), all[(all.size() - 1) / 2], all[all.size() / 2]);
+    return offset_from_median(std::move(all));
+}
+
+/// Returns the lead of the cluster time over the steady time here, if the clocks that are heard decide it.
+std::optional<nanoseconds> clock_watch::find_agreed_lead(steady_time now) const {
+    std::vector<nanoseconds> all;
+    // A difference that the round trip explains is none, so a slow network does not disturb a right clock.
+    for_each_heard(now, [&](nanoseconds by, nanoseconds unsure) {
+        all.push_back(std::chrono::abs(by) <= unsure ? nanoseconds() : by);
+    });
+    const nanoseconds own = clock_().time_since_epoch() - now.time_since_epoch();
+    if (all.size() > 1) return own - offset_from_median(std::move(all));
+    // Of two clocks that differ, either may be the wrong one.
+    if (all.empty() || std::chrono::abs(all.front()) > tolerance) return std::nullopt;
+    return own;
+}
+
+std::optional<coterie::wall_time> clock_watch::cluster_time(steady_time now,
+                                                            bool works_alone) const {
+    std::optional<nanoseconds> lead = find_agreed_lead(now);
+    if (!lead.has_value()) lead = agreed_lead_;
+    if (lead.has_value()) return coterie::wall_time(now.time_since_epoch() + *lead);
+    const bool hears_nobody = state_ != clock_state::starting &&
+                              for_each_heard(now, [](nanoseconds, nanoseconds) {}) == 0;
+    if (others_.empty() || (works_alone && hears_nobody)) return clock_();
+    return std::nullopt;
 }
 
 void clock_watch::look(steady_time now, output& out) {
+    if (const auto lead = find_agreed_lead(now)) agreed_lead_ = lead;
     const clock_state found = judge(now);
     if (std::exchange(state_, found) != found) out.events.push_back({.event = found});
 }
@@ -135,6 +170,15 @@ clock_watch::status_type clock_watch::status() const {
     return {
         .others = for_each_heard(last_, [](nanoseconds, nanoseconds) {}),
         .offset_ms = std::chrono::duration_cast<std::chrono::milliseconds>(offset(last_)).count()};
+}
+
+std::optional<std::int64_t> cluster_milliseconds(const coterie::host& node, bool works_alone) {
+    const auto* const watch = node.find<clock_watch>("clocks");
+    const std::optional<coterie::wall_time> time =
+        watch == nullptr ? node.wall_now()
+                         : watch->protocol().cluster_time(node.now(), works_alone);
+    if (!time.has_value()) return std::nullopt;
+    return std::chrono::duration_cast<std::chrono::milliseconds>(time->time_since_epoch()).count();
 }
 
 }  // namespace kv

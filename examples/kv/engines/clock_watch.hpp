@@ -3,6 +3,9 @@
 
 // Nodes compare their wall clocks. Once a second each asks the others what time it is. The answer was right at some moment of the
 // round trip, so half of that is what it may be wrong by (Cristian's algorithm).
+//
+// The comparison also yields the cluster time, by which keys expire: the median of the clocks, which one wrong clock
+// cannot move.
 
 #include <chrono>
 #include <cstddef>
@@ -12,9 +15,11 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/host.hpp>
 #include <coterie/core/nothing.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/status_text.hpp>
@@ -43,6 +48,8 @@ class clock_watch : public coterie::protocol_defaults {
 public:
     /// More than that is too much. Replicas refuse a write that is 500 ms ahead of them.
     static constexpr std::chrono::milliseconds limit{250};
+    /// Two clocks that have no third one to ask agree on the cluster time if they are so close.
+    static constexpr std::chrono::milliseconds tolerance{1'000};
     /// Between two questions.
     static constexpr std::chrono::milliseconds interval{1'000};
 
@@ -62,8 +69,9 @@ public:
         }
     };
 
-    /// `clock` tells the wall time of this node. It asks `others`, and whom it meets.
-    clock_watch(std::function<coterie::wall_time()> clock, const std::vector<std::string>& others);
+    /// `clock` tells the wall time of this node. It asks `others`, and whom it meets, except for `own_name`.
+    clock_watch(std::function<coterie::wall_time()> clock, const std::vector<std::string>& others,
+                std::string own_name = {});
 
     void start(coterie::steady_time now, output& out);
     void tick(coterie::steady_time now, output& out);
@@ -76,6 +84,12 @@ public:
     [[nodiscard]] clock_state judge(coterie::steady_time now) const;
     /// How far it is ahead of the middle one of the others; below 0: behind.
     [[nodiscard]] std::chrono::nanoseconds offset(coterie::steady_time now) const;
+    /// Returns the cluster time. While too few clocks agree, the last one goes on by the steady clock.
+    ///
+    /// If none have agreed since the start, there is no cluster time. But a node that hears nobody takes its own clock
+    /// if it knows of no other node, or if it `works_alone`.
+    [[nodiscard]] std::optional<coterie::wall_time> cluster_time(coterie::steady_time now,
+                                                                 bool works_alone) const;
     [[nodiscard]] status_type status() const;
 
 private:
@@ -88,16 +102,29 @@ private:
 
     void ask(const address& peer, coterie::steady_time now, output& out) const;
     void look(coterie::steady_time now, output& out);
+    [[nodiscard]] std::optional<std::chrono::nanoseconds> find_agreed_lead(
+        coterie::steady_time now) const;
     template <class F>
     std::size_t for_each_heard(coterie::steady_time now, F f) const;
 
     std::function<coterie::wall_time()> clock_;
+    std::string own_name_;
     std::map<std::string, std::optional<reading>> others_;
     std::optional<coterie::steady_time> started_;
     coterie::steady_time next_{};
     coterie::steady_time last_{};
     clock_state state_ = clock_state::starting;
+    std::optional<std::chrono::nanoseconds> agreed_lead_;  // the last one that was found
 };
+
+/// The error of a command that needs the cluster time while there is none.
+inline constexpr std::string_view no_cluster_time =
+    "CLUSTERDOWN no other node has confirmed the clock of this node, and expiry needs that; "
+    "nothing was done";
+
+/// Returns `clock_watch::cluster_time` in milliseconds since 1970. A node without a clock guard takes its own clock.
+[[nodiscard]] std::optional<std::int64_t> cluster_milliseconds(const coterie::host& node,
+                                                               bool works_alone);
 
 }  // namespace kv
 

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <expected>
 #include <iterator>
+#include <limits>
 #include <optional>
 #include <span>
 #include <string>
@@ -87,10 +88,19 @@ std::expected<void, std::string> read_set_options(operation& o, const command_in
     const auto read = read_time(info, time, unit.front() == 'E', unit.ends_with("AT") ? 0 : now);
     if (!read.has_value()) return refuse(read.error());
     o.number = *read;
+    if (!unit.ends_with("AT")) o.ttl_start = now;
     return {};
 }
 
 }  // namespace
+
+void count_ttl_from(operation& o, std::int64_t now) noexcept {
+    if (!o.ttl_start.has_value()) return;
+    if (__builtin_add_overflow(o.number, now - *o.ttl_start, &o.number))
+        o.number = std::numeric_limits<std::int64_t>::max();
+    o.number = std::max<std::int64_t>(o.number, 1);
+    o.ttl_start.reset();
+}
 
 std::span<const command_info> commands_on_keys() noexcept { return all_commands; }
 
@@ -159,6 +169,7 @@ std::expected<operation, std::string> parse_operation(const command_info& info, 
                 const auto time = read_time(info, command[2], name == "setex", now);
                 if (!time.has_value()) return refuse(time.error());
                 o.number = *time;
+                o.ttl_start = now;
             } else if (const auto read = read_set_options(o, info, command, now);
                        !read.has_value()) {
                 return refuse(read.error());
@@ -170,6 +181,7 @@ std::expected<operation, std::string> parse_operation(const command_info& info, 
             if (command.size() > 3) return refuse("ERR Unsupported option " + command[3]);
             if (!time.has_value()) return refuse(time.error());
             o.number = std::max<std::int64_t>(*time, 1);
+            if (!name.ends_with("at")) o.ttl_start = now;
             break;
         }
         case action::add: {

@@ -68,6 +68,8 @@ struct operation {
     bool answers_by_number = false;  ///< SETNX: 1 or 0, not OK or nothing
     bool is_in_transaction = false;  ///< not encoded: in the log, one entry holds the transaction
     std::int64_t number = 0;  ///< see `action`; of a SET the time at which the key goes, or 0
+    /// Not encoded: the time to which a TTL was added to make `number`. See `count_ttl_from`.
+    std::optional<std::int64_t> ttl_start{};
     std::vector<std::string> keys{};
     std::vector<std::string> values{};
     // NOLINTEND(readability-redundant-member-init)
@@ -82,6 +84,16 @@ struct operation {
 
     friend bool operator==(const operation&, const operation&) = default;
 };
+
+/// Returns whether a command gives its key a deadline.
+[[nodiscard]] inline bool sets_deadline(const operation& o) noexcept {
+    return o.what == action::expire ||
+           (o.what == action::set && (o.number != 0 || o.ttl_start.has_value()));
+}
+
+/// Makes the TTL of a command count from `now`, and clears `ttl_start`. The clock by which the command was parsed may
+/// have been wrong, or may have been set since. A deadline that the client gave as a date stays.
+void count_ttl_from(operation& o, std::int64_t now) noexcept;
 
 /// What a client has sent: the name of a command and its arguments.
 using words = std::vector<std::string>;

@@ -144,8 +144,8 @@ private:
 std::expected<std::unique_ptr<engine>, coterie::host_error> guard_clock(
     coterie::host& node, std::unique_ptr<engine> commands, const clock_guard_options& options,
     coterie::callback<void(const std::string&)> tell) {
-    const auto watch =
-        node.add("clocks", clock_watch([&node] { return node.wall_now(); }, options.others));
+    const auto watch = node.add(
+        "clocks", clock_watch([&node] { return node.wall_now(); }, options.others, node.name()));
     if (!watch.has_value()) return std::unexpected(watch.error());
     return std::make_unique<clock_guard>(node, **watch, std::move(commands), options.refuses_writes,
                                          std::move(tell));

@@ -21,6 +21,7 @@
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/value.hpp>
 
+#include "kv/engines/clock_watch.hpp"
 #include "kv/engines/dynamo/command_step.hpp"
 #include "kv/engines/dynamo/engine_dynamo.hpp"
 #include "kv/engines/dynamo/entry.hpp"
@@ -80,8 +81,10 @@ void admin_commands::administer(const words& command, reply_handler done) {
     } else if (is("STAMP", 3)) {
         ask(std::move(done), {.r = options_.r}, command[2], stamp_of);
     } else if (is("SET", 4)) {
-        const auto o =
-            parse_operation({command.begin() + 1, command.end()}, milliseconds_of(*node_));
+        const auto time = command_time(*node_, options_);
+        auto o = parse_operation({command.begin() + 1, command.end()}, time.value_or(0));
+        if (o.has_value() && sets_deadline(*o) && !time.has_value())
+            o = std::unexpected(std::string(no_cluster_time));
         std::string reply;
         if (!o.has_value() || o->when != condition::always || o->keeps_deadline) {
             append_error(reply, o.has_value() ? "ERR KV SET knows no NX, XX, KEEPTTL" : o.error());

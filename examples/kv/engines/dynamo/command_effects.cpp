@@ -12,6 +12,7 @@
 
 #include <fmt/format.h>
 
+#include "kv/engines/clock_watch.hpp"
 #include "kv/engines/dynamo/command_runner.hpp"
 #include "kv/engines/dynamo/command_step.hpp"
 #include "kv/engines/dynamo/entry.hpp"
@@ -24,7 +25,10 @@ void command_runner::on_value(step s, const entry& found) {
     task& t = s.command();
     if (t.size > most_answer) return finish_key(s);
     const operation& o = t.command;
-    const std::int64_t now = s.of->now;
+    if (!s.of->now.has_value()) s.of->now = command_time(*node_, options_);
+    if (!s.of->now.has_value() && found.deadline() != 0)
+        return fail(s, std::string(no_cluster_time), true);
+    const std::int64_t now = s.now();
     const entry_type type = found.type(now);
     const bool is_set = is_of_set(o.what);
     const bool is_text = o.what == action::get || o.what == action::add;
@@ -83,7 +87,7 @@ void command_runner::on_value(step s, const entry& found) {
 
 void command_runner::change(step s, const entry& found, entry_type type) {
     const operation& o = s.what();
-    const std::int64_t now = s.of->now;
+    const std::int64_t now = s.now();
     s.gain = 1;
     switch (o.what) {
         case action::erase:
@@ -123,7 +127,7 @@ void command_runner::change(step s, const entry& found, entry_type type) {
 
 void command_runner::add(step s, const entry& found, std::int64_t n) {
     const crowd_name name(s.what().what, s.name());
-    entry_update u = found.change(entry_update::kind::add, s.of->now);
+    entry_update u = found.change(entry_update::kind::add, s.now());
     std::vector<step> fitting, too_large;
     for (step& x : split(std::move(s))) {
         std::int64_t added = 0, sum = 0;
@@ -146,7 +150,7 @@ void command_runner::add(step s, const entry& found, std::int64_t n) {
 
 void command_runner::insert(step s, const entry& found, entry_type type) {
     const crowd_name name(s.what().what, s.name());
-    entry_update u = found.change(entry_update::kind::insert, s.of->now);
+    entry_update u = found.change(entry_update::kind::insert, s.now());
     std::size_t bytes = type == entry_type::set ? found.content_bytes() : 0;
     std::set<std::string> all_new;
     std::vector<step> fitting, too_large, unchanged;

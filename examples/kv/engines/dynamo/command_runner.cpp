@@ -25,6 +25,7 @@
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/store_event.hpp>
 
+#include "kv/engines/clock_watch.hpp"
 #include "kv/engines/dynamo/command_step.hpp"
 #include "kv/engines/dynamo/engine_dynamo.hpp"
 #include "kv/engines/dynamo/entry.hpp"
@@ -63,7 +64,7 @@ std::size_t command_runner::execute(std::span<operation> commands, reply_handler
         keys += commands[count++].keys.size();
     const std::shared_ptr<batch> all(new batch{.tasks = {},
                                                .left = count,
-                                               .now = milliseconds_of(*node_),
+                                               .now = command_time(*node_, options_),
                                                .began = node_->now(),
                                                .done = std::move(done)});
     all->tasks.reserve(count);
@@ -72,6 +73,7 @@ std::size_t command_runner::execute(std::span<operation> commands, reply_handler
             std::ranges::sort(o.keys);
             o.keys.erase(std::unique(o.keys.begin(), o.keys.end()), o.keys.end());
         }
+        if (all->now.has_value()) count_ttl_from(o, *all->now);
         all->tasks.push_back({.command = std::move(o)});
         all->tasks.back().left = all->tasks.back().command.keys.size();
     }
@@ -103,6 +105,7 @@ void command_runner::begin(const std::shared_ptr<batch>& all, std::uint32_t plac
             return v.size() > options_.max_text;
         }))
         return refuse(fmt::format("ERR a text is above the limit of {} bytes", options_.max_text));
+    if (sets_deadline(o) && !all->now.has_value()) return refuse(no_cluster_time);
     if (queue_.size() + gathered_ > options_.max_waiting)
         return refuse("BUSY too many commands wait. Try again later");
     if (o.what == action::get_all) t.parts.resize(o.keys.size());

@@ -12,8 +12,10 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/host.hpp>
 #include <coterie/replication/coordinator.hpp>
 
+#include "kv/engines/clock_watch.hpp"
 #include "kv/engines/dynamo/engine_dynamo.hpp"
 #include "kv/engines/dynamo/entry.hpp"
 #include "kv/engines/engine.hpp"
@@ -57,7 +59,7 @@ struct task {
 struct batch {
     std::vector<task> tasks;
     std::size_t left;
-    std::int64_t now;
+    std::optional<std::int64_t> now;  // the cluster time, from the moment at which there is one
     coterie::steady_time began;
     reply_handler done;
 };
@@ -79,6 +81,8 @@ struct step {
     std::vector<step> others{};  // that came before it, and are done with it
 
     [[nodiscard]] task& command() const { return of->tasks[place]; }
+    /// Without a cluster time only keys without a deadline are handled, for which any time will do.
+    [[nodiscard]] std::int64_t now() const { return of->now.value_or(0); }
     [[nodiscard]] const operation& what() const { return command().command; }
     [[nodiscard]] const std::string& name() const { return what().keys[key]; }
 };
@@ -97,6 +101,12 @@ inline bool is_of_set(action what) {
 
 inline entry_update text_update(const std::string& text, std::int64_t deadline) {
     return {.base = {.since = {}, .text = text}, .number = deadline};
+}
+
+/// Returns the cluster time for commands. With a quorum of one, a node must serve them although it has heard nobody.
+inline std::optional<std::int64_t> command_time(const coterie::host& node,
+                                                const dynamo_engine_options& o) {
+    return cluster_milliseconds(node, o.r == 1 || o.w == 1);
 }
 
 /// A SET or a DEL is later than all that has ended, whatever the clocks say. Other changes carry what they are made on.

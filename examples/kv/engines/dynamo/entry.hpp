@@ -16,7 +16,7 @@
 //   INCR, SADD, SREM, EXPIRE        what is acknowledged stays, until a SET, a DEL or the deadline replaces the key
 //   SET, DEL                        it is later than all that had ended when it began. It asks a quorum for the latest time first
 //   a command that timed out        it may still be done later: then a SET or a DEL takes along what was added to the key meanwhile
-//   TTL                             each node goes by its own clock. One may still see a key that is gone for another
+//   TTL                             each node estimates the cluster time. One may see a key that is gone for another
 //   INCR beside SADD, no key yet    both stay, and the key is a set. The number shows when the set is empty
 //   first INCRs at two nodes        one may be lost in the second in which an old deletion of the key is forgotten: `grace` after it
 //

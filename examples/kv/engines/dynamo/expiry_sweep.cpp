@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <functional>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@
 #include <coterie/core/hosted.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 
+#include "kv/engines/clock_watch.hpp"
 #include "kv/engines/dynamo/engine_dynamo.hpp"
 #include "kv/engines/dynamo/entry.hpp"
 #include "kv/engines/dynamo/own_pages.hpp"
@@ -47,8 +49,12 @@ void expiry_sweep::read_page_after(std::chrono::nanoseconds pause) {
 }
 
 bool expiry_sweep::is_due(const entry& e) const {
-    return e.has_ended(milliseconds_of(*node_) - expiry_margin_ms) &&
-           e.content_bytes() >= tombstone_bytes && is_clock_right_();
+    if (e.deadline() == 0 || e.content_bytes() < tombstone_bytes) return false;
+    const std::optional<std::int64_t> now = cluster_milliseconds(*node_, false);
+    // The tombstone is stamped by the node's own clock, which must therefore agree with the cluster time.
+    return now.has_value() && e.has_ended(*now - expiry_margin_ms) &&
+           std::abs(milliseconds_of(*node_) - *now) <= clock_watch::limit.count() &&
+           is_clock_right_();
 }
 
 void expiry_sweep::on_page(std::optional<own_pages::page> page) {
@@ -74,7 +80,7 @@ void expiry_sweep::reclaim(const std::string& key, std::size_t bytes) {
     map_->read(key, how, [this, key, bytes](const auto& found) {
         if (!found.has_value() || !is_due(*found)) return end_key(0);
         // The removal of no member carries only the next generation, which every release can merge.
-        map_->write(key, found->change(entry_update::kind::remove, milliseconds_of(*node_)),
+        map_->write(key, found->change(entry_update::kind::remove, found->deadline()),
                     [this, bytes](const auto& written) {
                         if (written.has_value()) ++reclaimed_;
                         end_key(written.has_value() ? bytes : 0);

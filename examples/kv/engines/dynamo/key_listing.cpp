@@ -22,6 +22,7 @@
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
 
+#include "kv/engines/clock_watch.hpp"
 #include "kv/engines/dynamo/engine_dynamo.hpp"
 #include "kv/engines/dynamo/entry.hpp"
 #include "kv/engines/dynamo/own_pages.hpp"
@@ -82,7 +83,9 @@ void key_listing::respond(const std::string& to, const listing_note& request) {
                      if (!page.has_value()) return send(to, std::move(response));
                      response.what = listing_note::kind::page;
                      response.token = page->last;
-                     const std::int64_t now = milliseconds_of(*node_);
+                     // If that is wrong, the type differs from that of another replica, and the key is read.
+                     const std::int64_t now =
+                         cluster_milliseconds(*node_, true).value_or(milliseconds_of(*node_));
                      for (auto& e : page->entries)
                          response.keys.push_back(
                              {.token = e.token,
@@ -184,8 +187,10 @@ void key_listing::read_disputed(std::uint64_t number) {
             const auto at = steps_.find(number);
             if (at == steps_.end()) return;
             if (!found.has_value()) return fail(number, describe(found.error()));
-            if (const entry_type type = found->type(milliseconds_of(*node_));
-                type != entry_type::none)
+            const std::optional<std::int64_t> now = cluster_milliseconds(*node_, r_ == 1);
+            if (!now.has_value() && found->deadline() != 0)
+                return fail(number, "no other node has confirmed the clock of this node");
+            if (const entry_type type = found->type(now.value_or(0)); type != entry_type::none)
                 at->second.result.keys.push_back({.key = key, .is_set = type == entry_type::set});
             --at->second.reads;
             read_disputed(number);

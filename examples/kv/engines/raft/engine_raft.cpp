@@ -8,6 +8,7 @@
 #include <deque>
 #include <expected>
 #include <iterator>
+#include <limits>
 #include <map>
 #include <memory>
 #include <optional>
@@ -23,9 +24,11 @@
 #include <coterie/core/host.hpp>
 #include <coterie/core/hosted.hpp>
 
+#include "kv/engines/clock_watch.hpp"
 #include "kv/engines/engine.hpp"
 #include "kv/engines/name_list.hpp"
 #include "kv/engines/operation.hpp"
+#include "kv/engines/raft/expiry_clock.hpp"
 #include "kv/engines/raft/founding_guard.hpp"
 #include "kv/engines/raft/founding_state.hpp"
 #include "kv/engines/raft/keyspace.hpp"
@@ -48,6 +51,7 @@ constexpr std::size_t batch_on_disk = std::size_t{128} << 10;
 constexpr std::size_t most_waiting = std::size_t{64} << 20;  // bytes of commands without a leader
 // Every node keeps the replies to an entry of the log for a while.
 constexpr std::size_t most_logged_replies = std::size_t{16} << 20;
+constexpr std::int64_t end_of_time = std::numeric_limits<std::int64_t>::max();
 constexpr std::string_view no_first_leader =
     "CLUSTERDOWN no leader yet: nodes with empty disks begin when all nodes run; see kv status";
 constexpr std::string_view no_data =
@@ -58,37 +62,6 @@ constexpr std::string_view out_of_memory =
 constexpr std::string_view store_failed = "IOERR the disk of this node has failed";
 constexpr std::string_view unknown_outcome =
     "TIMEOUT no majority has responded; the command may or may not be applied";
-
-/// The wall time of a node, for what ends keys. After a step ahead it only gains a second in ten, until it has caught up: one clock
-/// that jumps ahead by years must not end the keys of all. Where the keys have a later time, from a clock that was fast, that one
-/// goes on: else none would end for as long as it is ahead.
-class paced_clock {
-public:
-    explicit paced_clock(const coterie::host& node)
-        : node_(&node), at_(node.now()), time_(node.wall_now().time_since_epoch()) {}
-
-    /// In milliseconds since 1970, as is `latest`, the time that the keys have.
-    std::int64_t now(std::int64_t latest) {
-        using std::chrono::milliseconds;
-        const steady_time at = node_->now();
-        const std::chrono::nanoseconds passed = at - std::exchange(at_, at);
-        const std::chrono::nanoseconds most = time_ + passed + passed / 10;
-        time_ = std::min<std::chrono::nanoseconds>(node_->wall_now().time_since_epoch(), most);
-        const std::int64_t found =
-            std::max(std::chrono::duration_cast<milliseconds>(time_).count(),
-                     latest_ + std::chrono::duration_cast<milliseconds>(at - latest_at_).count());
-        if (found >= latest) return found;
-        latest_at_ = at;
-        return latest_ = latest;
-    }
-
-private:
-    const coterie::host* node_;
-    steady_time at_;
-    std::chrono::nanoseconds time_;
-    std::int64_t latest_ = 0;
-    steady_time latest_at_ = at_;
-};
 
 /// Whether a command may go through the log beside writes: its reply is short, and nodes keep replies for a while.
 constexpr bool is_short(action a) noexcept {
@@ -130,7 +103,6 @@ public:
         : node_(&node),
           keys_(&keys),
           options_(std::move(options)),
-          clock_(node),
           founding_(node, keys, claims, options_),
           orders_(node, keys, founding_, options_) {
         claims.on_event([me = life_](const founding_guard::claims::event& e) {
@@ -187,8 +159,8 @@ public:
     }
     [[nodiscard]] status_fields status() const override {
         status_fields fields = orders_.status();
-        fields.emplace_back("waiting",
-                            std::to_string(writes_.size() + next_.from.size() + reads_.size()));
+        fields.emplace_back("waiting", std::to_string(writes_.size() + untimed_.size() +
+                                                      next_.from.size() + reads_.size()));
         fields.emplace_back("under_way", std::to_string(submitted_.size()));
         return fields;
     }
@@ -223,7 +195,23 @@ private:
     [[nodiscard]] std::size_t most_bytes() const {
         return options_.rows == nullptr ? batch_in_memory : batch_on_disk;
     }
-    std::int64_t time_now() { return clock_.now(machine().time()); }
+    /// A node that knows no leader may not have met the other members yet, and would take itself for the only one.
+    [[nodiscard]] std::optional<std::int64_t> cluster_time() const {
+        if (log().leader().empty()) return std::nullopt;
+        const std::string& name = node_->name();
+        return cluster_milliseconds(*node_,
+                                    log().leader() == name && log().members().voters.size() == 1);
+    }
+    std::int64_t time_now() {
+        return clock_.advance(node_->now(), cluster_time(), machine().time());
+    }
+
+    [[nodiscard]] bool has_ended_key(std::span<const operation> commands, std::int64_t time) const {
+        return std::ranges::any_of(commands, [&](const operation& o) {
+            return std::ranges::any_of(
+                o.keys, [&](const std::string& key) { return machine().has_ended(key, time); });
+        });
+    }
 
     void after(std::chrono::nanoseconds d, void (raft_engine::*f)()) {
         node_->after(d, [me = life_, f] {
@@ -254,6 +242,7 @@ private:
     /// Hands over what waits, as much as the protocol takes. The rest goes with a later event, or when its time is over.
     void send() {
         will_send_ = false;
+        if (!log().leader().empty()) hold_back_untimed();
         const bool is_idle = writes_.empty() && reads_.empty() && next_.from.empty();
         // An undecided node may know a leader that will refuse it, and then no command would get a response.
         if (log().leader().empty() || is_idle || founding_.state() == founding_state::undecided ||
@@ -271,10 +260,29 @@ private:
         });
     }
 
+    /// Keeps the requests that set or meet a deadline in `untimed_` while there is no cluster time. Others pass them.
+    ///
+    /// Without the cluster time, a node that has just started knows only the time of the last command. That may be
+    /// hours old, so it would serve expired keys, and the next command of another node would end its new ones.
+    void hold_back_untimed() {
+        if (cluster_time().has_value()) {
+            for (; !untimed_.empty(); untimed_.pop_back())
+                writes_.push_front(std::move(untimed_.back()));
+            return;
+        }
+        for (request& r : std::exchange(writes_, {})) {
+            const bool needs_time = r.time != 0 ||
+                                    std::ranges::any_of(r.operations, sets_deadline) ||
+                                    has_ended_key(r.operations, end_of_time);
+            (needs_time ? untimed_ : writes_).push_back(std::move(r));
+        }
+    }
+
     /// Makes one command of what waits first. Returns: whether there is one.
     bool collect() {
         if (!next_.from.empty() || writes_.empty()) return !next_.from.empty();
         std::int64_t time = time_now();
+        const std::int64_t clock = cluster_time().value_or(time);
         std::vector<operation> all;
         std::size_t bytes = 0;
         // A transaction has an entry of its own, since the limit on replies holds for a whole entry.
@@ -290,11 +298,14 @@ private:
             if (r.time != 0) continue;  // reads, for which time has to pass
             r.count = r.operations.size();
             // So the entry equals the one that other nodes decode.
-            for (operation& o : r.operations) o.is_in_transaction = false;
+            for (operation& o : r.operations) {
+                o.is_in_transaction = false;
+                count_ttl_from(o, clock);
+            }
             std::ranges::move(r.operations, std::back_inserter(all));
             r.operations.clear();
         }
-        next_.commands = command_batch(time, milliseconds_of(*node_), std::move(all));
+        next_.commands = command_batch(time, clock, std::move(all));
         return true;
     }
 
@@ -325,14 +336,14 @@ private:
     void finish_reads(request r, std::int64_t now) {
         key_page page;
         if (r.scan != nullptr) page = machine().scan(r.scan->cursor, r.scan->count);
+        // Without the cluster time, any key with a deadline may have ended.
+        const std::int64_t latest = cluster_time().has_value() ? now : end_of_time;
         const auto has_ended = [&](const std::string& key) {
-            return machine().has_ended(key, now);
+            return machine().has_ended(key, latest);
         };
         // Once a client has seen that a key has ended, it has ended for all: the log says so first.
         if (std::ranges::any_of(page.keys, has_ended, &key_page::item::key) ||
-            std::ranges::any_of(r.operations, [&](const operation& o) {
-                return std::ranges::any_of(o.keys, has_ended);
-            })) {
+            has_ended_key(r.operations, latest)) {
             r.time = now;
             return wait(writes_, std::move(r));
         }
@@ -406,7 +417,9 @@ private:
         send();
         const steady_time now = node_->now();
         const std::optional<std::string> refusal = founding_.refusal();
-        std::vector<request> unsent, sent;
+        std::vector<request> unsent, sent, untimed;
+        take_late(untimed_, now, untimed);
+        for (const request& r : untimed) waiting_bytes_ -= r.bytes;
         take_late(writes_, refusal.has_value() ? steady_time::max() : now, unsent);
         take_late(reads_, refusal.has_value() ? steady_time::max() : now, unsent);
         // What goes together has come together, but for some reads.
@@ -426,6 +439,7 @@ private:
         }
         for (request& r : unsent) fail(r, refusal.has_value() ? *refusal : explain_wait());
         for (request& r : sent) fail(r, unknown_outcome);
+        for (request& r : untimed) fail(r, no_cluster_time);
     }
 
     /// Returns the error for a command that no leader has taken in time.
@@ -447,7 +461,7 @@ private:
     coterie::host* node_;
     coterie::hosted<shared_keys>* keys_;
     raft_engine_options options_;
-    paced_clock clock_;
+    expiry_clock clock_;
     founding_guard founding_;
     raft_orders orders_;
     // Null once this is gone: timers and events may come later.
@@ -455,6 +469,7 @@ private:
 
     // What waits to be handed over, and what waits for an event.
     queue writes_;
+    queue untimed_;
     queue reads_;
     group next_;
     std::size_t waiting_bytes_ = 0;
