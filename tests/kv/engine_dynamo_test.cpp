@@ -25,6 +25,7 @@
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
+#include "kv/clock_faults.hpp"
 #include "kv/dynamo_cluster.hpp"
 #include "kv/engines/engine.hpp"
 #include "kv/engines/operation.hpp"
@@ -64,7 +65,9 @@ std::vector<std::string> texts_of(const std::string& reply) {
 /// Clients at all nodes while there are faults; and what they find out of order.
 class storm {
 public:
-    explicit storm(std::uint64_t seed) : all_(seed, 5), random_(seed, "clients"), owners_(4) {
+    /// With `has_wrong_clock`, the clock of one node is wrong by up to decades at times.
+    explicit storm(std::uint64_t seed, bool has_wrong_clock)
+        : all_(seed, 5, 3, has_wrong_clock), random_(seed, "clients"), owners_(4) {
         const sim::nemesis_profile rough{
             .duration = 3s,
             .between = 60ms * (1 + uniform_below(random_, 5U)),
@@ -76,6 +79,8 @@ public:
             .minority_down = bernoulli(random_, 0.5)};
         sim::run_script(all_.world,
                         sim::draw_script(rough, all_.names(), all_.world.random("faults")));
+        if (has_wrong_clock)
+            all_.world.after(200ms, [this] { test::spoil_clock(all_.world, 0, 3s, 500); });
     }
 
     /// Returns: what was wrong, or nothing.
@@ -364,10 +369,10 @@ private:
     std::string wrong_;
 };
 
-void try_storms(std::uint64_t first, std::uint64_t count) {
+void try_storms(std::uint64_t first, std::uint64_t count, bool has_wrong_clock = false) {
     std::uint64_t acknowledged = 0;
     for (std::uint64_t seed = first; seed < first + count; ++seed) {
-        storm s(seed);
+        storm s(seed, has_wrong_clock);
         const std::string wrong = s.run();
         acknowledged += s.acknowledged();
         INFO("seed " << seed << ": " << wrong);
@@ -382,6 +387,51 @@ TEST_CASE("no acknowledged command is lost in a storm", "[engine_dynamo]") { try
 
 TEST_CASE("more storms over the engine without a leader", "[.sweep]") {
     try_storms(coterie::test::variable_or("COTERIE_FIRST_SEED", 1000), 3000);
+}
+
+TEST_CASE("no acknowledged command is lost in a storm with one wrong clock", "[wrong_clock]") {
+    try_storms(1, test::seeds_or(20), true);
+}
+
+TEST_CASE("a dynamo node with a wrong clock stops nobody, and recovers", "[wrong_clock]") {
+    for (const auto error : test::clock_errors(sim::world(1))) {
+        CAPTURE(error / 1s);
+        cluster all(1, 5, 3, true);
+        all.world.run_for(3s);
+        test::set_clock_error(all.world, 0, error);
+        // A node that has no replica of a key forwards its INCR, and some of these reach the wrong clock.
+        for (std::size_t i = 0; i < 20; ++i) {
+            CHECK(all.reply_to(1 + i % 4, {"SET", std::to_string(i), "1"}) == "+OK\r\n");
+            CHECK(all.reply_to(1 + i % 3, {"INCR", std::to_string(i)}) == integer(2));
+        }
+        test::set_clock_error(all.world, 0, 0s);
+        all.world.run_for(3s);
+        for (std::size_t i = 0; i < 20; ++i) {
+            CHECK(all.reply_to(0, {"SET", std::to_string(i), "5"}) == "+OK\r\n");
+            CHECK(all.reply_to(0, {"INCR", std::to_string(i)}) == integer(6));
+        }
+    }
+}
+
+TEST_CASE("a dynamo node that boots far ahead revives no deleted key", "[wrong_clock]") {
+    cluster all(1, 3, 3, true);
+    all.world.run_for(3s);
+    all.is_new = false;
+    REQUIRE(all.reply_to(0, {"SET", "key", "1"}) == "+OK\r\n");
+    all.world.run_for(1s);
+    all.world.crash(2);
+    REQUIRE(all.reply_to(0, {"DEL", "key"}) == integer(1));
+    test::set_clock_error(all.world, 0, 30 * 24h);
+    all.world.restart(0);
+    all.world.run_for(90s);
+    test::set_clock_error(all.world, 0, 0s);
+    all.world.crash(1);
+    all.world.restart(2);
+    all.world.run_for(5s);
+    CHECK(all.reply_to(0, {"GET", "key"}) != bulk("1"));
+    all.world.restart(1);
+    all.world.run_for(5s);
+    CHECK(all.reply_to(0, {"GET", "key"}) == "$-1\r\n");
 }
 
 TEST_CASE("commands answer as Redis does", "[engine_dynamo]") {
