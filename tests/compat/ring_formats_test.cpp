@@ -44,7 +44,8 @@ TEST_CASE("views of the ring and their records and messages have the specified b
     const std::string changing = "01 07" + ring_a + "01" + ring_b;
     check_bytes(view, changing);
 
-    const replication::detail::ring_vote vote{.promised = {4, 5}, .accepted = {2, 3}, .view = view};
+    const replication::detail::ring_vote vote{
+        .promised = {4, 5}, .accepted = {2, 3}, .value = view};
     const std::string voted = "03  02 04 05  02 02 03  01" + changing;
     check_bytes(
         ring_manager::record{.cluster = 9, .view = before, .is_recovering = true, .vote = vote},

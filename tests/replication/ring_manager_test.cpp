@@ -230,7 +230,7 @@ TEST_CASE("a manager refuses a view that does not follow its own", "[ring_manage
                             .number = 1,
                             .vote = {.promised = {.round = 1}}};
     CHECK(manager.receive("b", m, {}, out).error() == ring_errc::invalid_view);
-    m.vote.view.emplace(ring_of_letters("abd"), 2);
+    m.vote.value.emplace(ring_of_letters("abd"), 2);
     CHECK(manager.receive("b", m, {}, out).error() == ring_errc::invalid_view);
     ++m.cluster;
     CHECK(manager.receive("b", m, {}, out).error() == ring_errc::other_cluster);

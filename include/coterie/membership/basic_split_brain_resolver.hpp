@@ -17,6 +17,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/core/detail/paxos.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
@@ -106,25 +107,13 @@ private:
         std::map<std::string, roster_member> joiners;
         bool has_unfinished_change = false;
     };
-    /// The attempt of this node to change the roster.
-    struct proposal {
-        detail::ballot number;
-        membership::roster value;
-        roster_kind asks = roster_kind::prepare;  // and then `accept`
-        // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
-        detail::ballot inherited{};  // the ballot of `value`, if an earlier attempt has left it
-        detail::name_set voters{};
-        // NOLINTEND(readability-redundant-member-init)
-    };
     /// The state of Paxos for the next epoch.
     struct agreement {
-        detail::ballot promised;
-        detail::ballot accepted;
-        membership::roster accepted_value;
-        std::uint64_t highest_count = 0;  // of all ballots that this node has seen
+        coterie::detail::paxos_vote<membership::roster> vote;
+        std::uint64_t highest_round = 0;  // of all ballots that this node has seen
         steady_time busy_until =
             steady_time::min();  // the attempt that has the promise may take so long
-        std::optional<proposal> own;
+        std::optional<coterie::detail::paxos_round<membership::roster>> own;
     };
 
     // Driving the parts.

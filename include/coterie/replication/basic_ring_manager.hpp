@@ -15,6 +15,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/paxos.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/placement/hash_ring.hpp>
@@ -79,7 +80,10 @@ public:
     /// Proposes to abort the change of `view()`, until a view is chosen. Without a change it does nothing.
     void propose_abort(steady_time now);
     /// Stops proposing. Another node completes a proposal that it has accepted.
-    void withdraw() noexcept { proposal_.reset(); }
+    void withdraw() noexcept {
+        proposal_.reset();
+        round_.reset();
+    }
 
     /// Reports how many of its ranges this node has, for the change with this number. `is_ready` says that it has all of
     /// them on disk.
@@ -106,16 +110,6 @@ public:
 
 private:
     using kind = detail::ring_message_kind;
-
-    /// A round of Paxos that this node leads.
-    struct round {
-        detail::ring_ballot ballot;
-        // In phase 1, the merged votes of the acceptors. In phase 2, the vote that they are to cast.
-        detail::ring_vote vote{};
-        bool is_phase_2 = false;
-        // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
-        std::set<std::string> responses{};
-    };
 
     // Views and progress.
     void adopt(ring_view chosen, steady_time now, output& out);
@@ -165,7 +159,7 @@ private:
     std::set<std::string> recovered_from_;
 
     detail::optional_view proposal_;
-    std::optional<round> round_;
+    std::optional<coterie::detail::paxos_round<detail::optional_view>> round_;
     std::optional<steady_time> next_round_;
     std::uint64_t highest_round_ = 0;
     unsigned failed_rounds_ = 0;

@@ -7,8 +7,6 @@
 // Each view is chosen by one instance of Paxos, whose acceptors are the nodes of the settled ring. So two changes never
 // begin at once, and an abort never crosses an end. There is no leader: any acceptor completes what a dead node began.
 // Nodes tell each other the number of their view, and send the view to a node that is behind.
-//
-// Source: Lamport, "Paxos Made Simple", 2001.
 
 #include <coterie/replication/basic_ring_manager.hpp>  // IWYU pragma: export
 #include <coterie/replication/impl/ring/paxos.hpp>     // IWYU pragma: export

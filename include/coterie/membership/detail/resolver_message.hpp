@@ -5,13 +5,13 @@
 // reads it. Version 2 is a message about the roster.
 
 #include <chrono>
-#include <compare>
 #include <cstdint>
 #include <expected>
 #include <string>
 #include <utility>
 #include <variant>
 
+#include <coterie/core/detail/paxos.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/fields.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
@@ -22,14 +22,7 @@
 
 namespace coterie::inline v0::membership::detail {
 
-/// The number of an attempt to change the roster. A count of 0 means none.
-struct ballot {
-    std::uint64_t count = 0;
-    std::uint64_t proposer = 0;  // drawn by each process
-    COTERIE_FIELDS(count, proposer)
-
-    friend auto operator<=>(const ballot&, const ballot&) = default;
-};
+using coterie::detail::ballot;
 
 enum class roster_kind : std::uint8_t {
     roll_call,  // `round`

@@ -151,8 +151,8 @@ inline void split_brain_resolver::dispatch(const std::string& from, const roster
             send(from,
                  {.kind = roster_kind::present,
                   .round = m.round,
-                  .number = next_.promised,
-                  .accepted = next_.accepted,
+                  .number = next_.vote.promised,
+                  .accepted = next_.vote.accepted,
                   .value = {.members = {self_}},
                   .holds_lease = holds_lease(now)},
                  out);

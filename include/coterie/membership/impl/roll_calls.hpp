@@ -68,7 +68,7 @@ inline void split_brain_resolver::take_presence(const std::string& from, const r
     const roster_member& sender = m.value.members.front();
     if (sender.name != from) return;
     const bool is_same_epoch = m.cluster == roster_.cluster && m.epoch == roster_.epoch;
-    if (is_same_epoch) next_.highest_count = std::max(next_.highest_count, m.number.count);
+    if (is_same_epoch) next_.highest_round = std::max(next_.highest_round, m.number.round);
     if (roster_.find(sender) == nullptr) {
         if (m.epoch == 0 && find_process(sender).has_value()) this_round_.joiners[from] = sender;
         return;
@@ -77,7 +77,7 @@ inline void split_brain_resolver::take_presence(const std::string& from, const r
     if (m.epoch != 0 && m.cluster != roster_.cluster) return;
     this_round_.present.insert(from);
     if (!is_same_epoch) return;
-    if (m.accepted.count != 0) {
+    if (m.accepted.round != 0) {
         this_round_.has_unfinished_change = true;
         return;
     }

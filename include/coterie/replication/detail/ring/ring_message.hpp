@@ -3,15 +3,14 @@
 
 // The messages and records of `ring_manager`, and the id of its cluster.
 
-#include <algorithm>
 #include <array>
-#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <optional>
 #include <string>
 
+#include <coterie/core/detail/paxos.hpp>
 #include <coterie/core/fields.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/placement/hash_ring.hpp>
@@ -49,41 +48,17 @@ struct coterie::codec<coterie::replication::detail::optional_view> {
 
 namespace coterie::inline v0::replication::detail {
 
-// NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
-
-/// Orders the rounds of Paxos. Round 0 means none.
-struct ring_ballot {
-    std::uint64_t round = 0;
-    std::uint64_t proposer = 0;  // differs between all starts of all nodes
-
-    COTERIE_FIELDS(round, proposer)
-    friend auto operator<=>(const ring_ballot&, const ring_ballot&) = default;
-};
-
 /// What an acceptor has promised and accepted for the next view.
-struct ring_vote {
-    ring_ballot promised{};
-    ring_ballot accepted{};
-    optional_view view{};
+using ring_vote = coterie::detail::paxos_vote<optional_view>;
 
-    COTERIE_FIELDS(promised, accepted, view)
-    friend bool operator==(const ring_vote&, const ring_vote&) = default;
-
-    /// Keeps the higher promise and the later acceptance.
-    void merge(const ring_vote& other) {
-        promised = std::max(promised, other.promised);
-        if (other.accepted <= accepted) return;
-        accepted = other.accepted;
-        view = other.view;
-    }
-};
+// NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
 
 enum class ring_message_kind : std::uint8_t {
     status,     // the sender's number, and its progress in a change
-    view,       // `vote.view` has been chosen
+    view,       // `vote.value` has been chosen
     prepare,    // phase 1, with the ballot in `vote.promised`
     promise,    // the acceptor's vote after it; a higher promise is a rejection
-    accept,     // phase 2, with the vote to cast
+    accept,     // phase 2, with the ballot in `vote.promised` and the view in `vote.value`
     accepted,   // the acceptor's ballots after it
     ask_vote,   // from a node that has lost its own vote
     tell_vote,  // the response to that

@@ -14,6 +14,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/paxos.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
@@ -39,7 +40,7 @@ inline bool ring_manager::follows(const ring_view& next) const {
 
 inline auto ring_manager::on_paxos(const std::string& from, const message& m, steady_time now,
                                    output& out) -> std::expected<void, error> {
-    if (m.vote.view.has_value() ? !follows(*m.vote.view) : m.kind == kind::accept)
+    if (m.vote.value.has_value() ? !follows(*m.vote.value) : m.kind == kind::accept)
         return std::unexpected(error::invalid_view);
     highest_round_ = std::max(highest_round_, m.vote.promised.round);
     if (m.kind == kind::prepare || m.kind == kind::accept) on_request(from, m, now, out);
@@ -86,7 +87,7 @@ inline void ring_manager::plan_round(steady_time at) {
 inline detail::optional_view ring_manager::wanted_view() const {
     if (proposal_.has_value()) return proposal_;
     const bool is_current = durable_view_.number() == view_.number();
-    if (!is_current || view_.next() == nullptr || count_not_ready() > 0) return vote_.view;
+    if (!is_current || view_.next() == nullptr || count_not_ready() > 0) return vote_.value;
     ring_view ended = view_;
     ended.end_change();
     return ended;
@@ -95,11 +96,12 @@ inline detail::optional_view ring_manager::wanted_view() const {
 inline void ring_manager::begin_round(steady_time now, output& out) {
     round_.reset();
     next_round_.reset();
-    if (!wanted_view().has_value()) return;
+    detail::optional_view wanted = wanted_view();
+    if (!wanted.has_value()) return;
     ++counts_.rounds;
     highest_round_ = std::max(highest_round_, vote_.promised.round) + 1;
-    const detail::ring_ballot ballot{highest_round_, hash_of(hash_key(), name_, boot_)};
-    round_ = round{.ballot = ballot};
+    const coterie::detail::ballot ballot{highest_round_, hash_of(hash_key(), name_, boot_)};
+    round_.emplace(ballot, std::move(wanted));
     for (const placement::node& n : view_.now().nodes())
         send(n.name, kind::prepare, {.promised = ballot}, out);
     // Rounds get more time after each failure, and a jitter keeps two proposers from preempting each other for ever.
@@ -112,29 +114,22 @@ inline void ring_manager::begin_round(steady_time now, output& out) {
 inline void ring_manager::on_response(const std::string& from, const message& m, steady_time now,
                                       output& out) {
     if (!round_.has_value() || !rank_of(from).has_value()) return;
-    round& r = *round_;
-    const bool is_phase_2 = m.kind == kind::accepted;
-    const detail::ring_ballot& granted = is_phase_2 ? m.vote.accepted : m.vote.promised;
-    if (is_phase_2 != r.is_phase_2 || granted != r.ballot) return;
-    if (!is_phase_2) r.vote.merge(m.vote);
-    r.responses.insert(from);
-    if (r.responses.size() < majority()) return;
-    // A view that some acceptor has accepted may be chosen, so it takes the place of this node's own.
-    if (!r.vote.view.has_value()) r.vote.view = wanted_view();
-    if (!r.vote.view.has_value()) return round_.reset();
-    if (is_phase_2) return announce(*std::move(r.vote.view), now, out);
-    r.is_phase_2 = true;
-    r.responses.clear();
-    r.vote.accepted = r.ballot;
-    for (const placement::node& n : view_.now().nodes()) send(n.name, kind::accept, r.vote, out);
+    auto& own = *round_;
+    const bool counts = m.kind == kind::promise ? own.take_promise(from, m.vote)
+                                                : own.take_acceptance(from, m.vote.accepted);
+    if (!counts || own.voters().size() < majority() || !own.value().has_value()) return;
+    if (own.is_phase_2()) return announce(*own.value(), now, out);
+    own.begin_phase_2();
+    for (const placement::node& n : view_.now().nodes())
+        send(n.name, kind::accept, {.promised = own.number(), .value = own.value()}, out);
 }
 
 /// Sends a chosen view to the nodes of the old view and of the new one.
 inline void ring_manager::announce(ring_view chosen, steady_time now, output& out) {
     for (const std::string& peer : other_nodes())
-        if (!chosen.has_node(peer)) send(peer, kind::view, {.view = chosen}, out);
+        if (!chosen.has_node(peer)) send(peer, kind::view, {.value = chosen}, out);
     adopt(std::move(chosen), now, out);
-    for (const std::string& peer : other_nodes()) send(peer, kind::view, {.view = view_}, out);
+    for (const std::string& peer : other_nodes()) send(peer, kind::view, {.value = view_}, out);
 }
 
 // --- details: the acceptor ---------------------------------------------------------------------------
@@ -142,12 +137,10 @@ inline void ring_manager::announce(ring_view chosen, steady_time now, output& ou
 inline void ring_manager::on_request(const std::string& from, const message& m, steady_time now,
                                      output& out) {
     if (is_recovering_) return;
-    if (m.vote.promised >= vote_.promised) {
-        const detail::ring_vote before = vote_;
-        vote_.promised = m.vote.promised;
-        if (m.kind == kind::accept) vote_ = {m.vote.promised, m.vote.promised, m.vote.view};
-        if (vote_ != before) store(out);
-    }
+    const detail::ring_vote before = vote_;
+    if (vote_.promise(m.vote.promised) && m.kind == kind::accept)
+        vote_.accept(m.vote.promised, m.vote.value);
+    if (vote_ != before) store(out);
     if (m.kind == kind::prepare) return send(from, kind::promise, vote_, out);
     send(from, kind::accepted, {.promised = vote_.promised, .accepted = vote_.accepted}, out);
     // If the proposer dies now, the view may be chosen although nobody knows it.

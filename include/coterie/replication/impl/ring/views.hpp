@@ -52,7 +52,7 @@ inline void ring_manager::start(steady_time now, output& out) {
     // The next start, without `is_new_cluster`, must find the view.
     if (is_confirmed_ && last_token_ == 0) store(out);
     // The proposer of the stored vote may be dead.
-    if (vote_.view.has_value()) plan_round(saturating_add(now, options_.interval));
+    if (vote_.value.has_value()) plan_round(saturating_add(now, options_.interval));
 }
 
 inline void ring_manager::store(output& out) {
@@ -94,10 +94,10 @@ inline auto ring_manager::receive(const address& from, const message& m, steady_
     }
     if (from != name_ && m.number == view_.number()) has_heard_ = true;
     if (m.kind == kind::view) {
-        if (!m.vote.view.has_value()) return std::unexpected(error::invalid_view);
-        if (m.vote.view->number() > view_.number()) adopt(*m.vote.view, now, out);
+        if (!m.vote.value.has_value()) return std::unexpected(error::invalid_view);
+        if (m.vote.value->number() > view_.number()) adopt(*m.vote.value, now, out);
     } else if (m.number < view_.number()) {
-        send(from, kind::view, {.view = view_}, out);
+        send(from, kind::view, {.value = view_}, out);
     } else if (m.number > view_.number()) {
         send(from, kind::status, {}, out);  // The sender responds with its view.
     } else if (m.kind != kind::status) {
