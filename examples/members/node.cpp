@@ -67,7 +67,8 @@ void member_node::hear(const membership::swim_event& e) {
     const auto phi = beats_.protocol().phi(e.member, node_.now());
     if (e.what == swim_event_kind::joined) {
         beats_.call([&](heartbeats& b, steady_time now, auto&) { b.watch(e.member, now); });
-    } else if (e.what == swim_event_kind::failed || e.what == swim_event_kind::left) {
+    } else if (e.what == swim_event_kind::failed || e.what == swim_event_kind::left ||
+               e.what == swim_event_kind::removed) {
         beats_.call([&](heartbeats& b, steady_time, auto&) { b.forget(e.member); });
     }
     const bool has_told = compare_links();

@@ -171,7 +171,8 @@ template <class Key, replicated_value Value>
 void clustered_map<Key, Value>::on_member(const membership::swim_event& e) const {
     using kind = membership::swim_event_kind;
     const bool is_back = e.what == kind::joined || e.what == kind::restarted;
-    if (!is_back && e.what != kind::failed && e.what != kind::left) return;
+    const bool is_gone = e.what == kind::failed || e.what == kind::left || e.what == kind::removed;
+    if (!is_back && !is_gone) return;
     map_->call(
         [&](map_type& m, steady_time now, auto&) { m.set_reachable(e.member, is_back, now); });
 }
