@@ -182,8 +182,12 @@ TEST_CASE("a key that cannot be copied blocks only itself", "[background_work]")
 
 TEST_CASE("a value from the future keeps no range from becoming complete", "[background_work]") {
     filled_store s(20);
+    // No peer can correct the clock.
+    s.isolate("a");
     s.shift_clock("a", hours(1));
-    s.write("a", "future", "v");
+    s.restart("a");
+    s.write("a", "future", "v", {.w = 1});
+    s.heal();
     s.replace_disk("c");
     s.run(seconds(10));
     CHECK(s.is_complete("c"));

@@ -197,6 +197,11 @@ TEST_CASE("a comparison tells of all writes that were taken before it", "[copyin
     a.start(start, out);
     a.done(result, start, out);  // it has no mark
     a.done(result, start, out);  // and no keys
+    // Its peers tell no time, so it goes by its own clock.
+    for (auto& probe : std::exchange(out.messages, {})) {
+        probe.message.what = fetch_answer<std::string, text>{.done = 1};
+        REQUIRE(a.receive(probe.to, probe.message, start, out).has_value());
+    }
     text value;
     value.apply("v", {});
     (void)a.receive("b", {.request = 1, .ring = 1, .what = put{"k", value, {.applied = true}, {}}},

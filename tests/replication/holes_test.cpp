@@ -263,10 +263,10 @@ TEST_CASE("a replica that refuses a write after it has succeeded gets it later",
     map_cluster<text> s(four);
     const std::string key = keys_without(s, "d", 1)[0];
     const names r = s.replicas(key);
-    s.shift_clock(r[2], -1h);
+    s.fail_if(r[2], [](const auto&) { return store_errc::no_space; });
     CHECK(s.write(r[0], key, "v", {.w = 1}).result == outcome::ok);
     CHECK(copies(s, {r[2]}, key) == 0);
-    s.shift_clock(r[2], 0s);
+    s.fail_if(r[2], {});
     s.run(20s);
     CHECK(copies(s, {r[2]}, key) == 1);
 }

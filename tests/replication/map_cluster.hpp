@@ -117,6 +117,10 @@ public:
           view_(ring_of(all, copies)),
           options_(options) {
         for (const std::string& name : all) start(name);
+        // The probes of the clocks, and then their responses.
+        for (int trip = 0; trip < 2; ++trip)
+            for (letter& l : this->take([](const letter& x) { return x.what.is_about_clocks(); }))
+                this->deliver(std::move(l));
     }
 
     map_cluster(map_cluster&&) = delete;  // The clocks of its nodes point to it.
@@ -235,6 +239,10 @@ public:
     }
     /// Larger letters are lost. Nodes that start from now on know the limit.
     void limit_messages(std::size_t bytes) { max_message_ = bytes; }
+    /// Returns what a right wall clock shows.
+    [[nodiscard]] wall_time wall_now() const {
+        return wall_time(std::chrono::hours(500'000) + this->now().time_since_epoch());
+    }
     /// A node's wall clock is so much ahead.
     void shift_clock(const std::string& name, std::chrono::nanoseconds by) {
         machines_.at(name).ahead = by;
@@ -334,10 +342,7 @@ private:
     struct wall {
         map_cluster* all;
         machine* m;
-        [[nodiscard]] wall_time now() const {
-            return wall_time(std::chrono::hours(500'000) + all->now().time_since_epoch() +
-                             m->ahead);
-        }
+        [[nodiscard]] wall_time now() const { return all->wall_now() + m->ahead; }
     };
 
     bool admit(letter& l) override {

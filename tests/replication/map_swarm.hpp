@@ -4,6 +4,7 @@
 // One run of the swarm test of `replicated_map`. Its seed draws the size of the cluster, the options of each start of
 // each node, and the kinds of fault that occur. Clients check each response; after healing, all replicas must agree.
 // With last-writer-wins values, one key has only atomic requests, and its history must be linearizable.
+// One wall clock at a time may be wrong by any amount.
 
 #include <algorithm>
 #include <array>
@@ -39,9 +40,11 @@
 
 namespace coterie::test {
 
-inline constexpr std::array<const char*, 13> map_faults{
-    "loss",      "duplication", "delay", "partition", "crash",     "lost disk",  "restore",
-    "slow sync", "full disk",   "skew",  "drift",     "suspicion", "ring change"};
+inline constexpr std::array<const char*, 16> map_faults{
+    "loss",        "duplication", "delay",        "partition",
+    "crash",       "lost disk",   "restore",      "slow sync",
+    "full disk",   "skew",        "drift",        "suspicion",
+    "ring change", "clock step",  "clock glitch", "wrong boot clock"};
 
 /// Thrown when a check fails, so that a test can also expect that.
 struct map_violation : std::runtime_error {
@@ -67,7 +70,12 @@ public:
             for (const char* fault : Disk::faults)
                 if (chance(0.6)) faults_.emplace_back(fault);
         // A single replica cannot survive the loss of its disk.
-        least_ = has("lost disk") || has("restore") || has("flipped bit") ? 2 : 1;
+        loses_disks_ = has("lost disk") || has("restore") || has("flipped bit");
+        // A wrong clock shows only beside a right one.
+        const bool has_wrong_clock =
+            has("clock step") || has("clock glitch") || has("wrong boot clock");
+        if (has_wrong_clock) std::erase(faults_, "skew");
+        least_ = loses_disks_ || has_wrong_clock ? 2 : 1;
         copies_ = chance(0.5) ? 3 : between(least_, 5);
         for (unsigned n = between(least_, 6); n > 0; --n)
             nodes_.push_back({.name = "n" + std::to_string(n)});
@@ -106,6 +114,7 @@ public:
             if (chance(0.6)) pass(one_of({1, 10, 50, 400}));
         }
         heal();
+        check_timestamps();
         check_convergence();
         const check::verdict verdict = check::linearizable(history_, check::key_value_model());
         if (!verdict) violate("not linearizable: " + verdict.reason);
@@ -133,6 +142,7 @@ private:
         bool binds = false;  // If it succeeds, later reads must see its value.
         std::string written;
         expectation expected;
+        steady_time began;
         std::optional<check::operation_id> recorded;  // in the history
     };
 
@@ -234,6 +244,7 @@ private:
         q.at = &n;
         q.starts = n.starts;
         q.key = key;
+        q.began = s_.now();
         q.is_read = chance(0.5);
         const auto id = q.is_read ? begin_read(q) : begin_write(q);
         if (!id.has_value()) return;
@@ -265,7 +276,8 @@ private:
             .dw = is_atomic(q.key) || chance(0.7) ? static_cast<unsigned>(most / 2 + 1) : 0,
             .is_atomic = is_atomic(q.key) || (!has_siblings && !is_sloppy && chance(0.3)),
             .is_sloppy = is_sloppy};
-        q.binds = !is_sloppy && (how.dw > 0 || !(has("crash") || least_ > 1));
+        q.binds = !is_sloppy &&
+                  (how.dw > 0 || !(has("crash") || has("wrong boot clock") || loses_disks_));
         std::optional<std::string> value;
         if (chance(0.9)) value = q.written = std::to_string(++writes_);
         if constexpr (has_siblings) {
@@ -295,6 +307,29 @@ private:
                     violate("the value " + x + " is lost");
         }
     }
+    /// Returns whether all clocks but one are right.
+    [[nodiscard]] bool are_clocks_exact() const { return !has("skew") && !has("drift"); }
+    /// A write must not lose to one that was acknowledged clearly before it began.
+    void check_order(const request& q, const Value& written) {
+        if (has_siblings || !are_clocks_exact()) return;
+        for (const auto& [at, earlier] : acknowledged_[q.key])
+            if (at + milliseconds(1000) < q.began && written <= earlier)
+                violate("an acknowledged write loses to an earlier one");
+        acknowledged_[q.key].emplace_back(s_.now(), written);
+    }
+    /// A timestamp in the future would hide later writes, and one in the past lets a deletion be forgotten early.
+    void check_timestamps() const {
+        if (!are_clocks_exact()) return;
+        for (const node& n : nodes_) {
+            for (unsigned key = 0; key < keys; ++key) {
+                const Value value = s_.at(n.name, std::to_string(key));
+                const wall_time changed(milliseconds(value.changed().word() >> 16));
+                if (value != Value() && (changed < began_ - milliseconds(1000) ||
+                                         changed > s_.wall_now() + milliseconds(1000)))
+                    violate(n.name + " has stored the timestamp of a wrong clock");
+            }
+        }
+    }
     /// Returns whether a write was just acknowledged.
     bool check_responses() {
         bool has_written = false;
@@ -314,6 +349,7 @@ private:
                 check_value(q.key, a->value, q.expected);
                 last_read_[q.key] = a->value;
             }
+            if (!q.is_read) check_order(q, a->value);
             if (q.binds) expected_[q.key].state.merge(a->value);
             if (q.binds && !q.written.empty()) expected_[q.key].values.push_back(q.written);
             has_written = has_written || !q.is_read;
@@ -363,6 +399,18 @@ private:
             s_.finish_sync(n.name, std::unexpected(replication::store_errc::no_space));
         } else if (fault == "skew") {
             s_.shift_clock(n.name, milliseconds(one_of({0, 30, 400, 2000})));
+        } else if (fault == "clock step") {
+            break_clock(n);
+        } else if (fault == "clock glitch") {
+            break_clock(n);
+            begin_request(n, any_key());
+            for (unsigned i = between(0, 12); i > 0 && !s_.mail().empty(); --i) s_.deliver_next();
+            if (chance(0.5)) pass(one_of({1, 400}));
+            s_.shift_clock(n.name, {});
+        } else if (fault == "wrong boot clock") {
+            s_.crash(n.name);
+            break_clock(n);
+            start(n, false, false);
         } else if (fault == "drift") {
             n.drift = one_of({0, 1, 50});
         } else if (fault == "suspicion") {
@@ -374,6 +422,13 @@ private:
             return begin_ring_change();
         }
         return true;
+    }
+    /// Corrects all other clocks, and sets this one to 1970, or seconds to years ahead or back.
+    void break_clock(const node& n) {
+        for (const node& other : nodes_) s_.shift_clock(other.name, {});
+        const std::chrono::seconds error(one_of({3, 3600, 30 * 86'400, 5 * 365 * 86'400}));
+        s_.shift_clock(n.name, chance(0.5) ? error : -error);
+        if (chance(0.2)) s_.shift_clock(n.name, -s_.wall_now().time_since_epoch());
     }
     /// Disks are replaced one after the other.
     bool replace_disk(node& n, bool from_backup) {
@@ -476,6 +531,8 @@ private:
             check_value(key, read.value, expected_[key]);
             if (s_.write(n.name, std::string("last"), {}).result != replication::outcome::ok)
                 violate("a write fails after healing");
+            if (are_clocks_exact() && s_[n.name].status().copies.clock_error != 0)
+                violate("a corrected clock is not believed");
             if (s_[n.name].status().requests.under_way != 0) violate("a request never ends");
         }
     }
@@ -485,15 +542,18 @@ private:
     double variety_ = 0.25 * between(0, 3);
     unsigned boot_ = between(0, 2);
     bool strikes_at_events_ = chance(0.5);
+    bool loses_disks_ = false;
     unsigned least_ = 1, copies_ = 1;
     std::vector<std::string> faults_;
     std::string setup_;
     std::vector<node> nodes_;
     std::vector<replication::ring_view> views_;
     cluster s_{{"outside"}, 1};
+    wall_time began_ = s_.wall_now();
     std::vector<typename cluster::letter> late_;
     std::vector<request> requests_;
     std::array<expectation, keys> expected_{};
+    std::array<std::vector<std::pair<steady_time, Value>>, keys> acknowledged_{};
     std::array<Value, keys> last_read_{};
     std::array<std::set<std::string>, keys> written_{};
     check::history_of<check::key_value_model> history_;

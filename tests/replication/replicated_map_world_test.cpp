@@ -22,6 +22,7 @@
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/latency.hpp>
+#include <coterie/sim/node_clock.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
@@ -91,6 +92,39 @@ TEST_CASE("a replicated map keeps what is durable through crashes", "[replicated
     world.run_for(1s);
     CHECK(told.all.at(id).result == replication::outcome::ok);
     CHECK(*told.all.at(id).value.value() == "red");
+}
+
+TEST_CASE("a clock that drifts or steps loses no write and revives no key", "[replicated_map]") {
+    for (const int percent : {-5, 5}) {
+        CAPTURE(percent);
+        sim::world world(1);
+        sim::host_network net(world);
+        answers told;
+        for (const char* name : {"a", "b", "c"})
+            net.add(name, [&](host& node) { run_node(node, told); });
+        const auto ask = [&](trace::node_id id, auto&& f) {
+            const std::uint64_t request =
+                world.program<sim::host>(id)->find<names>("names")->call(f).value();
+            world.run_for(1s);
+            REQUIRE(told.all.at(request).result == replication::outcome::ok);
+            return told.all.at(request).value;
+        };
+        world.set_drift(0, sim::ppm(std::int64_t{percent} * 10'000));
+        world.run_for(5s);
+        for (trace::node_id round = 0; round < 45; ++round) {
+            if (round % 10 == 9) world.step_clock(0, percent * 2000h);
+            if (round % 20 == 19) world.restart(0);
+            const value::update update =
+                round % 4 == 3 ? std::nullopt : std::optional(std::to_string(round));
+            const value written = ask(round % 3, [&](names& m, steady_time now, auto& out) {
+                return m.write("colour", update, {.dw = 2}, now, out);
+            });
+            const value read = ask((round + 1) % 3, [](names& m, steady_time now, auto& out) {
+                return m.read("colour", {.r = 3}, now, out);
+            });
+            CHECK(read == written);
+        }
+    }
 }
 
 TEST_CASE("reads and other protocols go on while a disk syncs for seconds", "[replicated_map]") {

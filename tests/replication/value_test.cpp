@@ -156,12 +156,26 @@ outcome answer_without_the_first(const visit& what) {
 TEST_CASE("each update says whether it depends on the state", "[replicated_map]") {
     const auto asks_for_update = [](act what) {
         store s({"a", "b", "c"});
-        (void)s.begin_write("a", "k", {what, 1});
-        return std::holds_alternative<replication::update_request<std::string, visits>>(
-            s.mail().front().what.what);
+        bool has_asked = false;
+        s.lose_if([&has_asked](const store::letter& l) {
+            using request = replication::update_request<std::string, visits>;
+            has_asked = has_asked || std::holds_alternative<request>(l.what.what);
+            return false;
+        });
+        s.write("a", "k", {what, 1});
+        return has_asked;
     };
     CHECK(!asks_for_update(act::reset));
     CHECK(asks_for_update(act::add));
+}
+
+TEST_CASE("an update that depends on the state sees an acknowledged write", "[replicated_map]") {
+    store s({"a", "b", "c"});
+    s.isolate("c");
+    s.write("a", "k", {act::reset});
+    s.heal();
+    CHECK(s.write("c", "k", {act::add, 1}).result == outcome::ok);
+    CHECK(s.read("a", "k").value.count() == 1);
 }
 
 TEST_CASE("each update says whether it may be made twice", "[replicated_map]") {

@@ -10,13 +10,13 @@
 #include <deque>
 #include <expected>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include <coterie/causality/clock_error.hpp>
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/channel.hpp>
@@ -30,6 +30,7 @@
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/tally.hpp>
 #include <coterie/replication/clock.hpp>
+#include <coterie/replication/detail/leaderless/cluster_clock.hpp>
 #include <coterie/replication/detail/leaderless/message_parts.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
 #include <coterie/replication/latency_quantile.hpp>
@@ -92,8 +93,8 @@ struct write_options {
     unsigned dw = 0;  ///< replicas that must have the value on disk
     quorum::consistency_level level = quorum::consistency_level::quorum;
     /// The write is later than every write that had ended before, whatever the clocks of the nodes say. This costs a
-    /// read before the write. Use it for values whose updates need no state, such as last_writer_wins. Not with
-    /// `is_sloppy`.
+    /// read before the write. An update of a lattice_value reads W replicas anyway, and with this option a majority
+    /// or as many more as meet every quorum of W. Not with `is_sloppy`.
     bool is_atomic = false;
     /// Nodes that stand in for replicas count. So a write succeeds while most replicas are out of reach, but a read may
     /// miss it.
@@ -121,7 +122,7 @@ enum class not_sent : std::uint8_t {
     /// The ring has fewer replicas than the request asks for, or its options exclude each other. To do: correct the
     /// options.
     invalid_option,
-    /// The wall clock gives no time, or has stepped back too far. To do: correct the clock of the machine.
+    /// The wall clock gives no time, and no peer has told one. To do: correct the clock of the machine.
     clock_failed,
     /// The key and the value do not fit into a message of the host. To do: write smaller ones, or raise the limit on
     /// all nodes.
@@ -239,9 +240,7 @@ public:
                                                  output& out);
 
     /// Makes all later writes later than this time, unless it is so far ahead that some clock must be wrong.
-    void observe(causality::hybrid_timestamp time) {
-        [[maybe_unused]] const auto seen = clock_.receive(time);
-    }
+    void observe(causality::hybrid_timestamp time) { clock_->observe(time); }
     /// Tells whether a node is in reach. membership/swim.hpp knows it, for example.
     void set_reachable(std::string_view node, bool is_reachable, steady_time now);
     /// Takes note of a step of the ring. Requests that are under way go on by the old ring. An older view than the
@@ -275,6 +274,9 @@ public:
     }
 
 private:
+    template <class K, replicated_value V, class M>
+    friend class replicated_map;
+
     using slot_set = quorum::node_set;
     using vote = quorum::tally<quorum::rule_ref<requirement>>;
     static constexpr std::size_t max_slots = 48;
@@ -287,7 +289,8 @@ private:
         bool is_reachable = true;
     };
     enum class phase : std::uint8_t {
-        timing,
+        awaiting_clock,
+        timing,  // the read before a write
         reading,
         updating,
         writing,
@@ -301,8 +304,9 @@ private:
         request(const request&) = delete;
         request& operator=(const request&) = delete;
 
-        std::uint64_t id = 0;    // 0: none
-        std::uint64_t ring = 0;  // by which its nodes were chosen
+        std::uint64_t id = 0;        // in its messages; 0: none
+        std::uint64_t first_id = 0;  // by which the client knows it
+        std::uint64_t ring = 0;      // by which its nodes were chosen
         phase at = phase::settled;
         bool is_read = false;
         bool is_sloppy = false;
@@ -310,10 +314,12 @@ private:
         bool has_state = false;  // some replica has sent its value
         bool has_seen = false;
         bool is_atomic = false;
+        bool reads_first = false;
         bool is_cleared = true;  // it holds no values of an earlier request
         read_repair repair = read_repair::none;
         std::chrono::nanoseconds max_age{0};  // 0: a quorum must answer
         wanted_answers answers;               // of a write
+        causality::hybrid_timestamp latest;   // that the read before a write has found
         Key key{};
         std::uint64_t token = 0;
         Value value{};
@@ -334,7 +340,8 @@ private:
 
         requirement needs;    // of this phase
         requirement on_disk;  // of a write
-        requirement to_hold;  // the value, before a read is answered
+        requirement to_hold;  // the value, before a request is answered
+        requirement to_read;  // before a write
         std::optional<vote> votes, disks;
         std::vector<std::pair<unsigned, fingerprint_answer>> fingerprints;
         steady_time began, deadline, due;
@@ -347,12 +354,14 @@ private:
                                                       output& out);
     std::expected<std::uint64_t, not_sent> begin_write(request& q,
                                                        const typename Value::update& update,
-                                                       const write_options& options, output& out);
+                                                       const write_options& options,
+                                                       steady_time now, output& out);
     template <class Begin>
     std::expected<std::uint64_t, not_sent> begin_request(const Key& key,
                                                          std::chrono::nanoseconds timeout,
                                                          steady_time now, output& out, Begin begin);
     request* open(const Key& key, std::chrono::nanoseconds timeout, steady_time now);
+    void renumber(request& q, std::uint64_t place);
     void release(request& q);
     static void clear(request& q);
     void close(request& q) {
@@ -383,22 +392,31 @@ private:
     void send_value(request& q, unsigned slot, wanted_answers answers, std::string hinted_for,
                     output& out);
     void send_to_all(request& q, output& out);
+    void plan_read(request& q, const typename Value::update& update,
+                   const write_options& options) const;
+    [[nodiscard]] bool may_stamp(const request& q, steady_time now);
+    void resume_writes(steady_time now, output& out);
+    void resume_write(request& q, steady_time now, output& out);
+    std::expected<void, not_sent> send_write(request& q, const typename Value::update& update,
+                                             steady_time now, output& out);
+    bool read_first(request& q, output& out);
+    void advance_first_read(request& q, steady_time now, output& out);
     std::expected<void, not_sent> make_write(request& q, const typename Value::update& update,
-                                             output& out);
+                                             steady_time now, output& out);
     bool ask_for_update(request& q, output& out);
+    void send_update(request& q, unsigned slot, output& out);
     void hint(request& q, unsigned slot, output& out);
     void hint_missing(request& q, bool only_unreachable, output& out);
 
     /// Takes note of the time of a value. Returns: whether that is so far ahead that the clock of its replica must be wrong. The value
     /// would hide all writes until then, and no other replica takes it.
-    [[nodiscard]] bool is_far_ahead(const Value& value) {
-        const auto seen = clock_.receive(value.changed());
-        return !seen.has_value() &&
-               seen.error().code == causality::clock_errc::remote_too_far_ahead;
+    /// A node without peers cannot tell which of its readings was wrong, and keeps serving its values.
+    [[nodiscard]] bool is_far_ahead(const Value& value, steady_time now) {
+        return !clock_->observe(value.changed(), now) && !clock_->is_alone();
     }
     void on_state(request& q, unsigned slot, const state_answer<Value>& state, steady_time now,
                   output& out);
-    void on_written(request& q, unsigned slot, bool is_durable);
+    void on_written(request& q, unsigned slot, bool is_durable, output& out);
     void on_refusal(request& q, unsigned slot, refusal why, output& out);
     void absorb(request& q, unsigned slot, const Value& value, bool is_durable);
     void match_fingerprints(request& q, output& out);
@@ -428,7 +446,7 @@ private:
     store_identity<Key> identity_;
     coordinator_options options_;
     wall_time made_at_;
-    hybrid_clock clock_;
+    std::shared_ptr<detail::cluster_clock> clock_;
     decode_limits limits_ = detail::any_payload;
     std::vector<std::byte> scratch_;
     detail::part_receiver parts_;

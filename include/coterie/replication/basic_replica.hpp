@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <expected>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -26,6 +27,7 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/clock.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
+#include <coterie/replication/detail/leaderless/cluster_clock.hpp>
 #include <coterie/replication/detail/leaderless/fifo.hpp>
 #include <coterie/replication/detail/leaderless/handover_window.hpp>
 #include <coterie/replication/detail/leaderless/message_parts.hpp>
@@ -152,6 +154,8 @@ struct replica_status {
     std::uint64_t needs_ring = 0;
     /// The number of the last view for which it has reported `ready_for_change` since its start, or 0.
     std::uint64_t ready_for = 0;
+    /// Milliseconds by which the wall clock differs from the time of its peers; 0 while they agree.
+    std::uint64_t clock_error = 0;
 
     /// Appends them as name=value.
     void append_to(std::string& out) const {
@@ -182,6 +186,7 @@ struct replica_status {
         append_field(out, "to_verify", to_verify);
         append_field(out, "needs_ring", needs_ring);
         append_field(out, "ready_for", ready_for);
+        append_field(out, "clock_error", clock_error);
     }
 };
 
@@ -264,6 +269,9 @@ public:
     [[nodiscard]] replica_status status() const;
 
 private:
+    template <class K, replicated_value V, class M>
+    friend class replicated_map;
+
     enum class purpose : std::uint8_t {
         value,
         fingerprint,
@@ -346,6 +354,11 @@ private:
     void send_in_parts(steady_time now, output& out);
     void on_part(const message& m, const message_part& part, const address& from, steady_time now,
                  output& out);
+    void probe_clocks(steady_time now, output& out);
+    void on_clock_message(const address& from, const message& m, steady_time now, output& out);
+    bool defer(const address& from, const message& m, steady_time now);
+    void resume_deferred(steady_time now, output& out);
+    void handle(const address& from, const message& m, steady_time now, output& out);
     void on_failure(const task& t, store_result<Key, Value>& result, steady_time now, output& out);
     void refuse(const std::string& to, std::uint64_t request, refusal why, output& out);
     [[nodiscard]] std::optional<refusal> objection(const message& m) const;
@@ -411,7 +424,9 @@ private:
     store_identity<Key> identity_;
     replica_options options_;
     wall_time made_at_;
-    hybrid_clock clock_;
+    std::shared_ptr<detail::cluster_clock> clock_;
+    std::vector<std::pair<address, message>> deferred_;  // until the time is known
+    std::optional<steady_time> deferred_until_;
     decode_limits limits_ = detail::any_payload;
     ring_view view_;
     std::uint64_t newest_ring_ = 0;  // by which it was sent something
@@ -423,7 +438,6 @@ private:
     std::optional<steady_time> next_sync_;  // at the latest
     detail::token_filter unsynced_keys_,
         syncing_keys_;  // changed since the last sync, or before this one
-    std::optional<std::pair<steady_time, std::uint64_t>> first_wall_;  // and its milliseconds
     static constexpr std::uint64_t tolerance = 1000;
     std::uint64_t life_ = 0;  // of this start
     std::uint64_t lives_ = 0;

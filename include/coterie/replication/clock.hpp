@@ -36,7 +36,7 @@ private:
     callback<wall_time()> read_;
 };
 
-/// The clock that gives the writes of a node their times.
+/// A hybrid logical clock on any wall clock.
 using hybrid_clock = causality::hybrid_logical_clock<any_wall_clock>;
 
 }  // namespace coterie::inline v0::replication

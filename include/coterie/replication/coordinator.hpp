@@ -29,6 +29,7 @@
 #include <coterie/replication/impl/leaderless/coordinator_quorums.hpp>     // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/coordinator_requests.hpp>    // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/coordinator_responses.hpp>   // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/coordinator_writes.hpp>      // IWYU pragma: export
 #include <coterie/replication/value.hpp>
 
 namespace coterie::inline v0::replication {

@@ -45,6 +45,17 @@ public:
         return false;
     }();
 
+    /// Whether an update must see all acknowledged updates, as its own constant or member function of this name says.
+    /// Removing from a set must, counting need not. The default is true, which costs a read before the update.
+    [[nodiscard]] static constexpr bool needs_quorum([[maybe_unused]] const update& u) {
+        if constexpr (requires { u.needs_quorum(); })
+            return u.needs_quorum();
+        else if constexpr (requires { u.needs_quorum; })
+            return u.needs_quorum;
+        else
+            return true;
+    }
+
     /// Returns the CRDT with all updates.
     [[nodiscard]] const State& state() const noexcept { return state_; }
 

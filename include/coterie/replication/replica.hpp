@@ -24,6 +24,7 @@
 #include <coterie/replication/impl/leaderless/replica_requests.hpp>      // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_scans.hpp>         // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_storage.hpp>       // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/replica_time.hpp>          // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_views.hpp>         // IWYU pragma: export
 #include <coterie/replication/value.hpp>
 

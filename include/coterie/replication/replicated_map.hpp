@@ -92,7 +92,9 @@ public:
                    const replicated_map_options& options, Clock&& clock)
         // NOLINTNEXTLINE(readability-redundant-casting): a copy, unless it is a reference
         : requests_(identity, view, options.requests, static_cast<Clock>(clock)),
-          copies_(identity, view, options.copies, std::forward<Clock>(clock)) {}
+          copies_(identity, view, options.copies, std::forward<Clock>(clock)) {
+        requests_.clock_ = copies_.clock_;
+    }
     /// Makes the map of a host's node (core/host.hpp), with the host's clock.
     template <class Host>
         requires requires(const Host& node) { node.wall_clock(); }
@@ -183,10 +185,13 @@ public:
     }
     std::expected<void, error> receive(const address& from, const message& m, steady_time now,
                                        output& out) {
-        // What is written here next is later than what is here.
-        if (const auto* w = std::get_if<write_request<Key, Value>>(&m.what))
-            requests_.observe(w->value.changed());
         return integrity_.guard([&] {
+            // Both parts share one clock, and either may wait for it.
+            if (m.is_about_clocks()) {
+                const auto taken = copies_.receive(from, m, now, out);
+                requests_.resume_writes(now, out);
+                return taken;
+            }
             if (m.is_for_replica()) return copies_.receive(from, m, now, out);
             return requests_.receive(from, m, now, out);
         });

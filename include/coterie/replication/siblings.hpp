@@ -43,6 +43,7 @@ public:
     using update = sibling_update<T>;
     static constexpr bool needs_state = true;
     static constexpr bool is_repeatable = true;
+    static constexpr bool needs_quorum = false;  ///< an update names the values that it replaces
 
     /// Returns all values: one, unless clients have written without knowing of each other. Each is returned once, also
     /// if a write was made by two replicas because the first one was slow.

@@ -163,6 +163,22 @@ struct message_part {
     friend bool operator==(const message_part&, const message_part&) = default;
 };
 
+/// The bit that marks the request number of a clock probe, and of its response.
+///
+/// A probe is a fetch_request for the token 0. Earlier releases respond to it as to any fetch, which tells the sender
+/// that they are in reach and tell no time.
+inline constexpr std::uint64_t clock_probe_bit = std::uint64_t{1} << 62;
+
+/// The response to a clock probe. Times are milliseconds since 1970.
+struct clock_answer {
+    std::uint64_t wall = 0;  ///< the reading of the sender's wall clock
+    /// The time that the sender uses, if it has agreed on one with its peers.
+    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
+    std::optional<std::uint64_t> agreed{};
+
+    friend bool operator==(const clock_answer&, const clock_answer&) = default;
+};
+
 /// A request between nodes of a replicated map, or its answer.
 template <class Key, replicated_value Value>
 struct store_message {
@@ -172,7 +188,7 @@ struct store_message {
     std::uint64_t ring = 0;
     std::variant<read_request<Key>, write_request<Key, Value>, update_request<Key, Value>,
                  fetch_request, range_comparison, state_answer<Value>, fingerprint_answer,
-                 write_answer, refusal_answer, fetch_answer<Key, Value>, message_part>
+                 write_answer, refusal_answer, fetch_answer<Key, Value>, message_part, clock_answer>
         what{};
 
     /// The bit that marks the numbers of requests between replicas.
@@ -185,11 +201,21 @@ struct store_message {
                (part != nullptr && part->bytes.empty());
     }
 
+    /// Returns whether the message is a clock probe, or the response to one.
+    [[nodiscard]] bool is_about_clocks() const noexcept {
+        if ((request & clock_probe_bit) == 0) return false;
+        const auto* const fetch = std::get_if<fetch_request>(&what);
+        if (fetch != nullptr) return fetch->tokens.size() == 1 && fetch->tokens.front() == 0;
+        return std::holds_alternative<clock_answer>(what) ||
+               std::holds_alternative<fetch_answer<Key, Value>>(what) ||
+               std::holds_alternative<refusal_answer>(what);
+    }
+
     /// Appends what it is, for traces.
     void append_to(std::string& out) const {
         constexpr const char* names[] = {"read",    "write",   "update",      "fetch",
                                          "compare", "state",   "fingerprint", "done",
-                                         "refused", "fetched", "part"};
+                                         "refused", "fetched", "part",        "clock"};
         out += names[what.index()];
     }
 
@@ -245,6 +271,9 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
             w.varint(p->size);
             w.varint(p->offset);
             w.bytes(p->bytes);
+        } else if (const auto* t = std::get_if<clock_answer>(&m.what)) {
+            w.varint(t->wall);
+            encode_to(w, t->agreed);
         }
     }
 
@@ -301,22 +330,27 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
                 if (r.count_memory(bytes.size(), 1)) p.bytes.assign(bytes.begin(), bytes.end());
                 break;
             }
+            case 11:
+                m.what = clock_answer{r.varint(), r.value<std::optional<std::uint64_t>>()};
+                break;
             default: r.fail(decode_errc::invalid_value);
         }
         return r.result(std::move(m));
     }
 };
 
-/// Version 2 adds `message_part`. Every other message is sent in version 1, which all releases read.
+/// Version 2 adds `message_part`, and version 3 `clock_answer`. Every other message is sent in version 1, which all
+/// releases read.
 template <coterie::encodable_with_default Key, coterie::replication::replicated_value Value>
 struct coterie::versioned_codec<coterie::replication::store_message<Key, Value>> {
     using message = replication::store_message<Key, Value>;
 
     static constexpr std::uint8_t oldest = 1;
-    static constexpr std::uint8_t newest = 2;
+    static constexpr std::uint8_t newest = 3;
 
     static std::uint8_t version_of(const message& m) noexcept {
-        return std::holds_alternative<replication::message_part>(m.what) ? newest : oldest;
+        if (std::holds_alternative<replication::clock_answer>(m.what)) return 3;
+        return std::holds_alternative<replication::message_part>(m.what) ? 2 : 1;
     }
     static void encode(writer& w, const message& m, std::uint8_t /*version*/) {
         codec<message>::encode(w, m);

@@ -137,6 +137,9 @@ struct store_operation {
     std::vector<std::uint64_t> tokens{};
     bool drops_damaged =
         false;  ///< damaged rows are erased, because other replicas have their keys
+    /// A merge is refused if a stored value that was changed at this time or later hides `value`. Zero: never.
+    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
+    causality::hybrid_timestamp future{};
 };
 
 /// The result of a store operation.
@@ -150,7 +153,7 @@ struct store_result {
     std::uint64_t before = 0;
     std::uint64_t after = 0;  ///< \copydoc before
     bool is_held = false;     ///< of a read: see stored
-    bool is_refused = false;  ///< the update cannot be made
+    bool is_refused = false;  ///< the update cannot be made, or the merge is hidden by `future`
     std::vector<stored_entry<Key, Value>> entries{};
     std::uint64_t mark = 0;
     std::size_t bytes = 0;        ///< of the keys and values that a scan has read
@@ -226,6 +229,10 @@ std::expected<void, store_errc> change(Store& store, const store_operation<Key, 
         if (result.is_refused) return {};
         result.value = *std::move(delta);
     } else {
+        const bool is_ahead =
+            o.future != causality::hybrid_timestamp() && now.value.changed() >= o.future;
+        result.is_refused = is_ahead && o.value <= now.value && !(now.value <= o.value);
+        if (result.is_refused) return {};
         now.value.merge(o.value);
     }
     const bool was_held = *found && now.is_held;

@@ -38,7 +38,9 @@ struct write_stamp {
 /// - `needs_state`: whether an update depends on the present value. If so, a replica makes it, and sends the result to
 /// the others. If not, the coordinator makes it.
 /// - `is_repeatable` (optional): whether an update may be made twice. Then another replica is asked when the first one
-/// is slow. Both are constants, or functions of the update.
+/// is slow.
+/// - `needs_quorum` (optional): whether an update that needs the state must see all acknowledged writes. Then a quorum
+/// is read first. The default is true. These three are constants, or functions of the update.
 /// - `apply(update, stamp)`: makes a change. Returns a value that makes the same change where it is merged, or nothing
 /// if the update cannot be made.
 /// - `is_deleted()`: whether only the fact of a deletion is left. It may be forgotten after a time.
@@ -78,6 +80,17 @@ template <replicated_value V>
         return V::is_repeatable;
     else
         return false;
+}
+
+/// \copydoc needs_state
+template <replicated_value V>
+[[nodiscard]] constexpr bool needs_quorum(const typename V::update& u) {
+    if constexpr (requires { V::needs_quorum(u); })
+        return needs_state<V>(u) && V::needs_quorum(u);
+    else if constexpr (requires { V::needs_quorum; })
+        return needs_state<V>(u) && V::needs_quorum;
+    else
+        return needs_state<V>(u);
 }
 
 /// Whether nothing but a deletion is left of a value, and has been since before that time.

@@ -22,18 +22,9 @@ void basic_coordinator<Key, Value, Mistakes>::advance(request& q, output& out) {
     using quorum::verdict;
     switch (q.at) {
         case phase::reading: advance_read(q, out); break;
-        case phase::updating: break;
+        case phase::awaiting_clock:
         case phase::timing:
-            if (q.votes->state() == verdict::impossible) {
-                finish(q, outcome::refused, out);
-            } else if (q.votes->state() == verdict::reached) {
-                q.needs = q.to_hold;
-                q.asked = {};
-                (void)begin_votes(q, q.votes, q.needs);
-                if (!make_write(q, *std::exchange(q.update, std::nullopt), out))
-                    finish(q, outcome::refused, out);
-            }
-            break;
+        case phase::updating: break;
         case phase::writing:
         case phase::writing_back: {
             const verdict applied = q.votes->state();
@@ -90,9 +81,11 @@ void basic_coordinator<Key, Value, Mistakes>::finish(request& q, outcome result,
         lacking.missing(&lacking == &q.on_disk ? q.disks->answers() : q.votes->answers());
     counts_.timeouts += result == outcome::timeout ? 1 : 0;
     counts_.partial += result == outcome::partial ? 1 : 0;
-    out.events.push_back(
-        {.event = answered<Value>{
-             .request = q.id, .result = result, .needed = needed, .got = got, .value = q.value}});
+    out.events.push_back({.event = answered<Value>{.request = q.first_id,
+                                                   .result = result,
+                                                   .needed = needed,
+                                                   .got = got,
+                                                   .value = q.value}});
     q.at = phase::settled;
 }
 
@@ -129,6 +122,11 @@ void basic_coordinator<Key, Value, Mistakes>::on_due(request& q, steady_time now
     if (is_late) {
         finish(q, outcome::timeout, out);
         return close(q);
+    }
+    if (q.at == phase::awaiting_clock) {
+        clock_->probe(0, options_.via, now, out);
+        q.due = std::min(q.deadline, saturating_add(now, clock_->patience));
+        return resume_write(q, now, out);
     }
     if ((q.at == phase::reading || q.at == phase::timing) && ask_one_more(q, out)) {
         ++counts_.speculative;

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -20,6 +21,7 @@
 #include <coterie/placement/node.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/clock.hpp>
+#include <coterie/replication/detail/leaderless/cluster_clock.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/value.hpp>
@@ -34,7 +36,7 @@ basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> i
     : identity_(std::move(identity)),
       options_(coterie::detail::checked(options)),
       made_at_(clock.now()),
-      clock_({}, std::move(clock)),
+      clock_(std::make_shared<detail::cluster_clock>(std::move(clock))),
       view_(std::move(view)),
       slow_(options.speculate_at == 0 ? 990 : options.speculate_at, std::chrono::milliseconds(10)) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
@@ -45,6 +47,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     if (view.number() < view_.number()) return;
     view_ = view;
+    clock_->set_view(identity_.name, view_);
     has_changed_members_ = true;
     zones_.clear();
     for (peer& p : peers_) p.zone = no_zone;

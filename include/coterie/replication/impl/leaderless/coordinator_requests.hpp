@@ -67,6 +67,7 @@ auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::
                    .incarnation = detail::life_number(identity_, made_at_, now)};
         // Answers to an earlier life of this node have other numbers.
         sequence_ = writer_.incarnation >> 18;
+        clock_->set_life(writer_.incarnation);
     }
     if (free_.empty()) {
         if (requests_.size() == options_.max_requests) {
@@ -82,18 +83,26 @@ auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::
     q.key = key;
     q.token = detail::token_for(identity_, key);
     q.is_cleared = false;
-    // 46 bits, and 16 for its place.
-    sequence_ = (sequence_ + 1) & ((std::uint64_t{1} << 46) - 1);
-    q.id = (sequence_ + 1) << 16 | free_.back();
+    renumber(q, free_.back());
+    q.first_id = q.id;
     free_.pop_back();
     q.began = now;
     q.due = q.deadline = saturating_add(now, timeout.count() > 0 ? timeout : options_.timeout);
     q.has_state = q.has_seen = q.by_fingerprint = false;
+    q.latest = {};
     q.on_disk.clear();
     q.to_hold.clear();
     q.disks.reset();
     locate(q);
     return &q;
+}
+
+/// Gives a request a new number, so that responses to its earlier messages no longer count.
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::renumber(request& q, std::uint64_t place) {
+    // 46 bits that are not all zero, and 16 for its place.
+    sequence_ = sequence_ % ((std::uint64_t{1} << 46) - 1) + 1;
+    q.id = sequence_ << 16 | (place & 0xFFFF);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -154,6 +163,8 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
         (void)ask_one_more(q, out);
     else
         ask_enough(q, out);
+    // A read needs no confirmed time, but a correction must end when the clock is set.
+    if (clock_->error().count() != 0) clock_->probe(0, options_.via, now, out);
     if (options_.speculate_at != 0)
         q.due = std::min(q.deadline, saturating_add(now, slow_.estimate()));
     wake(q.due);
@@ -164,21 +175,23 @@ template <class Key, replicated_value Value, class Mistakes>
 std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::write(
     const Key& key, const typename Value::update& update, const write_options& options,
     steady_time now, output& out) {
-    return begin_request(
-        key, options.timeout, now, out, [&](request& q) -> std::expected<std::uint64_t, not_sent> {
-            const auto begun = begin_write(q, update, options, out);
-            if (!begun.has_value()) return refuse(q, begun.error());
-            ++counts_.writes;
-            if (options_.hint_after.count() > 0)
-                q.due = std::min(q.deadline, saturating_add(now, options_.hint_after));
-            wake(q.due);
-            return begun;
-        });
+    return begin_request(key, options.timeout, now, out,
+                         [&](request& q) -> std::expected<std::uint64_t, not_sent> {
+                             const auto begun = begin_write(q, update, options, now, out);
+                             if (!begun.has_value()) return refuse(q, begun.error());
+                             ++counts_.writes;
+                             clock_->probe(0, options_.via, now, out);
+                             if (options_.hint_after.count() > 0)
+                                 q.due = std::min(q.due, saturating_add(now, options_.hint_after));
+                             wake(q.due);
+                             return begun;
+                         });
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_write(
-    request& q, const typename Value::update& update, const write_options& options, output& out) {
+    request& q, const typename Value::update& update, const write_options& options, steady_time now,
+    output& out) {
     q.is_read = false;
     q.is_sloppy = options.is_sloppy || options.level == quorum::consistency_level::any;
     q.is_atomic = false;
@@ -199,39 +212,22 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     };
     if (is_impossible(q.votes) || is_impossible(q.disks))
         return std::unexpected(not_sent::unavailable);
-    const bool needs_state = detail::needs_state<Value>(update);
-    if (needs_state || options.is_atomic) {
+    plan_read(q, update, options);
+    const bool must_wait = !may_stamp(q, now);
+    if (must_wait || q.reads_first || detail::needs_state<Value>(update)) {
         if (const auto fits = check_payload(q.key, update); !fits.has_value())
             return std::unexpected(fits.error());
         q.update = update;
+    } else if (clock_->is_alone()) {
+        q.update = update;  // The write may be repeated with a later timestamp: see on_refusal.
     }
-    if (needs_state) {
-        if (!ask_for_update(q, out)) return std::unexpected(not_sent::unavailable);
-    } else if (options.is_atomic) {
-        // First it asks so many that one of them knows of each write that has ended.
-        q.at = phase::timing;
-        q.to_hold = q.needs;
-        q.needs = q.needs.meeting_all();
-        if (!begin_votes(q, q.votes, q.needs)) return std::unexpected(not_sent::unavailable);
-        ask_enough(q, out);
-    } else if (const auto made = make_write(q, update, out); !made.has_value()) {
-        return std::unexpected(made.error());
+    if (must_wait) {
+        q.at = phase::awaiting_clock;
+        q.due = std::min(q.deadline, saturating_add(now, clock_->patience));
+    } else if (const auto sent = send_write(q, update, now, out); !sent.has_value()) {
+        return std::unexpected(sent.error());
     }
     return q.id;
-}
-
-/// Stamps a write and sends it. Errors: why it has sent nothing.
-template <class Key, replicated_value Value, class Mistakes>
-std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
-    request& q, const typename Value::update& update, output& out) {
-    const auto time = clock_.now();
-    if (!time.has_value()) return std::unexpected(not_sent::clock_failed);
-    auto made = Value().apply(update, {.time = *time, .writer = writer_});
-    if (!made.has_value()) return std::unexpected(not_sent::refused);
-    if (const auto fits = check_payload(q.key, *made); !fits.has_value()) return fits;
-    q.value = *std::move(made);
-    send_to_all(q, out);
-    return {};
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -286,7 +282,7 @@ template <class Key, replicated_value Value, class Mistakes>
 bool basic_coordinator<Key, Value, Mistakes>::ask_one_more(request& q, output& out) {
     std::optional<unsigned> next =
         nearest(q, slot_set::all(q.size) - q.votes->answers() - q.asked - q.votes->failures());
-    if (!next.has_value() && q.is_sloppy) next = take_stand_in(q);
+    if (!next.has_value() && q.is_sloppy && q.is_read) next = take_stand_in(q);
     if (!next.has_value()) return false;
     q.by_fingerprint = false;  // the one that should send the value may be the slow one
     ask_for_value(q, *next, out);
@@ -311,19 +307,6 @@ void basic_coordinator<Key, Value, Mistakes>::send_to_all(request& q, output& ou
         else
             hint(q, slot, out);
     }
-}
-
-/// Asks one replica that has the data to make the update. Returns: false where there is none left.
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_coordinator<Key, Value, Mistakes>::ask_for_update(request& q, output& out) {
-    q.at = phase::updating;
-    std::optional<unsigned> best = nearest(q, q.now - q.tried);
-    if (!best.has_value() && q.is_sloppy) best = take_stand_in(q);
-    if (!best.has_value()) return false;
-    q.tried.insert(*best);
-    q.asked.insert(*best);
-    send(q, *best, update_request<Key, Value>{q.key, *q.update}, out);
-    return true;
 }
 
 /// Gives a replica's write to a node that stands in for it.

@@ -38,6 +38,11 @@ std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::slot_of(
 template <class Key, replicated_value Value, class Mistakes>
 std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>::receive(
     const address& from, const message& m, steady_time now, output& out) {
+    if (m.is_about_clocks()) {
+        clock_->take(from, m.request, std::get_if<clock_answer>(&m.what), now);
+        resume_writes(now, out);
+        return {};
+    }
     request* const q = find(m.request);
     if (q == nullptr) {
         ++counts_.late;
@@ -66,12 +71,13 @@ std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>:
         q->fingerprints.emplace_back(*slot, *print);
         match_fingerprints(*q, out);
     } else if (const auto* written = std::get_if<write_answer>(&m.what)) {
-        on_written(*q, *slot, written->is_durable);
+        on_written(*q, *slot, written->is_durable, out);
     } else if (const auto* no = std::get_if<refusal_answer>(&m.what)) {
         on_refusal(*q, *slot, no->why, out);
     } else {
         return std::unexpected(error::not_asked);
     }
+    if (q->at == phase::timing) advance_first_read(*q, now, out);
     advance(*q, out);
     return {};
 }
@@ -102,16 +108,25 @@ void basic_coordinator<Key, Value, Mistakes>::on_state(request& q, unsigned slot
         q.asked = {};
         q.value = state.value;
         q.update.reset();
+        // A late acknowledgement of the value that the read has found must not count for this one.
+        if (q.has_state) renumber(q, q.id);
+        q.holders = {};
         q.holders.insert(slot);
         q.votes->answered(slot);
         if (q.disks.has_value()) q.disks->answered(slot);
         send_to_all(q, out);
     } else if (q.at == phase::timing) {
-        if (is_far_ahead(state.value)) return on_refusal(q, slot, refusal::clock_ahead, out);
+        if (is_far_ahead(state.value, now)) return on_refusal(q, slot, refusal::clock_ahead, out);
         q.asked.erase(slot);
         q.votes->answered(slot);
+        q.latest = std::max(q.latest, state.value.changed());
+        if (detail::needs_state<Value>(*q.update)) {
+            absorb(q, slot, state.value, state.is_durable);
+            // Another node may restart before it gets the update, and lose what it has not synced.
+            if (!state.is_durable && at(q, slot).distance != 0) q.holders.erase(slot);
+        }
     } else if (q.is_read && (q.at == phase::reading || q.at == phase::settled)) {
-        if (is_far_ahead(state.value)) return on_refusal(q, slot, refusal::clock_ahead, out);
+        if (is_far_ahead(state.value, now)) return on_refusal(q, slot, refusal::clock_ahead, out);
         q.asked.erase(slot);
         absorb(q, slot, state.value, state.is_durable);
         if (q.at == phase::reading) q.votes->answered(slot);
@@ -146,8 +161,9 @@ void basic_coordinator<Key, Value, Mistakes>::match_fingerprints(request& q, out
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::on_written(request& q, unsigned slot,
-                                                         bool is_durable) {
+void basic_coordinator<Key, Value, Mistakes>::on_written(request& q, unsigned slot, bool is_durable,
+                                                         output& out) {
+    if (q.at == phase::updating && !q.holders.contains(slot)) send_update(q, slot, out);
     if (q.at == phase::reading || q.at == phase::updating || q.at == phase::timing) return;
     // Who has it on disk has it; the other answer may come later, or not at all.
     if (is_durable || !q.answers.durable || q.is_read) q.asked.erase(slot);
@@ -174,10 +190,16 @@ void basic_coordinator<Key, Value, Mistakes>::on_refusal(request& q, unsigned sl
         if (q.asked.empty() && !ask_for_update(q, out)) finish(q, outcome::partial, out);
         return;
     }
+    if (q.at == phase::writing && why == refusal::clock_ahead && q.update.has_value()) {
+        // The stored value is later than the clock, and no peer can say which is wrong. The write must follow it.
+        q.to_read = q.needs;
+        if (!read_first(q, out)) finish(q, outcome::partial, out);
+        return;
+    }
     q.votes->failed(slot);
     if (q.disks.has_value()) q.disks->failed(slot);
     if (q.at == phase::reading || q.at == phase::timing) {
-        if (q.is_sloppy) (void)take_stand_in(q);
+        if (q.is_sloppy && q.is_read) (void)take_stand_in(q);
         q.by_fingerprint = false;  // it may be the one that should have sent the value
         ask_enough(q, out);
     } else if (q.at == phase::writing && is_replica) {

@@ -33,6 +33,7 @@ namespace coterie::inline v0::replication {
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
     begin_life(now);
+    probe_clocks(now, out);
     items_ = item_set(life_, identity_.secret, {.timeout = options_.compare_retry});
     items_.run_on({.limits = limits_});
     rejoin_at_ = saturating_add(now, options_.rejoin_delay);
@@ -251,7 +252,7 @@ void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
     for (const auto& [key, value] : f.entries) {
         const std::uint64_t token = detail::token_for(identity_, key);
         // Some clock is wrong. If it is this node's, it lacks the value.
-        if (!clock_.receive(value.changed()).has_value()) {
+        if (!clock_->observe(value.changed(), now)) {
             block(*c, token, now);
             continue;
         }

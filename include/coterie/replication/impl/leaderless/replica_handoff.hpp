@@ -59,6 +59,9 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Value& value,
                                                         bool is_held, steady_time now,
                                                         output& out) {
+    // Without the time, the age of a hint is unknown. It can be neither sent nor dropped.
+    if (is_held && clock_->awaits_time())
+        return hints_.call_again(t.from, saturating_add(now, clock_->patience));
     // A deletion may have been forgotten meanwhile. Then this value would come back.
     const bool is_too_old = value.changed() < forgotten_before(now) && is_held;
     if (is_too_old || value == Value()) {

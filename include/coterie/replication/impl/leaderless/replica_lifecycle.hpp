@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -16,6 +17,7 @@
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/clock.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
+#include <coterie/replication/detail/leaderless/cluster_clock.hpp>
 #include <coterie/replication/detail/leaderless/life_number.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
@@ -31,7 +33,7 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
     : identity_(std::move(identity)),
       options_(coterie::detail::checked(options)),
       made_at_(clock.now()),
-      clock_({}, std::move(clock)),
+      clock_(std::make_shared<detail::cluster_clock>(std::move(clock))),
       view_(std::move(view)),
       ranges_(identity_.name, options.least_w),
       items_(identity_.boot, identity_.secret, {.timeout = options.compare_retry}) {
@@ -47,6 +49,7 @@ void basic_replica<Key, Value, Mistakes>::begin_life(steady_time now) {
     life_ = detail::life_number(identity_, made_at_, now);
     // Answers to an earlier life of this node have other numbers.
     last_request_ = life_ >> 2;
+    clock_->set_life(life_);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -73,6 +76,7 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
     s.to_compare = ranges_.waiting();
     s.other_cluster = items_.status().refused_other_cluster;
     s.blocked = blocked_.size();
+    s.clock_error = static_cast<std::uint64_t>(std::chrono::abs(clock_->error()).count());
     const std::uint64_t passed = page_end_.has_value() && !is_verify_wanted_ ? page_end_->first : 0;
     if (is_verify_wanted_ || is_verifying_)
         s.to_verify = 1'000'000 - passed / (last_token / 1'000'000 + 1);
@@ -81,6 +85,7 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
+    probe_clocks(now, out);
     while (waiting_.size() < options_.max_waiting) {
         const auto next = hints_.take(now, saturating_add(now, options_.hint_retry));
         if (!next.has_value()) break;
@@ -110,6 +115,7 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
         if (t.has_value() && (!first.has_value() || *t < *first)) first = t;
     };
     add(next_page_);
+    add(deferred_until_);
     add(blocked_.next_deadline());
     add(sent_parts_.next_deadline());
     add(received_parts_.next_deadline());

@@ -4,7 +4,6 @@
 // How `basic_replica` admits a request, and turns it into an operation of its store.
 
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
 #include <expected>
 #include <optional>
@@ -17,7 +16,6 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/basic_replica.hpp>
-#include <coterie/replication/clock.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
@@ -120,17 +118,30 @@ void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) 
 template <class Key, replicated_value Value, class Mistakes>
 std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(
     const address& from, const message& m, steady_time now, output& out) {
+    if (m.is_about_clocks()) {
+        on_clock_message(from, m, now, out);
+        return {};
+    }
+    // The first probe is sent by `start`.
+    if (clock_->has_probed()) probe_clocks(now, out);
+    if (!defer(from, m, now)) handle(from, m, now, out);
+    return {};
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::handle(const address& from, const message& m,
+                                                 steady_time now, output& out) {
     if (const auto* c = std::get_if<range_comparison>(&m.what)) {
         on_comparison(m, *c, from, now, out);
-        return {};
+        return;
     }
     if (const auto* f = std::get_if<fetch_answer<Key, Value>>(&m.what)) {
         on_fetched(m, *f, from, now, out);
-        return {};
+        return;
     }
     if (const auto* part = std::get_if<message_part>(&m.what)) {
         on_part(m, *part, from, now, out);
-        return {};
+        return;
     }
     if (const auto* no = std::get_if<refusal_answer>(&m.what)) {
         for (comparison& c : comparisons_)
@@ -140,11 +151,11 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
     }
     if (m.what.index() > 4) {
         on_handed_over(m, from, now, out);
-        return {};
+        return;
     }
     if (const auto why = objection(m)) {
         refuse(from, m.request, *why, out);
-        return {};
+        return;
     }
     newest_ring_ = std::max(newest_ring_, m.ring);
     if (const auto* fetch = std::get_if<fetch_request>(&m.what)) {
@@ -165,22 +176,28 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
     } else if (const auto* write = std::get_if<write_request<Key, Value>>(&m.what)) {
         ++counts_.writes;
         // What is stamped in the future would win for ever.
-        if (!clock_.receive(write->value.changed()).has_value()) {
+        const bool is_only_clock = clock_->is_alone() && from == identity_.name;
+        if (!clock_->observe(write->value.changed(), now) && !is_only_clock) {
             refuse(from, m.request, refusal::clock_ahead, out);
-            return {};
+            return;
         }
         if (!write->hinted_for.empty() && hints_.bytes() >= options_.max_hint_bytes) {
             refuse(from, m.request, refusal::overloaded, out);
-            return {};
+            return;
         }
         const std::uint64_t token = detail::token_for(identity_, write->key);
+        const bool is_handover = (m.request & message::replica_request) != 0;
         ask({.action = store_action::merge,
              .token = token,
              .key = write->key,
              .value = write->value,
              .forgotten = forgotten_before(now),
              .is_held = !write->hinted_for.empty() && !is_ours(token),
-             .may_outgrow = (m.request & message::replica_request) != 0},
+             .may_outgrow = is_handover,
+             // A write that a wrong clock's value hides must not be acknowledged.
+             .future = is_handover || write->answers == wanted_answers()
+                           ? causality::hybrid_timestamp()
+                           : clock_->future(now)},
             {.what = purpose::write,
              .request = m.request,
              .from = from,
@@ -193,12 +210,13 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
             out);
     } else if (const auto* update = std::get_if<update_request<Key, Value>>(&m.what)) {
         // A message may come twice. An update must not be made twice.
-        if (!updates_.insert(hash_of(identity_.secret, from, m.request), now)) return {};
+        if (!updates_.insert(hash_of(identity_.secret, from, m.request), now)) return;
         ++counts_.writes;
-        const auto time = clock_.now();
-        if (!time.has_value()) {
+        const auto time = clock_->stamp(now);
+        // Another node's coordinator can ask another replica, whose time is confirmed.
+        if (!time.has_value() || (clock_->awaits_time() && from != identity_.name)) {
             refuse(from, m.request, refusal::clock_ahead, out);
-            return {};
+            return;
         }
         // A number that no life of this replica has had: this start of the node, and a count.
         constexpr std::uint64_t low = 0xFFFF'FFFF;
@@ -218,7 +236,6 @@ std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::rec
              .key = {token, update->key}},
             out);
     }
-    return {};
 }
 
 /// So long ago or longer every acknowledged write of a key was made that is here.
@@ -231,33 +248,6 @@ std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::age_of(const K
     const auto time = ranges_.current_as_of(token, now);
     if (!time.has_value() || blocked_.contains(token)) return std::nullopt;
     return static_cast<std::uint64_t>((now - *time).count());
-}
-
-/// Deletions before this time are forgotten.
-template <class Key, replicated_value Value, class Mistakes>
-causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::forgotten_before(steady_time now) {
-    const auto wall = clock_.now();
-    if (!wall.has_value()) return {};
-    if (!first_wall_.has_value()) first_wall_.emplace(now, wall->word() >> 16);
-    // NOLINTBEGIN(misc-include-cleaner): <chrono> it is
-    const auto ms = std::chrono::ceil<std::chrono::milliseconds>(options_.grace).count();
-    // A wall clock that steps ahead makes nothing old.
-    const auto passed = std::chrono::floor<std::chrono::milliseconds>(now - first_wall_->first);
-    // NOLINTEND(misc-include-cleaner)
-    const std::uint64_t physical =
-        std::min(wall->word() >> 16,
-                 first_wall_->second + static_cast<std::uint64_t>(passed.count()) + tolerance);
-    if (ms < 0 || physical <= static_cast<std::uint64_t>(ms)) return {};
-    return causality::hybrid_timestamp::from_word((physical - static_cast<std::uint64_t>(ms))
-                                                  << 16);
-}
-
-/// Deletions before this time are forgotten by the clocks of all replicas. What is made without them is safe everywhere.
-template <class Key, replicated_value Value, class Mistakes>
-causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::surely_forgotten_before(
-    steady_time now) {
-    const std::uint64_t limit = forgotten_before(now).word();
-    return causality::hybrid_timestamp::from_word(limit - std::min(limit, tolerance << 16));
 }
 
 }  // namespace coterie::inline v0::replication

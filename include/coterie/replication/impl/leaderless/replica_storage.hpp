@@ -72,6 +72,7 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
                        out);
             break;
         case purpose::write:
+            if (result.is_refused) return refuse(t.from, t.request, refusal::clock_ahead, out);
             if (!t.hinted_for.empty() && t.hinted_for != identity_.name &&
                 !hints_.add(t.hinted_for, t.key, {.bytes = t.bytes}, options_.max_hint_bytes, now))
                 return refuse(t.from, t.request, refusal::overloaded, out);

@@ -44,6 +44,7 @@ void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::adopt_view() {
     ranges_.set_view(view_);
+    clock_->set_view(identity_.name, view_);
     if (!compares()) ranges_.trust_store();
     marks_ = detail::view_marks(identity_.secret, identity_.name, view_);
 }

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Decides from one round of responses which wall clock a node of a replicated map can believe.
+//
+// A clock is given as its offset from this node's steady clock, so that readings of different moments can be compared.
+// No decision rests on one clock. A peer that knows its own clock to be wrong votes with the time that it uses instead.
+// So a second node that boots with the same error finds no support.
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/detail/platform.hpp>
+
+namespace coterie::inline v0::replication::detail {
+
+/// A wall time minus the steady time of this node.
+using clock_offset = std::chrono::milliseconds;
+
+/// Two clocks agree if they differ by no more than this.
+inline constexpr std::chrono::milliseconds max_clock_skew{500};
+
+/// Returns whether two clocks agree.
+[[nodiscard]] constexpr bool clocks_agree(clock_offset a, clock_offset b) noexcept {
+    return std::chrono::abs(a - b) <= max_clock_skew;
+}
+
+/// The responses to one round of clock probes.
+class clock_votes {
+public:
+    /// The response of one peer.
+    struct vote {
+        std::string peer;
+        std::optional<clock_offset> wall;    ///< empty from an earlier release, which tells no time
+        std::optional<clock_offset> agreed;  ///< the time that the peer has agreed on with others
+    };
+
+    /// Begins a new round.
+    void clear() noexcept { votes_.clear(); }
+    /// Adds a response, in place of an earlier one of that peer.
+    void add(vote v) {
+        std::erase_if(votes_, [&v](const vote& earlier) { return earlier.peer == v.peer; });
+        votes_.push_back(std::move(v));
+    }
+    /// Returns the number of responses.
+    [[nodiscard]] std::size_t size() const noexcept { return votes_.size(); }
+    /// Returns the number of responses without a time.
+    [[nodiscard]] std::size_t abstentions() const noexcept {
+        return count([](const vote& v) { return !v.wall.has_value(); });
+    }
+
+    /// Returns the time to use, or nothing if the responses do not decide. It is `own` if that clock is right.
+    ///
+    /// `earlier` is the last decision. `peers` is the number of other nodes in the ring.
+    [[nodiscard]] std::optional<clock_offset> decide(clock_offset own,
+                                                     std::optional<clock_offset> earlier,
+                                                     std::size_t peers) const {
+        if (do_walls_agree(own, peers)) return own;
+        std::vector<clock_offset> times{own};
+        for (const vote& v : votes_) {
+            if (v.wall.has_value()) times.push_back(v.agreed.value_or(*v.wall));
+            if (!earlier.has_value()) earlier = v.agreed;
+        }
+        if (times.size() == 1) return std::nullopt;
+        for (const clock_offset time : times) {
+            const auto support = std::ranges::count_if(
+                times, [time](clock_offset other) { return clocks_agree(time, other); });
+            if (2 * static_cast<std::size_t>(support) > times.size()) return time;
+        }
+        // In a tie, the clock wins that has kept pace with the steady clock since an earlier agreement.
+        for (const clock_offset time : times)
+            if (earlier.has_value() && clocks_agree(time, *earlier)) return time;
+        return std::nullopt;
+    }
+
+private:
+    template <class Predicate>
+    [[nodiscard]] std::size_t count(Predicate holds) const {
+        return static_cast<std::size_t>(std::ranges::count_if(votes_, holds));
+    }
+
+    /// Three wall clocks, or all of a smaller ring, overrule earlier agreements. Otherwise a cluster could never follow
+    /// a correction of all its clocks.
+    [[nodiscard]] bool do_walls_agree(clock_offset own, std::size_t peers) const {
+        const std::size_t agreeing = count(
+            [own](const vote& v) { return v.wall.has_value() && clocks_agree(own, *v.wall); });
+        return agreeing > 0 && agreeing + abstentions() >= std::min<std::size_t>(peers, 2);
+    }
+
+    std::vector<vote> votes_;
+};
+
+}  // namespace coterie::inline v0::replication::detail

@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// A replicated map in which a wall clock is wrong. No write is lost, no deleted key returns, and no other node stops.
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include <coterie/core/versioned_codec.hpp>
+#include <coterie/core/wire.hpp>
+#include <coterie/replication/replicated_map.hpp>
+#include <coterie/replication/store_event.hpp>
+#include <coterie/replication/store_message.hpp>
+
+#include "replication/map_cluster.hpp"
+#include "support/catch.hpp"
+
+using namespace coterie;
+using namespace std::chrono_literals;
+
+namespace {
+
+using clocked_map = test::map_cluster<test::text>;
+using replication::outcome;
+
+// The last one leads to 1970.
+constexpr std::array<std::chrono::seconds, 7> clock_errors{3s, -3s,      720h,     -720h,
+                                                           1h, 100'000h, -500'000h};
+
+replication::replicated_map_options with_scans(std::chrono::nanoseconds grace = 240h) {
+    auto options = clocked_map::plain();
+    options.copies.grace = grace;
+    options.copies.page_interval = 1s;
+    options.copies.sync_interval = 100ms;
+    return options;
+}
+
+void boot_with_error(auto& s, const std::string& node, std::chrono::nanoseconds error) {
+    s.crash(node);
+    s.shift_clock(node, error);
+    s.start(node);
+}
+
+std::string read_text(clocked_map& s, const std::string& node,
+                      const replication::read_options& how = {}) {
+    const auto read = s.read(node, "k", how);
+    if (read.result != outcome::ok) return describe(read.result);
+    return read.value.value() != nullptr ? *read.value.value() : "nothing";
+}
+
+/// Deletes the key on a and b. The node c is down, and still has the value.
+void delete_without_c(clocked_map& s) {
+    REQUIRE(s.write("a", "k", "v", {.w = 3, .dw = 3}).result == outcome::ok);
+    s.crash("c");
+    REQUIRE(s.write("a", "k", {}, {.dw = 2}).result == outcome::ok);
+}
+
+/// From now on a node responds to clock probes as earlier releases do.
+void respond_as_release(clocked_map& s, const std::vector<std::string>& nodes) {
+    s.lose_if([&s, nodes](const clocked_map::letter& l) {
+        if (!std::holds_alternative<replication::clock_answer>(l.what.what)) return false;
+        for (const std::string& node : nodes) {
+            if (l.from != node) continue;
+            clocked_map::letter old = l;
+            old.what.what = replication::fetch_answer<std::string, test::text>{.done = 1};
+            s.mail().push_back(old);
+            return true;
+        }
+        return false;
+    });
+}
+
+}  // namespace
+
+TEST_CASE("nodes that boot with a clock far ahead keep their tombstones", "[wrong_clocks]") {
+    for (const bool is_corrected : {true, false}) {
+        CAPTURE(is_corrected);
+        clocked_map s({"a", "b", "c"}, 3, with_scans());
+        delete_without_c(s);
+        for (const char* node : {"a", "b"}) {
+            boot_with_error(s, node, 720h);
+            s.run(5s);
+            if (is_corrected) s.shift_clock(node, 0h);
+            s.run(25s);
+        }
+        s.start("c");
+        s.run(10s);
+        CHECK(s.at("a", "k").is_deleted());
+        CHECK(s.at("b", "k").is_deleted());
+        CHECK(read_text(s, "c") == "nothing");
+    }
+}
+
+TEST_CASE("a node that boots far ahead and reaches nobody keeps its tombstones", "[wrong_clocks]") {
+    clocked_map s({"a", "b", "c"}, 3, with_scans());
+    delete_without_c(s);
+    s.isolate("a");
+    boot_with_error(s, "a", 720h);
+    s.run(1min);
+    CHECK(s.read("a", "k", {.r = 1}).value.is_deleted());
+}
+
+TEST_CASE("a glitch of a clock leaves no trace in the writes of siblings", "[wrong_clocks]") {
+    for (const auto error : clock_errors) {
+        CAPTURE(error.count());
+        test::map_cluster<test::texts> s({"a", "b", "c"}, 3, with_scans());
+        s.shift_clock("a", error);
+        s.run(1s);
+        CHECK(s.write("a", "k", {.value = "during"}, {.w = 3}).result == outcome::ok);
+        s.shift_clock("a", 0s);
+        s.run(1s);
+        CHECK(s.write("a", "k", {.value = "after"}, {.w = 3}).result == outcome::ok);
+        CHECK(s.read("b", "k", {.r = 3}).value.values().size() == 2);
+    }
+}
+
+TEST_CASE("writes through a node with a wrong clock keep their order", "[wrong_clocks]") {
+    for (const auto error : clock_errors) {
+        for (const bool boots : {false, true}) {
+            for (const std::vector<std::string>& nodes :
+                 {std::vector<std::string>{"a", "b"}, {"a", "b", "c"}}) {
+                CAPTURE(error.count(), boots, nodes.size());
+                clocked_map s(nodes, 3, with_scans());
+                s.write("b", "k", "first", {.dw = 2});
+                s.run(1s);
+                s.shift_clock("a", error);
+                if (boots) s.restart("a");
+                CHECK(s.write("a", "k", "second", {.dw = 2}).result == outcome::ok);
+                CHECK(read_text(s, "b") == "second");
+                CHECK(std::chrono::milliseconds(s["a"].status().copies.clock_error) ==
+                      std::chrono::abs(error));
+                s.run(1s);
+                s.restart("b");
+                CHECK(s.write("b", "k", "third").result == outcome::ok);
+                s.shift_clock("a", 0s);
+                CHECK(read_text(s, "a", {.r = 1}) == "third");
+                CHECK(s["a"].status().copies.clock_error == 0);
+            }
+        }
+    }
+}
+
+TEST_CASE("a write waits for the peers' clocks, unless it needs no peer", "[wrong_clocks]") {
+    clocked_map s({"a", "b", "c"}, 3, with_scans());
+    s.isolate("a");
+    boot_with_error(s, "a", 1h);
+    CHECK(s.write("a", "k", "v").result == outcome::timeout);
+    CHECK(s.keys("a").size() == 0);
+    boot_with_error(s, "a", 0h);
+    CHECK(s.write("a", "k", "v", {.w = 1}).result == outcome::ok);
+}
+
+TEST_CASE("a replica acknowledges no write that a value from the future hides", "[wrong_clocks]") {
+    clocked_map s({"a", "b", "c"}, 3, with_scans());
+    s.isolate("a");
+    boot_with_error(s, "a", 1h);
+    s.write("a", "k", "future", {.w = 1});
+    s.shift_clock("a", 0h);
+    s.heal();
+    s.run(1s);
+    CHECK(s.write("b", "k", "new", {.w = 3}).result == outcome::partial);
+    CHECK(s.write("b", "k", "newer").result == outcome::ok);
+    CHECK(read_text(s, "a") == "newer");
+}
+
+TEST_CASE("a hint outlives a wrong boot clock, and is not sent before its age is known",
+          "[wrong_clocks]") {
+    const auto is_delivered = [](std::chrono::nanoseconds error, std::chrono::nanoseconds away) {
+        clocked_map s({"a", "b", "c"}, 1, with_scans(1min));
+        const std::string home = s.replicas("k")[0];
+        const std::string other = home == "a" ? "b" : "a";
+        for (const char* node : {"a", "b", "c"})
+            if (node != other) s.isolate(node);
+        s.notice();
+        s.write(other, "k", "v", {.w = 1, .dw = 1, .is_sloppy = true});
+        s.crash(other);
+        s.run(away);
+        s.heal();
+        s.lose_if([](const clocked_map::letter& l) { return l.what.is_about_clocks(); });
+        boot_with_error(s, other, error);
+        s.run(2s);
+        s.lose_if({});
+        s.run(10s);
+        return s.keys(home).size() == 1;
+    };
+    CHECK(is_delivered(720h, 1s));
+    CHECK_FALSE(is_delivered(-720h, 2min));
+}
+
+TEST_CASE("nodes that restart often purge tombstones, whatever one clock says", "[wrong_clocks]") {
+    for (const std::chrono::seconds error : {0h, 720h, -720h}) {
+        CAPTURE(error.count());
+        clocked_map s({"a", "b", "c"}, 3, with_scans(1min));
+        s.shift_clock("a", error);
+        s.write("b", "k", {}, {.w = 3, .dw = 3});
+        for (int round = 1; round <= 4; ++round) {
+            for (const char* node : {"a", "b", "c"}) {
+                s.restart(node);
+                s.run(6s);
+            }
+            const std::size_t kept = s.keys("a").size() + s.keys("b").size() + s.keys("c").size();
+            CHECK(kept == (round < 4 ? 3 : 0));
+        }
+    }
+}
+
+TEST_CASE("a cluster follows a step of all its clocks", "[wrong_clocks]") {
+    clocked_map s({"a", "b", "c"}, 3, with_scans());
+    for (const char* node : {"a", "b", "c"}) {
+        s.shift_clock(node, 1h);
+        s.run(10s);
+    }
+    for (const char* node : {"a", "b", "c"}) {
+        CHECK(s[node].status().copies.clock_error == 0);
+        CHECK(s.write(node, "k", node, {.w = 3}).result == outcome::ok);
+    }
+}
+
+TEST_CASE("a node without peers keeps the order of writes by any clock", "[wrong_clocks]") {
+    for (const auto error : clock_errors) {
+        CAPTURE(error.count());
+        clocked_map s({"a"}, 1, with_scans());
+        s.write("a", "k", "first", {.dw = 1});
+        boot_with_error(s, "a", error);
+        CHECK(s.write("a", "k", "second").result == outcome::ok);
+        CHECK(read_text(s, "a") == "second");
+        s.shift_clock("a", 0s);
+        s.run(1s);
+        CHECK(s.write("a", "k", {}).result == outcome::ok);
+        CHECK(read_text(s, "a") == "nothing");
+    }
+}
+
+TEST_CASE("a node without peers purges tombstones after a boot in 1970", "[wrong_clocks]") {
+    clocked_map s({"a"}, 1, with_scans(1min));
+    s.write("a", "k", {}, {.dw = 1});
+    boot_with_error(s, "a", -500'000h);
+    s.run(5s);
+    s.shift_clock("a", 0s);
+    s.run(50s);
+    CHECK(s.keys("a").size() == 1);
+    s.run(20s);
+    CHECK(s.keys("a").size() == 0);
+}
+
+TEST_CASE("beside earlier releases a node writes and purges by its own clock", "[wrong_clocks]") {
+    clocked_map s({"a", "b", "c"}, 3, with_scans(1min));
+    respond_as_release(s, {"b", "c"});
+    s.isolate("c");
+    s.restart("a");
+    CHECK(s.write("a", "k", {}).result == outcome::ok);
+    s.run(5s);
+    s.shift_clock("a", 720h);
+    s.run(5s);
+    s.shift_clock("a", 0h);
+    CHECK(s.keys("a").size() == 1);
+    s.run(1min);
+    CHECK(s.keys("a").size() == 0);
+}
+
+TEST_CASE("only the response to a clock probe is sent in version 3", "[wrong_clocks]") {
+    using message = replication::store_message<std::string, test::text>;
+    using codec_type = versioned_codec<message>;
+    const message response{
+        .request = 5, .ring = 1, .what = replication::clock_answer{.wall = 9, .agreed = 4}};
+    CHECK(codec_type::version_of(response) == 3);
+    std::vector<int> bytes;
+    for (const std::byte b : encode(response)) bytes.push_back(std::to_integer<int>(b));
+    CHECK(bytes == std::vector{5, 1, 11, 9, 1, 4});
+
+    clocked_map s({"a", "b"});
+    s.restart("a");
+    REQUIRE(s.mail().size() == 1);
+    CHECK(s.mail().front().what.is_about_clocks());
+    CHECK(codec_type::version_of(s.mail().front().what) == 1);
+}
