@@ -19,6 +19,7 @@
 #include <stdexcept>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include <coterie/check/key_value_model.hpp>
@@ -32,6 +33,7 @@
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
+#include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
 
 #include "replication/map_cluster.hpp"
@@ -72,10 +74,9 @@ public:
         // A single replica cannot survive the loss of its disk.
         loses_disks_ = has("lost disk") || has("restore") || has("flipped bit");
         // A wrong clock shows only beside a right one.
-        const bool has_wrong_clock =
-            has("clock step") || has("clock glitch") || has("wrong boot clock");
-        if (has_wrong_clock) std::erase(faults_, "skew");
-        least_ = loses_disks_ || has_wrong_clock ? 2 : 1;
+        has_wrong_clock_ = has("clock step") || has("clock glitch") || has("wrong boot clock");
+        if (has_wrong_clock_) std::erase(faults_, "skew");
+        least_ = loses_disks_ || has_wrong_clock_ ? 2 : 1;
         copies_ = chance(0.5) ? 3 : between(least_, 5);
         for (unsigned n = between(least_, 6); n > 0; --n)
             nodes_.push_back({.name = "n" + std::to_string(n)});
@@ -164,6 +165,11 @@ private:
         if (happens) ++(*counts_)[what];
         return happens;
     }
+    /// Returns whether a node asks itself for an update, in a run with a wrong clock.
+    [[nodiscard]] bool is_own_update(const typename cluster::letter& l) const {
+        return has_wrong_clock_ && l.from == l.to &&
+               std::holds_alternative<replication::update_request<std::string, Value>>(l.what.what);
+    }
     [[nodiscard]] bool is_up(const node& n) const { return s_.is_running(n.name); }
     [[nodiscard]] bool is_complete(const node& n) const {
         if (!is_up(n)) return false;
@@ -219,6 +225,13 @@ private:
         options.copies.is_new_cluster = is_new_cluster;
         options.copies.is_restored = is_restored;
         ++n.starts;
+        // No host carries a node's messages to itself across a restart. A replica relies on that when it takes its own
+        // coordinator's word that an update may go ahead without a confirmed time.
+        const auto is_stale = [this, &n](const auto& l) {
+            return l.to == n.name && is_own_update(l);
+        };
+        s_.take(is_stale);
+        std::erase_if(late_, is_stale);
         // The boot number is left out, the same for all starts of all nodes, or a count on each node.
         s_.start(n.name, boot_ == 2 ? n.starts : boot_, views_[n.view], options);
         if (is_up(n)) return;
@@ -383,7 +396,9 @@ private:
             if (s_.mail().empty()) return false;
             late_.push_back(s_.mail().front());
         } else if (fault == "delay") {
-            s_.hold_back([this, to = n.name](const auto& l) { return l.to == to && chance(0.5); });
+            s_.hold_back([this, to = n.name](const auto& l) {
+                return l.to == to && !is_own_update(l) && chance(0.5);
+            });
         } else if (fault == "partition") {
             std::vector<std::vector<std::string>> sides(2);
             for (const node& m : nodes_) sides[between(0, 1)].push_back(m.name);
@@ -498,6 +513,8 @@ private:
         }
         s_.notice();
         pass(2000);
+        // A node keeps a correction of its clock until its next round of probes, 5 s later.
+        if (has_wrong_clock_) pass(5000);
         if (!requests_.empty()) violate("a request has no response");
     }
     [[nodiscard]] bool do_replicas_agree() const {
@@ -543,6 +560,7 @@ private:
     unsigned boot_ = between(0, 2);
     bool strikes_at_events_ = chance(0.5);
     bool loses_disks_ = false;
+    bool has_wrong_clock_ = false;
     unsigned least_ = 1, copies_ = 1;
     std::vector<std::string> faults_;
     std::string setup_;
