@@ -4701,6 +4701,95 @@ concept file_system = requires(F& files, const std::string& path, std::uint64_t 
 
 }
 
+// <coterie/core/filtered_clock.hpp>
+namespace coterie::inline v0 {
+
+struct filtered_clock_options {
+
+    std::chrono::nanoseconds max_step = std::chrono::milliseconds(200);
+
+    std::chrono::nanoseconds patience = std::chrono::minutes(1);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (max_step < std::chrono::milliseconds(1)) return "max_step: expected 1 ms or more";
+        if (patience.count() < 0) return "patience: expected 0 or more";
+        return nullptr;
+    }
+};
+
+template <wall_clock Clock = system_clock, monotonic_clock SteadyClock = steady_clock>
+class filtered_clock {
+public:
+
+    explicit filtered_clock(const filtered_clock_options& options = {}, Clock clock = Clock(),
+                            SteadyClock steady = SteadyClock()) noexcept
+        : options_(options),
+          clock_(std::forward<Clock>(clock)),
+          steady_(std::forward<SteadyClock>(steady)) {
+        COTERIE_DETAIL_REQUIRE_VALID(options);
+        accept();
+    }
+
+    [[nodiscard]] wall_time now() noexcept {
+        const reading r = read();
+        const std::uint64_t trusted = trusted_.load(std::memory_order_relaxed);
+        if (is_near(r.offset, trusted, options_.max_step) || has_lasted(r)) {
+
+            if (!is_near(r.offset, trusted, std::chrono::microseconds(100)))
+                trusted_.store(r.offset, std::memory_order_relaxed);
+            if (stepped_at_.load(std::memory_order_relaxed) != never)
+                stepped_at_.store(never, std::memory_order_relaxed);
+            return r.wall;
+        }
+        const auto steady = static_cast<std::uint64_t>(r.steady.time_since_epoch().count());
+        return wall_time(std::chrono::nanoseconds(static_cast<std::int64_t>(steady + trusted)));
+    }
+
+    void accept() noexcept { trusted_.store(read().offset, std::memory_order_relaxed); }
+
+private:
+    struct reading {
+        wall_time wall;
+        steady_time steady;
+        std::uint64_t offset;
+    };
+    static constexpr steady_time::rep never = steady_time::max().time_since_epoch().count();
+
+    [[nodiscard]] reading read() noexcept {
+        const wall_time wall = clock_.now();
+        const steady_time steady = steady_.now();
+        return {.wall = wall,
+                .steady = steady,
+                .offset = static_cast<std::uint64_t>(wall.time_since_epoch().count()) -
+                          static_cast<std::uint64_t>(steady.time_since_epoch().count())};
+    }
+
+    [[nodiscard]] static bool is_near(std::uint64_t a, std::uint64_t b,
+                                      std::chrono::nanoseconds most) noexcept {
+        return std::min(a - b, b - a) <= static_cast<std::uint64_t>(most.count());
+    }
+
+    [[nodiscard]] bool has_lasted(const reading& r) noexcept {
+
+        const std::uint64_t stepped_to = stepped_to_.load(std::memory_order_acquire);
+        const steady_time::rep since = stepped_at_.load(std::memory_order_relaxed);
+        if (since != never && is_near(r.offset, stepped_to, options_.max_step))
+            return r.steady - steady_time(std::chrono::nanoseconds(since)) >= options_.patience;
+        stepped_at_.store(r.steady.time_since_epoch().count(), std::memory_order_relaxed);
+        stepped_to_.store(r.offset, std::memory_order_release);
+        return false;
+    }
+
+    filtered_clock_options options_;
+    [[no_unique_address]] Clock clock_;
+    [[no_unique_address]] SteadyClock steady_;
+    std::atomic<std::uint64_t> trusted_{0};
+    std::atomic<std::uint64_t> stepped_to_{0};
+    std::atomic<steady_time::rep> stepped_at_{never};
+};
+
+}
+
 // <coterie/core/fork.hpp>
 #if __has_include(<sys/mman.h>) && !defined(__wasi__)
 #define COTERIE_DETAIL_CAN_FORK 1
@@ -10517,6 +10606,25 @@ private:
 
 }
 
+// <coterie/crdt/detail/next_timestamp.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+template <class T>
+concept countable_timestamp = std::integral<T> || std::same_as<T, causality::hybrid_timestamp>;
+
+template <countable_timestamp T>
+[[nodiscard]] constexpr T next_timestamp(const T* seen, T now) noexcept {
+    if (seen == nullptr || *seen < now) return now;
+    if constexpr (std::integral<T>) {
+        return *seen == std::numeric_limits<T>::max() ? *seen : static_cast<T>(*seen + 1);
+    } else {
+        const std::uint64_t word = seen->word();
+        return T::from_word(next_timestamp(&word, now.word()));
+    }
+}
+
+}
+
 // <coterie/crdt/lww_map.hpp>
 namespace coterie::inline v0::crdt {
 
@@ -10555,6 +10663,14 @@ public:
 
     lww_map remove(const Replica& r, Timestamp timestamp, Key key) {
         return write({std::move(key), std::move(timestamp), r, std::nullopt});
+    }
+
+    [[nodiscard]] Timestamp next_timestamp(const Key& key, Timestamp now) const
+        requires detail::countable_timestamp<Timestamp>
+    {
+        const held_row* const found = rows_.find(key);
+        return detail::next_timestamp(
+            found != nullptr ? &detail::value_in(*found).timestamp : nullptr, now);
     }
 
     [[nodiscard]] const Value* find(const Key& key) const {
@@ -10760,6 +10876,12 @@ public:
         delta.last_ = last_type(std::in_place, std::move(timestamp), r, std::move(v));
         merge(delta);
         return delta;
+    }
+
+    [[nodiscard]] Timestamp next_timestamp(Timestamp now) const noexcept
+        requires detail::countable_timestamp<Timestamp>
+    {
+        return detail::next_timestamp(timestamp(), now);
     }
 
     [[nodiscard]] const T* value() const noexcept { return part<2>(); }
@@ -34667,6 +34789,7 @@ public:
                 return refusal(why, raft.leader());
             }
             index_ = *index;
+            before_ = raft.members();
             term_ = raft.term();
         }
 
@@ -34689,15 +34812,18 @@ private:
         return true;
     }
 
-    [[nodiscard]] static bool has_role(const configuration& members, const member_change& c) {
+    [[nodiscard]] bool has_role(const configuration& members, const member_change& c) const {
         if (c.what == change_kind::add_voter) return members.counts(c.node);
         if (c.what == change_kind::add_learner) return members.is_learner(c.node);
 
-        if (has_rule(members) && members.is_voter(c.node)) return !members.counts(c.node);
+        if (has_rule(members) && members.is_voter(c.node))
+            return !members.counts(c.node) ||
+                   disk_number(members, c.node) != disk_number(before_, c.node);
         return !members.contains(c.node);
     }
 
     std::vector<member_change> changes_;
+    configuration before_;
     std::uint64_t index_ = 0;
 };
 
@@ -40889,7 +41015,7 @@ private:
 
 #endif
 
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_SIM)
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
 
 // <coterie/core/detail/failure_of.hpp>
 namespace coterie::inline v0::detail {
@@ -44981,6 +45107,79 @@ private:
 
 }
 
+// <coterie/coordination/detail/worker_times.hpp>
+namespace coterie::inline v0::coordination::detail {
+
+struct worker_times {
+
+    struct span {
+        sys_milliseconds from;
+        sys_milliseconds until;
+    };
+    static constexpr std::size_t max_unused = 16;
+
+    sys_milliseconds mark;
+    std::vector<span> unused;
+
+    [[nodiscard]] sys_milliseconds first_unused(sys_milliseconds earliest,
+                                                std::chrono::milliseconds length) const {
+        for (const span& gap : unused) {
+            const sys_milliseconds from = std::max(gap.from, earliest);
+            if (std::min(gap.until, mark) - from >= length) return from;
+        }
+        return std::max(mark, earliest);
+    }
+
+    [[nodiscard]] worker_times with_used(span used) const {
+        worker_times next{.mark = std::max(mark, used.until), .unused = {}};
+        const auto keep = [&next](sys_milliseconds from, sys_milliseconds until) {
+            if (from < until) next.unused.push_back({.from = from, .until = until});
+        };
+        for (const span& gap : unused) {
+            const sys_milliseconds until = std::min(gap.until, mark);
+            keep(gap.from, std::min(until, used.from));
+            keep(std::max(gap.from, used.until), until);
+        }
+        keep(mark, used.from);
+
+        while (next.unused.size() > max_unused)
+            next.unused.erase(std::ranges::min_element(
+                next.unused, {}, [](const span& gap) { return gap.until - gap.from; }));
+        return next;
+    }
+
+    [[nodiscard]] std::string unused_text() const {
+        std::string text;
+        for (const span& gap : unused) {
+            if (!text.empty()) text += ' ';
+            text += std::to_string(gap.from.time_since_epoch().count());
+            text += ' ';
+            text += std::to_string(gap.until.time_since_epoch().count());
+        }
+        return text;
+    }
+
+    [[nodiscard]] static std::vector<span> read_unused(std::string_view text) {
+        std::vector<sys_milliseconds> bounds;
+        while (!text.empty() && bounds.size() < 2 * max_unused) {
+            const std::string_view word = text.substr(0, text.find(' '));
+            text.remove_prefix(std::min(word.size() + 1, text.size()));
+            std::int64_t count = 0;
+            const auto [end, error] =
+                std::from_chars(word.data(), word.data() + word.size(), count);
+            if (error != std::errc() || end != word.data() + word.size() || count < 0) return {};
+            bounds.emplace_back(std::chrono::milliseconds(count));
+        }
+        if (!text.empty() || bounds.size() % 2 != 0 || !std::ranges::is_sorted(bounds)) return {};
+        std::vector<span> spans;
+        for (std::size_t i = 0; i < bounds.size(); i += 2)
+            spans.push_back({.from = bounds[i], .until = bounds[i + 1]});
+        return spans;
+    }
+};
+
+}
+
 // <coterie/coordination/worker_ids.hpp>
 namespace coterie::inline v0::coordination {
 
@@ -45066,7 +45265,7 @@ private:
 
     struct record {
         std::uint64_t modified = 0;
-        sys_milliseconds until = sys_milliseconds::min();
+        worker_times times;
         bool is_held = false;
     };
 
@@ -45077,16 +45276,44 @@ private:
     [[nodiscard]] std::string key_of(std::uint64_t worker) const {
         return options_.folder + '/' + std::to_string(worker);
     }
-    [[nodiscard]] static sys_milliseconds wall(const task_context& c) {
+    [[nodiscard]] static std::chrono::milliseconds rounded_up(std::chrono::nanoseconds d) {
 
-        return std::chrono::ceil<std::chrono::milliseconds>(c.wall.at(c.now));
+        return std::chrono::ceil<std::chrono::milliseconds>(d);
+    }
+    [[nodiscard]] static sys_milliseconds time_of(const wall_guess& guess, const task_context& c) {
+        return sys_milliseconds(rounded_up(guess.at(c.now).time_since_epoch()));
+    }
+    [[nodiscard]] sys_milliseconds wall(const task_context& c) const { return time_of(wall_, c); }
+    [[nodiscard]] std::chrono::nanoseconds drift(const task_context& c) const {
+        return wall_.error(c.now, c.store.options().lease.max_drift_ppm);
     }
 
-    [[nodiscard]] static sys_milliseconds after(std::chrono::nanoseconds d, const task_context& c) {
-        const std::uint32_t drift = c.store.options().lease.max_drift_ppm;
-        return wall(c) +
+    [[nodiscard]] sys_milliseconds after(std::chrono::nanoseconds d, const task_context& c) const {
+        return std::max(latest_, wall(c)) + rounded_up(d + drift(c));
+    }
 
-               std::chrono::ceil<std::chrono::milliseconds>(d + c.wall.error(c.now, drift));
+    bool follow_wall(const task_context& c) {
+        const std::chrono::milliseconds moved = time_of(c.wall, c) - wall(c);
+        const auto largest = rounded_up(options_.ahead + options_.max_clock_error + drift(c));
+        if (moved > largest || -moved > largest) {
+
+            latest_ = std::max(latest_, until_);
+            return false;
+        }
+
+        latest_ = std::max(latest_, wall(c));
+        wall_ = c.wall;
+        return true;
+    }
+
+    [[nodiscard]] transaction reserve(sys_milliseconds until) const {
+        const worker_times times = claimed_.with_used({.from = from_, .until = until});
+        transaction t{.when = {{.key = key_of(worker_), .modified = modified_}},
+                      .then = {put(key_of(worker_), text_of(times.mark))}};
+
+        if (step_ == step::claiming || from_ < claimed_.mark)
+            t.then.push_back(put(key_of(worker_) + ".gaps", times.unused_text()));
+        return t;
     }
     [[nodiscard]] static std::string text_of(sys_milliseconds t) {
         return std::to_string(t.time_since_epoch().count());
@@ -45107,12 +45334,7 @@ private:
     [[nodiscard]] std::map<std::uint64_t, record> read(const std::vector<key_value>& keys) const;
     void choose(const reply& all, const task_context& c);
     void claim(std::uint64_t worker, const record& as, const task_context& c);
-    void extend(const task_context& c) {
-        asked_until_ = std::max(until_, after(options_.ahead, c));
-        is_committing_ = true;
-        c.commit({.when = {{.key = key_of(worker_), .modified = modified_}},
-                  .then = {put(key_of(worker_), text_of(asked_until_))}});
-    }
+    void extend(const task_context& c);
     void hold(const reply& a, const task_context& c) {
         modified_ = a.revision;
         until_ = asked_until_;
@@ -45140,6 +45362,9 @@ private:
     std::uint64_t lease_ = 0;
     std::uint64_t worker_ = 0;
     std::uint64_t modified_ = 0;
+    worker_times claimed_;
+    wall_guess wall_;
+    sys_milliseconds latest_;
     sys_milliseconds from_;
     sys_milliseconds until_;
     sys_milliseconds asked_until_;
@@ -45147,6 +45372,7 @@ private:
     bool is_committing_ = false;
     bool is_ending_ = false;
     bool has_rested_ = false;
+    bool was_stepped_ = false;
     client_event why_;
 };
 
@@ -45159,34 +45385,47 @@ inline auto worker_task::read(const std::vector<key_value>& keys) const
         name.remove_prefix(options_.folder.size() + 1);
         const bool is_holder = name.ends_with(".holder");
         if (is_holder) name.remove_suffix(std::string_view(".holder").size());
+        const bool is_gaps = !is_holder && name.ends_with(".gaps");
+        if (is_gaps) name.remove_suffix(std::string_view(".gaps").size());
         const auto worker = parse<std::uint64_t>(name);
         if (!worker || *worker >= options_.count) continue;
         if (is_holder) {
             all[*worker].is_held = true;
             continue;
         }
+        if (is_gaps) {
+            all[*worker].times.unused = worker_times::read_unused(k.value);
+            continue;
+        }
         all[*worker].modified = k.modified;
 
         constexpr std::int64_t last = std::int64_t{230} * 366 * 86'400'000;
         const std::int64_t until = parse<std::int64_t>(k.value).value_or(last + 1);
-        all[*worker].until = 0 <= until && until <= last
-                                 ? sys_milliseconds(std::chrono::milliseconds(until))
-                                 : sys_milliseconds::max();
+        all[*worker].times.mark = 0 <= until && until <= last
+                                      ? sys_milliseconds(std::chrono::milliseconds(until))
+                                      : sys_milliseconds::max();
     }
     return all;
 }
 
 inline void worker_task::choose(const reply& all, const task_context& c) {
     const std::map<std::uint64_t, record> known = read(all.keys);
-    const sys_milliseconds now = wall(c);
+    wall_ = c.wall;
+
+    const sys_milliseconds now = std::max(wall(c), sys_milliseconds());
+    const std::chrono::milliseconds ahead = rounded_up(options_.ahead);
     std::vector<std::uint64_t> free;
+    std::vector<std::uint64_t> last_choices;
     sys_milliseconds first = sys_milliseconds::max();
     for (const auto& [worker, r] : known) {
         if (r.is_held) continue;
-        if (r.until <= now) free.push_back(worker);
-        first = std::min(first, r.until);
+
+        const sys_milliseconds from = r.times.first_unused(now, ahead);
+        if (from == now) (r.times.mark <= now - ahead ? free : last_choices).push_back(worker);
+        first = std::min(first, from);
     }
     const std::uint64_t never_used = options_.count - known.size();
+    if (never_used + free.size() == 0) free = std::move(last_choices);
     if (never_used + free.size() == 0) {
         if (!limit_.waits) return leave({.what = client_event::timed_out}, c);
         step_ = step::resting;
@@ -45196,6 +45435,7 @@ inline void worker_task::choose(const reply& all, const task_context& c) {
                       .revision = all.revision,
                       .keys = all_below(options_.folder + '/')});
     }
+    from_ = now;
     std::uint64_t n = random_() % (never_used + free.size());
     if (n < free.size()) {
         const std::uint64_t worker = free[static_cast<std::size_t>(n)];
@@ -45209,14 +45449,34 @@ inline void worker_task::choose(const reply& all, const task_context& c) {
 inline void worker_task::claim(std::uint64_t worker, const record& as, const task_context& c) {
     step_ = step::claiming;
     worker_ = worker;
-    from_ = std::max(as.until, wall(c));
-
-    asked_until_ = from_ + std::chrono::ceil<std::chrono::milliseconds>(options_.ahead);
+    claimed_ = as.times;
+    latest_ = from_;
+    asked_until_ = from_ + rounded_up(options_.ahead);
     const std::string key = key_of(worker);
+    transaction t = reserve(asked_until_);
+    t.when = {{.key = key, .modified = as.modified}, absent(key + ".holder")};
+    t.then.push_back(put(key + ".holder", options_.value, own_lease));
     is_committing_ = true;
-    c.commit({.when = {{.key = key, .modified = as.modified}, absent(key + ".holder")},
-              .then = {put(key, text_of(asked_until_)),
-                       put(key + ".holder", options_.value, own_lease)}});
+    c.commit(std::move(t));
+}
+
+inline void worker_task::extend(const task_context& c) {
+
+    const auto give_up = [&](const char* reason) {
+        latest_ = std::max(latest_, until_);
+        leave({.what = client_event::lost, .reason = reason}, c);
+    };
+    const bool is_stepped = !follow_wall(c);
+    if (std::exchange(was_stepped_, is_stepped) && is_stepped)
+        return give_up("the wall clock was stepped");
+    const sys_milliseconds until =
+        std::max(until_, wall(c) + rounded_up(options_.ahead + drift(c)));
+    if (claimed_.first_unused(from_, until - from_) != from_)
+        return give_up("a clock that was ahead has used the next times");
+    asked_until_ = until;
+    latest_ = std::max(latest_, until - rounded_up(options_.ahead));
+    is_committing_ = true;
+    c.commit(reserve(until));
 }
 
 inline void worker_task::stop(const task_context& c) { leave({.what = client_event::released}, c); }
@@ -45235,10 +45495,10 @@ inline void worker_task::leave(client_event why, const task_context& c) {
 inline void worker_task::give_back(const task_context& c) {
     if (modified_ == 0) return finish(why_, c);
     step_ = step::leaving;
-    const std::string key = key_of(worker_);
-    c.give_back({.when = {{.key = key, .modified = modified_}},
-                 .then = {put(key, text_of(std::min(after(options_.max_clock_error, c), until_))),
-                          erase(key + ".holder")}});
+    follow_wall(c);
+    transaction t = reserve(std::min(after(options_.max_clock_error, c), until_));
+    t.then.push_back(erase(key_of(worker_) + ".holder"));
+    c.give_back(std::move(t));
 }
 
 inline void worker_task::take(const session_result& r, const task_context& c) {
@@ -46409,12 +46669,8 @@ inline std::optional<steady_time> server::next_deadline() const {
 
 #endif
 
-#if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_SIM)
-#include <map>
-
-#endif
-
 #if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
+#include <map>
 
 // <coterie/core/callback_slot.hpp>
 namespace coterie::inline v0 {
@@ -46457,7 +46713,6 @@ private:
 };
 
 }
-#include <map>
 
 // <coterie/core/host_timer.hpp>
 namespace coterie::inline v0 {
@@ -47027,6 +47282,10 @@ public:
 
     void on_event(callback<void(const event&)> handler) { handler_.set(std::move(handler)); }
 
+    void subscribe(callback<void(const event&)> listener) {
+        listeners_.emplace(listeners_.size(), std::move(listener));
+    }
+
     bool cancel(call_id id) { return any_hosted::cancel(id); }
 
 private:
@@ -47096,6 +47355,8 @@ private:
     std::vector<outgoing<std::string, message>> held_messages_;
     std::vector<outgoing_event<event>> held_events_;
     callback_slot<const event&> handler_;
+
+    std::map<std::size_t, callback<void(const event&)>> listeners_;
     std::vector<std::byte> packet_;
     std::vector<std::byte> record_;
 
@@ -47109,10 +47370,6 @@ private:
 };
 
 }
-
-#endif
-
-#if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_SIM)
 
 // <coterie/core/basic_host.hpp>
 namespace coterie::inline v0 {
@@ -48086,7 +48343,7 @@ void release(std::vector<T>& held, persist_token durable, Use use) {
             held[kept - 1] = std::move(held[i]);
         }
     }
-    held.resize(kept);
+    held.erase(held.begin() + static_cast<std::ptrdiff_t>(kept), held.end());
 }
 
 }
@@ -48140,6 +48397,7 @@ void hosted<P>::persisted(persist_token token) {
 
 template <hostable_protocol P>
 void hosted<P>::tell(const event& e) {
+    for (auto& listener : listeners_) host_->run_guarded([&] { listener.second(e); });
     if constexpr (requires { this->responses_in(e); }) {
         const auto responses = this->responses_in(e);
         if (responses.has_value() && calls_.respond(*responses, &e)) return;
@@ -48364,6 +48622,2259 @@ inline std::expected<replicated_server, host_error> add_replicated_server(
 #endif
 
 #if defined(COTERIE_WITH_MEMBERSHIP)
+#include <map>
+
+#endif
+
+#if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
+#include <set>
+
+// <coterie/core/detail/standard_codecs.hpp>
+namespace coterie::inline v0::detail {
+
+template <class T>
+struct default_codec {};
+
+template <class T, class Number>
+struct number_codec {
+    using encoded_as = Number;
+
+    static constexpr void encode(writer& w, T x) {
+        codec<Number>::encode(w, static_cast<Number>(x));
+    }
+    static constexpr std::expected<T, decode_error> decode(reader& r) {
+        return r.result(static_cast<T>(r.value<Number>()));
+    }
+};
+
+template <>
+struct default_codec<char> : number_codec<char, std::uint8_t> {};
+
+template <class E>
+    requires std::is_enum_v<E> && requires(std::underlying_type_t<E> number) { E{number}; } &&
+             encodable<std::underlying_type_t<E>>
+struct default_codec<E> : number_codec<E, std::underlying_type_t<E>> {};
+
+template <class Real, class Bits, Bits Infinity, Bits Nan>
+struct real_codec {
+
+    static constexpr Bits canonical(Bits bits) noexcept {
+        const Bits magnitude = bits & (~Bits{0} >> 1);
+        if (magnitude == 0) return 0;
+        return magnitude > Infinity ? Nan : bits;
+    }
+    static constexpr void encode(writer& w, Real x) { w.fixed(canonical(std::bit_cast<Bits>(x))); }
+    static constexpr std::expected<Real, decode_error> decode(reader& r) {
+        const Bits bits = r.fixed<Bits>();
+        if (bits != canonical(bits)) return r.fail(decode_errc::invalid_value);
+        return r.result(std::bit_cast<Real>(bits));
+    }
+};
+
+template <std::same_as<float> Real>
+struct default_codec<Real> : real_codec<Real, std::uint32_t, 0x7F800000, 0x7FC00000> {};
+template <std::same_as<double> Real>
+struct default_codec<Real>
+    : real_codec<Real, std::uint64_t, 0x7FF0000000000000, 0x7FF8000000000000> {};
+
+template <template <class, class> class Duration, class Rep, class Period>
+    requires requires(const Duration<Rep, Period>& x) {
+        typename Duration<Rep, Period>::period;
+        { x.count() } -> std::same_as<Rep>;
+    } && encodable<Rep>
+struct default_codec<Duration<Rep, Period>> {
+    using type = Duration<Rep, Period>;
+
+    static constexpr void encode(writer& w, const type& x) { codec<Rep>::encode(w, x.count()); }
+    static constexpr std::expected<type, decode_error> decode(reader& r) {
+        return r.result(type(r.value<Rep>()));
+    }
+};
+
+template <template <class, class> class Time, class Clock, class Duration>
+    requires requires(const Time<Clock, Duration>& x) {
+        { x.time_since_epoch() } -> std::same_as<Duration>;
+    } && encodable<Duration>
+struct default_codec<Time<Clock, Duration>> {
+    using type = Time<Clock, Duration>;
+    using encoded_as = Duration;
+
+    static constexpr void encode(writer& w, const type& x) {
+        codec<Duration>::encode(w, x.time_since_epoch());
+    }
+    static constexpr std::expected<type, decode_error> decode(reader& r) {
+        return r.result(type(r.value<Duration>()));
+    }
+};
+
+inline void write_sorted(writer& w, std::span<const std::byte> bytes,
+                         std::span<const std::size_t> ends) {
+    using part = std::span<const std::byte>;
+    if (ends.empty()) return;
+    std::vector<part> parts(ends.size());
+    for (std::size_t i = 0, begin = 0; i < ends.size(); begin = ends[i++])
+        parts[i] = bytes.subspan(begin, ends[i] - begin);
+
+    std::qsort(parts.data(), parts.size(), sizeof(part), [](const void* a, const void* b) {
+        return compare_bytes(*static_cast<const part*>(a), *static_cast<const part*>(b));
+    });
+    for (const part p : parts) w.raw(p);
+}
+
+template <class C>
+concept keyed_container = requires(C& x, typename C::value_type element) {
+    typename C::key_type;
+    x.insert(x.end(), std::move(element)) != x.end();
+    x.size();
+};
+template <class C>
+concept map_container = keyed_container<C> && requires { typename C::mapped_type; };
+template <class C>
+concept unordered_container = keyed_container<C> && requires { typename C::hasher; };
+template <class C>
+concept sequence_container = requires(C& x, typename C::value_type element) {
+    x.push_back(std::move(element));
+    x.begin() != x.end();
+    x.size();
+};
+template <class C>
+concept forward_container = requires(C& x, typename C::value_type element) {
+    x.insert_after(x.before_begin(), std::move(element));
+    x.reverse();
+};
+
+template <class C, class Element>
+struct container_codec {
+    using encoded_as = std::vector<Element>;
+
+    static void encode(writer& w, const C& x) {
+        std::size_t size = 0;
+        if constexpr (forward_container<C>) {
+            for (auto at = x.begin(); at != x.end(); ++at) ++size;
+        } else {
+            size = x.size();
+        }
+        w.varint(size);
+        if constexpr (unordered_container<C>) {
+            std::vector<std::byte> bytes;
+            std::vector<std::size_t> ends;
+            writer unsorted(bytes);
+            for (const auto& element : x) {
+                write(unsorted, element);
+                ends.push_back(bytes.size());
+            }
+            write_sorted(w, bytes, ends);
+        } else {
+            for (const auto& element : x) write(w, element);
+        }
+    }
+
+    static std::expected<C, decode_error> decode(reader& r) {
+        const std::size_t size = r.count();
+        if (!count_memory(r, size)) return std::unexpected(r.error());
+        C x;
+        std::span<const std::byte> previous;
+        for (std::size_t i = 0; i < size; ++i) {
+            const std::size_t begin = r.offset();
+            auto element = r.read<Element>();
+            if (!element.has_value() || (r.offset() == begin && !decode_no_bytes(r))) break;
+            const auto bytes = r.read_since(begin);
+            const bool is_sorted = !unordered_container<C> || compare_bytes(previous, bytes) <= 0;
+            if (!is_sorted || !append(x, *std::move(element)))
+                return std::unexpected(decode_error{decode_errc::invalid_value, begin});
+            previous = bytes;
+        }
+        if constexpr (forward_container<C>) x.reverse();
+        return r.result(std::move(x));
+    }
+
+private:
+    static void write(writer& w, const auto& element) {
+        if constexpr (map_container<C>) {
+
+            const std::size_t begin = w.size();
+            codec<typename C::key_type>::encode(w, element.first);
+            codec<typename C::mapped_type>::encode(w, element.second);
+            if (w.size() == begin) w.boolean(false);
+        } else {
+            encode_element<Element>(w, element);
+        }
+    }
+
+    static bool count_memory(reader& r, std::size_t size) {
+        if constexpr (sequence_container<C> && requires(C& x) { x[0]; }) {
+            if constexpr (requires(C& x) { x.pop_front(); }) {
+#ifdef __GLIBCXX__
+
+                r.count_memory(2, 640 + sizeof(Element));
+#else
+
+                r.count_memory(1, 128);
+                if (size > 0) r.count_memory(16, 256 + sizeof(Element));
+#endif
+            }
+
+            return r.count_memory(size, 3 * sizeof(Element));
+        } else {
+
+            return r.count_memory(size, sizeof(Element) + 6 * sizeof(void*));
+        }
+    }
+
+    static bool append(C& x, Element&& element) {
+        if constexpr (forward_container<C>) {
+            x.push_front(std::move(element));
+            return true;
+        } else {
+            const auto size = x.size();
+            if constexpr (keyed_container<C>) {
+                auto at = x.insert(x.end(), std::move(element));
+                if (!unordered_container<C> && ++at != x.end()) return false;
+            } else {
+                x.push_back(std::move(element));
+            }
+            return x.size() > size;
+        }
+    }
+};
+
+template <template <class...> class C, class T, class... Rest>
+    requires std::same_as<typename C<T, Rest...>::value_type, T> &&
+             (sequence_container<C<T, Rest...>> || forward_container<C<T, Rest...>> ||
+              keyed_container<C<T, Rest...>>) &&
+             encodable<T>
+struct default_codec<C<T, Rest...>> : container_codec<C<T, Rest...>, T> {};
+
+template <template <class...> class C, class Key, class Value, class... Rest>
+    requires map_container<C<Key, Value, Rest...>> && encodable<Key> && encodable<Value>
+struct default_codec<C<Key, Value, Rest...>>
+    : container_codec<C<Key, Value, Rest...>, std::pair<Key, Value>> {};
+
+template <template <class...> class Tuple, class... T>
+    requires(std::tuple_size<Tuple<T...>>::value == sizeof...(T)) &&
+            (encodable_with_default<T> && ...)
+struct default_codec<Tuple<T...>> {
+    static constexpr void encode(writer& w, const Tuple<T...>& x) {
+        [&]<std::size_t... I>(std::index_sequence<I...>) {
+            using std::get;
+            (codec<T>::encode(w, get<I>(x)), ...);
+        }(std::index_sequence_for<T...>());
+    }
+    static constexpr std::expected<Tuple<T...>, decode_error> decode(reader& r) {
+
+        return r.result(Tuple<T...>{r.value<T>()...});
+    }
+};
+
+constexpr std::size_t read_field_count(reader& r, std::size_t known) noexcept {
+    const std::uint64_t count = r.varint();
+    if (count > known) (void)r.fail(decode_errc::unsupported_version);
+    return r.ok() ? static_cast<std::size_t>(count) : 0;
+}
+
+template <class T>
+concept variant_alternative = encodable<T> || (std::is_empty_v<T> && std::is_aggregate_v<T>);
+
+template <template <class...> class Variant, class... T>
+    requires requires(const Variant<T...>& x) { x.valueless_by_exception(); } &&
+             (variant_alternative<T> && ...)
+struct default_codec<Variant<T...>> {
+    using type = Variant<T...>;
+
+    static constexpr void encode(writer& w, const type& x) {
+        COTERIE_ASSERT(!x.valueless_by_exception());
+        w.varint(x.index());
+        [&]<std::size_t... I>(std::index_sequence<I...>) {
+            using std::get;
+            ((x.index() == I ? write(w, get<I>(x)) : void()), ...);
+        }(std::index_sequence_for<T...>());
+    }
+    static constexpr std::expected<type, decode_error> decode(reader& r) {
+        const std::uint64_t index = r.varint();
+        if (index >= sizeof...(T)) return r.fail(decode_errc::unsupported_version);
+        return [&]<std::size_t... I>(std::index_sequence<I...>) {
+            using read_function = std::expected<type, decode_error> (*)(reader&);
+            constexpr read_function readers[] = {&read<I, T>...};
+            return readers[index](r);
+        }(std::index_sequence_for<T...>());
+    }
+
+private:
+    template <class U>
+    static constexpr void write(writer& w, const U& x) {
+        if constexpr (encodable<U>) {
+            codec<U>::encode(w, x);
+        } else {
+            w.varint(0);
+        }
+    }
+
+    template <std::size_t I, class U>
+    static constexpr std::expected<type, decode_error> read(reader& r) {
+        if constexpr (encodable<U>) {
+            auto x = r.read<U>();
+            if (!x.has_value()) return std::unexpected(x.error());
+            return type(std::in_place_index<I>, *std::move(x));
+        } else {
+            read_field_count(r, 0);
+            return r.result(type(std::in_place_index<I>));
+        }
+    }
+};
+
+}
+
+// <coterie/core/detail/fields_codec.hpp>
+namespace coterie::inline v0::detail {
+
+template <class T>
+concept has_constant_default = requires { typename std::bool_constant<((void)T(), true)>; };
+
+template <class T>
+concept describes_its_defaults = requires { T::has_constant_defaults; };
+
+enum class defaults_are : std::uint8_t {
+    constant,
+    unknown,
+    computed
+};
+
+template <class T>
+consteval defaults_are kind_of_defaults() {
+    if constexpr (describes_its_defaults<T>) {
+        return T::has_constant_defaults ? defaults_are::constant : defaults_are::computed;
+    } else {
+        return has_constant_default<T> ? defaults_are::constant : defaults_are::unknown;
+    }
+}
+
+class field_default {
+public:
+    template <class Field>
+    field_default(const Field& x, defaults_are kind)
+        : bytes_(bytes_of(x, false)),
+          bytes_in_key_(bytes_of(x, true)),
+
+          is_constant_(kind == defaults_are::constant ||
+                       (kind == defaults_are::unknown && is_zero(bytes_))),
+          is_computed_(kind == defaults_are::computed) {
+        reader r(bytes_);
+        (void)r.read<Field>();
+        memory_ = r.limits().max_memory - wire_access::memory_left(r);
+    }
+
+    [[nodiscard]] bool is_implied(std::span<const std::byte> field) const noexcept {
+        return is_constant_ && compare_bytes(bytes_, field) == 0;
+    }
+
+    [[nodiscard]] bool is_omitted(std::span<const std::byte> field) const noexcept {
+        if (is_encoding_key) return !is_computed_ && compare_bytes(bytes_in_key_, field) == 0;
+        return is_implied(field);
+    }
+
+    [[nodiscard]] std::size_t memory() const noexcept { return memory_; }
+
+private:
+    template <class Field>
+    static std::vector<std::byte> bytes_of(const Field& x, bool is_in_key) {
+        const key_encoding scope(is_in_key);
+        std::vector<std::byte> bytes;
+        bytes.reserve(16);
+        writer w(bytes);
+        codec<Field>::encode(w, x);
+        return bytes;
+    }
+
+    static bool is_zero(std::span<const std::byte> bytes) noexcept {
+        std::byte bits{0};
+        for (const std::byte b : bytes) bits |= b;
+        return bits == std::byte{0};
+    }
+
+    std::vector<std::byte> bytes_;
+    std::vector<std::byte> bytes_in_key_;
+    bool is_constant_;
+    bool is_computed_;
+    std::size_t memory_ = 0;
+};
+
+class field_writer {
+public:
+    field_writer(writer& w, const field_default* defaults)
+        : w_(&w), defaults_(defaults), begin_(w.size()), end_(begin_ + 1) {
+        w.varint(0);
+    }
+
+    template <class Field>
+    void write(const Field& x) {
+        const std::size_t begin = w_->size();
+        codec<Field>::encode(*w_, x);
+        if (defaults_[written_++].is_omitted(w_->written_since(begin))) return;
+        wire_access::output(*w_)[begin_] = static_cast<std::byte>(written_);
+        end_ = w_->size();
+    }
+
+    void finish() { wire_access::output(*w_).resize(end_); }
+
+private:
+    writer* w_;
+    const field_default* defaults_;
+    std::size_t begin_, end_;
+    std::size_t written_ = 0;
+};
+
+class field_reader {
+public:
+    field_reader(reader& r, const field_default* defaults, std::size_t known) noexcept
+        : r_(&r), defaults_(defaults), present_(read_field_count(r, known)) {}
+
+    template <class Field>
+    void read(Field& x) {
+        const field_default& unset = defaults_[read_++];
+        if (read_ > present_) {
+
+            r_->count_memory(1, unset.memory());
+            return;
+        }
+        const std::size_t begin = r_->offset();
+        auto value = r_->read<Field>();
+        if (!value.has_value()) return;
+        x = *std::move(value);
+
+        if (read_ == present_ && unset.is_implied(r_->read_since(begin)))
+            (void)r_->fail(decode_errc::invalid_value);
+    }
+
+private:
+    reader* r_;
+    const field_default* defaults_;
+    std::size_t present_;
+    std::size_t read_ = 0;
+};
+
+template <class T>
+struct fields_codec {
+    static void encode(writer& w, const T& x) {
+        field_writer out(w, defaults());
+        x.coterie_fields()([&](const auto&... fields) { (out.write(fields), ...); });
+        out.finish();
+    }
+
+    static std::expected<T, decode_error> decode(reader& r) {
+        T x = T();
+        x.coterie_fields()([&](auto&... fields) {
+            [[maybe_unused]] field_reader in(r, defaults(), sizeof...(fields));
+            (in.read(fields), ...);
+        });
+        return r.result(std::move(x));
+    }
+
+private:
+
+    static const field_default* defaults() {
+        static const field_default* const all = make_defaults();
+        return all;
+    }
+
+    static const field_default* make_defaults() {
+        const T x = T();
+        x.coterie_check_fields();
+        const field_default* all = nullptr;
+        x.coterie_fields()([&]<class... Field>(const Field&... fields) {
+            static_assert(sizeof...(Field) > 0 || std::is_empty_v<T>,
+                          "COTERIE_FIELDS must name every member");
+            static_assert(sizeof...(Field) < 128, "COTERIE_FIELDS takes at most 127 fields");
+            static_assert((encodable<Field> && ...),
+                          "a field has no codec: give a struct COTERIE_FIELDS, give an enum an "
+                          "underlying type, or specialise coterie::codec");
+
+            static_assert(kind_of_defaults<T>() != defaults_are::unknown ||
+                              !std::is_aggregate_v<T> || !(has_constant_default<Field> && ...),
+                          "the default member values of a struct with COTERIE_FIELDS must be "
+                          "constants, unless it declares `static constexpr bool "
+                          "has_constant_defaults = false;`");
+            if constexpr (sizeof...(Field) > 0) {
+                all = new field_default[sizeof...(Field)]{
+                    field_default(fields, kind_of_defaults<T>())...};
+            }
+        });
+        return all;
+    }
+};
+
+}
+
+// <coterie/core/fields.hpp>
+#define COTERIE_FIELDS(...)                                                                        \
+    _Pragma("GCC diagnostic push")                                                                 \
+    _Pragma("GCC diagnostic ignored \"-Wshadow\"")                                                 \
+    void coterie_check_fields() const {                                                            \
+        __VA_OPT__([[maybe_unused]] const auto& [__VA_ARGS__] = *this;)     \
+    }                                                                                              \
+    _Pragma("GCC diagnostic pop")                                                                  \
+    [[nodiscard, maybe_unused]] auto coterie_fields() {                                            \
+        return [&](auto coterie_use) { return coterie_use(__VA_ARGS__); };                         \
+    }                                                                                              \
+    [[nodiscard, maybe_unused]] auto coterie_fields() const {                                      \
+        return [&](auto coterie_use) { return coterie_use(__VA_ARGS__); };                         \
+    }
+
+namespace coterie::inline v0 {
+
+template <class T>
+struct codec
+    : std::conditional_t<detail::has_fields<T>, detail::fields_codec<T>, detail::default_codec<T>> {
+};
+
+}
+
+// <coterie/core/detail/paxos.hpp>
+namespace coterie::inline v0::detail {
+
+struct ballot {
+    std::uint64_t round = 0;
+    std::uint64_t proposer = 0;
+    COTERIE_FIELDS(round, proposer)
+
+    friend auto operator<=>(const ballot&, const ballot&) = default;
+};
+
+template <class Value>
+struct paxos_vote {
+
+    ballot promised{};
+    ballot accepted{};
+    Value value{};
+
+    COTERIE_FIELDS(promised, accepted, value)
+
+    bool promise(ballot number) noexcept {
+        promised = std::max(promised, number);
+        return promised == number;
+    }
+
+    void accept(ballot number, const Value& proposed) {
+        if (!promise(number)) return;
+        accepted = number;
+        value = proposed;
+    }
+
+    void merge(const paxos_vote& other) {
+        promised = std::max(promised, other.promised);
+        if (other.accepted <= accepted) return;
+        accepted = other.accepted;
+        value = other.value;
+    }
+
+    friend bool operator==(const paxos_vote&, const paxos_vote&) = default;
+};
+
+template <class Value>
+class paxos_round {
+public:
+    paxos_round(ballot number, Value wanted)
+        : merged_{.promised = number, .value = std::move(wanted)} {}
+
+    [[nodiscard]] ballot number() const noexcept { return merged_.promised; }
+    [[nodiscard]] bool is_phase_2() const noexcept { return is_phase_2_; }
+    [[nodiscard]] const Value& value() const noexcept { return merged_.value; }
+
+    [[nodiscard]] const std::set<std::string, std::less<>>& voters() const noexcept {
+        return voters_;
+    }
+
+    bool take_promise(const std::string& from, const paxos_vote<Value>& vote) {
+        if (is_phase_2_ || vote.promised != number()) return false;
+
+        merged_.merge(vote);
+        voters_.insert(from);
+        return true;
+    }
+
+    bool take_acceptance(const std::string& from, ballot accepted) {
+        if (!is_phase_2_ || accepted != number()) return false;
+        voters_.insert(from);
+        return true;
+    }
+    void begin_phase_2() noexcept {
+        is_phase_2_ = true;
+        voters_.clear();
+    }
+
+private:
+    paxos_vote<Value> merged_;
+    std::set<std::string, std::less<>> voters_;
+    bool is_phase_2_ = false;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_MEMBERSHIP)
+#include <variant>
+
+// <coterie/membership/roster.hpp>
+namespace coterie::inline v0::membership {
+
+struct roster_member {
+    std::string name;
+    std::uint32_t process = 0;
+    std::uint64_t roles = 0;
+    std::uint64_t up_number = 0;
+
+    std::chrono::nanoseconds stop_after{};
+    bool is_down = false;
+    COTERIE_FIELDS(name, process, roles, up_number, stop_after, is_down)
+
+    friend bool operator==(const roster_member&, const roster_member&) = default;
+};
+
+struct roster {
+    std::uint64_t cluster = 0;
+    std::uint64_t epoch = 0;
+
+    std::vector<roster_member> members{};
+    COTERIE_FIELDS(cluster, epoch, members)
+
+    [[nodiscard]] const roster_member* find(std::string_view name) const noexcept {
+        const auto found = std::ranges::find(members, name, &roster_member::name);
+        return found == members.end() ? nullptr : &*found;
+    }
+
+    [[nodiscard]] const roster_member* find(const roster_member& other) const noexcept {
+        const roster_member* const found = find(other.name);
+        return found != nullptr && found->process == other.process ? found : nullptr;
+    }
+
+    friend bool operator==(const roster&, const roster&) = default;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
+
+// <coterie/membership/detail/message_body.hpp>
+namespace coterie::inline v0::membership::detail {
+
+class message_body {
+public:
+    static constexpr std::size_t room = 1'200;
+
+    message_body() noexcept {}
+    explicit message_body(std::span<const std::byte> bytes) : size_(bytes.size()) {
+        std::byte* to = inside_;
+        if (size_ > room) to = outside_ = new std::byte[size_];
+        std::copy_n(bytes.data(), bytes.size(), to);
+    }
+    message_body(const message_body& other) : message_body(other.bytes()) {}
+    message_body(message_body&& other) noexcept : size_(other.size_) {
+        if (size_ > room) {
+            outside_ = std::exchange(other.outside_, nullptr);
+            other.size_ = 0;
+        } else {
+            std::copy_n(other.inside_, size_, inside_);
+        }
+    }
+    message_body& operator=(message_body other) noexcept {
+        this->~message_body();
+        return *new (this) message_body(std::move(other));
+    }
+    ~message_body() {
+        if (size_ > room) delete[] outside_;
+    }
+
+    [[nodiscard]] std::span<const std::byte> bytes() const noexcept {
+        return {size_ > room ? outside_ : inside_, size_};
+    }
+
+    friend bool operator==(const message_body& a, const message_body& b) noexcept {
+        const std::byte* const begin = a.bytes().data();
+        return a.size_ == b.size_ && std::equal(begin, begin + a.size_, b.bytes().data());
+    }
+
+private:
+    std::size_t size_ = 0;
+    union {
+        std::byte inside_[room];
+        std::byte* outside_;
+    };
+};
+
+}
+
+// <coterie/membership/member_state.hpp>
+namespace coterie::inline v0::membership {
+
+enum class member_state : std::uint8_t {
+    alive,
+    suspect,
+    dead,
+    left,
+};
+
+[[nodiscard]] constexpr const char* describe(member_state s) noexcept {
+    switch (s) {
+        case member_state::alive: return "alive";
+        case member_state::suspect: return "suspect";
+        case member_state::dead: return "dead";
+        case member_state::left: return "left";
+    }
+    return "unknown state";
+}
+
+[[nodiscard]] constexpr bool is_up(member_state s) noexcept { return s <= member_state::suspect; }
+
+}
+
+// <coterie/membership/swim_message.hpp>
+namespace coterie::inline v0::membership {
+
+enum class swim_kind : std::uint8_t {
+    ping,
+    ack,
+    ping_request,
+    indirect_ack,
+    nack,
+    gossip,
+    state_request,
+    state_answer,
+};
+
+[[nodiscard]] constexpr const char* describe(swim_kind kind) noexcept {
+    switch (kind) {
+        case swim_kind::ping: return "ping";
+        case swim_kind::ack: return "ack";
+        case swim_kind::ping_request: return "ping request";
+        case swim_kind::indirect_ack: return "indirect ack";
+        case swim_kind::nack: return "nack";
+        case swim_kind::gossip: return "gossip";
+        case swim_kind::state_request: return "state request";
+        case swim_kind::state_answer: return "state answer";
+    }
+    return "unknown message";
+}
+
+inline constexpr std::size_t max_member_name = 127;
+
+inline constexpr std::size_t max_member_address = 255;
+
+inline constexpr std::size_t max_profile = 900;
+
+inline constexpr std::uint64_t max_incarnation = std::uint64_t{1} << 62;
+
+enum class link_report : std::uint8_t {
+    one_way,
+    both_ways
+};
+
+struct member_profile {
+
+    std::uint32_t process = 0;
+
+    std::uint32_t rival = 0;
+    std::string_view address{};
+    std::string_view metadata{};
+
+    std::span<const std::byte> unreachable{};
+
+    void encode(writer& w) const {
+        w.fixed(process);
+        w.fixed(rival);
+        w.string(address);
+        w.string(metadata);
+        w.raw(unreachable);
+    }
+
+    [[nodiscard]] static member_profile decode(reader& r) {
+        member_profile p{.process = r.fixed<std::uint32_t>(), .rival = r.fixed<std::uint32_t>()};
+        p.address = r.string();
+        if (p.address.size() > max_member_address) (void)r.fail(decode_errc::limit_exceeded);
+        p.metadata = r.string();
+        const std::size_t begin = r.offset();
+        while (r.ok() && r.remaining() > 0) {
+            if (r.fixed<std::uint8_t>() > 1) (void)r.fail(decode_errc::invalid_value);
+            if (r.string().size() > max_member_name) (void)r.fail(decode_errc::limit_exceeded);
+        }
+        p.unreachable = r.read_since(begin);
+        return p;
+    }
+
+    template <std::invocable<std::string_view, link_report> F>
+    void for_each_unreachable(F&& f) const {
+        reader r(unreachable);
+        while (r.remaining() > 0) {
+            const auto how = static_cast<link_report>(r.fixed<std::uint8_t>());
+            f(r.string(), how);
+        }
+    }
+};
+
+struct swim_news {
+
+    enum class kind : std::uint8_t {
+        member,
+        profile,
+        broadcast,
+        target,
+    };
+
+    kind is = kind::member;
+    member_state state = member_state::alive;
+    std::string_view name{};
+    std::uint64_t incarnation = 0;
+    std::uint32_t accuser = 0;
+    std::uint64_t profile_incarnation = 0;
+    std::span<const std::byte> profile{};
+    std::uint32_t origin = 0;
+    std::uint64_t number = 0;
+    std::string_view payload{};
+
+    [[nodiscard]] bool is_removal() const noexcept {
+        return is == kind::profile && state == member_state::left;
+    }
+
+    void encode(writer& w) const {
+        w.fixed(static_cast<std::uint8_t>(static_cast<int>(is) << 4 | static_cast<int>(state)));
+        w.string(name);
+        if (is == kind::broadcast) {
+            w.fixed(origin);
+            w.varint(number);
+            return w.string(payload);
+        }
+        if (is == kind::target) return w.fixed(origin);
+        w.varint(incarnation);
+        if (state == member_state::suspect) w.fixed(accuser);
+        if (is != kind::profile) return;
+        w.varint(incarnation - profile_incarnation);
+        w.bytes(profile);
+    }
+
+    [[nodiscard]] static swim_news decode(reader& r) {
+        swim_news n = decode_trusted(r);
+        if (n.payload.size() > max_profile) (void)r.fail(decode_errc::limit_exceeded);
+        if (n.name.empty() || n.name.size() > max_member_name)
+            (void)r.fail(decode_errc::invalid_value);
+        if (n.incarnation > max_incarnation) (void)r.fail(decode_errc::out_of_range);
+        if (n.is != kind::profile || !r.ok()) return n;
+        if (n.profile_incarnation > n.incarnation || n.profile_incarnation == 0)
+            (void)r.fail(decode_errc::invalid_value);
+        if (n.profile.size() > max_profile) (void)r.fail(decode_errc::limit_exceeded);
+        reader inner(n.profile);
+        (void)member_profile::decode(inner);
+        if (!inner.ok()) (void)r.fail(inner.error().code);
+        return n;
+    }
+
+    [[nodiscard]] static std::size_t size_of(std::span<const std::byte> news) noexcept {
+        const auto skip_varint = [&](std::size_t at) {
+            while ((static_cast<unsigned>(news[at]) & 0x80) != 0) ++at;
+            return at + 1;
+        };
+
+        const auto skip_text = [&](std::size_t at) {
+            const auto low = static_cast<std::size_t>(news[at]);
+            if (low < 0x80) return at + 1 + low;
+            return at + 2 + (low - 0x80) + (static_cast<std::size_t>(news[at + 1]) << 7);
+        };
+        const auto tag = static_cast<unsigned>(news[0]);
+        const auto is = static_cast<kind>(tag >> 4);
+        std::size_t at = skip_text(1);
+        if (is == kind::target) return at + 4;
+        if (is == kind::broadcast) return skip_text(skip_varint(at + 4));
+        at = skip_varint(at);
+        if (static_cast<member_state>(tag & 15) == member_state::suspect) at += 4;
+        return is == kind::profile ? skip_text(skip_varint(at)) : at;
+    }
+
+    [[nodiscard]] static swim_news decode_trusted(reader& r) {
+        const auto tag = r.fixed<std::uint8_t>();
+        swim_news n{.is = static_cast<kind>(tag >> 4),
+                    .state = static_cast<member_state>(tag & 15)};
+        if (n.is > kind::target || n.state > member_state::left)
+            (void)r.fail(decode_errc::invalid_value);
+        if (n.is >= kind::broadcast && n.state != member_state::alive)
+            (void)r.fail(decode_errc::invalid_value);
+        n.name = r.string();
+        if (n.is == kind::broadcast) {
+            n.origin = r.fixed<std::uint32_t>();
+            n.number = r.varint();
+            n.payload = r.string();
+            return n;
+        }
+        if (n.is == kind::target) {
+            n.origin = r.fixed<std::uint32_t>();
+            return n;
+        }
+        n.incarnation = r.varint();
+        if (n.state == member_state::suspect) n.accuser = r.fixed<std::uint32_t>();
+        if (n.is != kind::profile) return n;
+        n.profile_incarnation = n.incarnation - r.varint();
+        n.profile = r.bytes();
+        return n;
+    }
+};
+
+class swim_message {
+public:
+    swim_message() = default;
+
+    swim_message(swim_kind kind, std::uint32_t process, std::uint32_t sequence,
+                 std::span<const std::byte> news, bool is_last = true)
+        : body_(news), process_(process), sequence_(sequence), kind_(kind), is_last_(is_last) {}
+
+    [[nodiscard]] swim_kind kind() const noexcept { return kind_; }
+
+    [[nodiscard]] std::uint32_t process() const noexcept { return process_; }
+
+    [[nodiscard]] std::uint32_t sequence() const noexcept { return sequence_; }
+
+    [[nodiscard]] bool is_last() const noexcept { return is_last_; }
+
+    [[nodiscard]] std::span<const std::byte> news() const noexcept { return body_.bytes(); }
+
+    template <std::invocable<const swim_news&, std::span<const std::byte>> F>
+    void for_each(F&& f) const {
+        reader r(news(), own_news);
+        while (r.remaining() > 0) {
+            const std::size_t begin = r.offset();
+            const swim_news n = swim_news::decode_trusted(r);
+            f(n, r.read_since(begin));
+        }
+    }
+
+    void append_to(std::string& out) const;
+
+    friend bool operator==(const swim_message&, const swim_message&) = default;
+
+private:
+    static constexpr decode_limits own_news{.max_bytes = ~std::size_t{0}};
+
+    detail::message_body body_;
+    std::uint32_t process_ = 0;
+    std::uint32_t sequence_ = 0;
+    swim_kind kind_ = swim_kind::gossip;
+    bool is_last_ = true;
+};
+
+}
+
+inline void coterie::membership::swim_message::append_to(std::string& out) const {
+    out += describe(kind_);
+    if (sequence_ != 0) {
+        out += ' ';
+        coterie::detail::append_decimal(out, sequence_);
+    }
+    std::size_t count = 0;
+    for_each([&](const swim_news& n, std::span<const std::byte>) {
+        if (++count > 3) return;
+        (out += ", ") += n.name;
+        if (n.is == swim_news::kind::broadcast) out += " says something";
+        if (n.is < swim_news::kind::broadcast) (out += ' ') += describe(n.state);
+    });
+    if (count <= 3) return;
+    out += " and ";
+    coterie::detail::append_decimal(out, count - 3);
+    out += " more";
+}
+
+template <>
+struct coterie::codec<coterie::membership::swim_message> {
+    using swim_message = membership::swim_message;
+
+    static void encode(writer& w, const swim_message& m) {
+        w.fixed(static_cast<std::uint8_t>(static_cast<int>(m.kind()) << 1 | (m.is_last() ? 1 : 0)));
+        w.fixed(m.process());
+        w.varint(m.sequence());
+        w.bytes(m.news());
+    }
+    static std::expected<swim_message, decode_error> decode(reader& r) {
+        const auto tag = r.fixed<std::uint8_t>();
+        const auto kind = static_cast<membership::swim_kind>(tag >> 1);
+        if (kind > membership::swim_kind::state_answer) return r.fail(decode_errc::invalid_value);
+        const auto process = r.fixed<std::uint32_t>();
+        const std::uint64_t sequence = r.varint();
+        if (sequence > 0xFFFF'FFFF) return r.fail(decode_errc::out_of_range);
+        const auto news = r.bytes();
+        if (!r.ok()) return std::unexpected(r.error());
+        reader inner(news, r.limits());
+        while (inner.ok() && inner.remaining() > 0) (void)membership::swim_news::decode(inner);
+        if (!inner.ok()) return r.fail(inner.error().code);
+        if (news.size() > membership::detail::message_body::room && !r.count_memory(news.size(), 1))
+            return std::unexpected(r.error());
+        return swim_message(kind, process, static_cast<std::uint32_t>(sequence), news,
+                            (tag & 1) != 0);
+    }
+};
+
+#endif
+
+#if defined(COTERIE_WITH_MEMBERSHIP)
+
+// <coterie/membership/detail/resolver_message.hpp>
+namespace coterie::inline v0::membership::detail {
+
+using coterie::detail::ballot;
+
+enum class roster_kind : std::uint8_t {
+    roll_call,
+    present,
+    prepare,
+    promise,
+    accept,
+    accepted,
+    chosen,
+};
+
+[[nodiscard]] constexpr const char* describe(roster_kind kind) noexcept {
+    switch (kind) {
+        case roster_kind::roll_call: return "roll call";
+        case roster_kind::present: return "present";
+        case roster_kind::prepare: return "prepare";
+        case roster_kind::promise: return "promise";
+        case roster_kind::accept: return "accept";
+        case roster_kind::accepted: return "accepted";
+        case roster_kind::chosen: return "chosen";
+    }
+    return "unknown message";
+}
+
+struct roster_message {
+    roster_kind kind = roster_kind::roll_call;
+    std::uint64_t cluster = 0;
+    std::uint64_t epoch = 0;
+    std::uint64_t round = 0;
+
+    ballot number{};
+    ballot accepted{};
+    roster value{};
+
+    bool holds_lease = false;
+    COTERIE_FIELDS(kind, cluster, epoch, round, number, accepted, value, holds_lease)
+
+    friend bool operator==(const roster_message&, const roster_message&) = default;
+};
+
+struct resolver_message {
+    std::variant<swim_message, roster_message> body;
+
+    void append_to(std::string& out) const {
+        if (const auto* const m = std::get_if<swim_message>(&body)) m->append_to(out);
+        if (const auto* const m = std::get_if<roster_message>(&body)) out += describe(m->kind);
+    }
+
+    friend bool operator==(const resolver_message&, const resolver_message&) = default;
+};
+
+}
+
+template <>
+struct coterie::versioned_codec<coterie::membership::detail::resolver_message> {
+    using message = membership::detail::resolver_message;
+    using roster_message = membership::detail::roster_message;
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+
+    static std::uint8_t version_of(const message& m) noexcept {
+        return std::holds_alternative<roster_message>(m.body) ? 2 : 1;
+    }
+    static void encode(writer& w, const message& m, std::uint8_t  ) {
+        if (const auto* const body = std::get_if<membership::swim_message>(&m.body))
+            codec<membership::swim_message>::encode(w, *body);
+        if (const auto* const body = std::get_if<roster_message>(&m.body))
+            codec<roster_message>::encode(w, *body);
+    }
+    static std::expected<message, decode_error> decode(reader& r, std::uint8_t version) {
+        if (version == 1) return r.result(message{r.value<membership::swim_message>()});
+        auto body = r.value<roster_message>();
+        if (body.kind > membership::detail::roster_kind::chosen)
+            return r.fail(decode_errc::invalid_value);
+        for (const membership::roster_member& m : body.value.members) {
+            const bool has_name = !m.name.empty() && m.name.size() <= membership::max_member_name;
+            const bool has_time =
+                m.stop_after.count() > 0 && m.stop_after <= std::chrono::hours(24);
+            if (!has_name || !has_time) return r.fail(decode_errc::invalid_value);
+        }
+        return r.result(message{std::move(body)});
+    }
+};
+#include <functional>
+
+// <coterie/membership/cluster_view.hpp>
+namespace coterie::inline v0::membership {
+
+enum class member_status : std::uint8_t {
+    joining,
+    weakly_up,
+    up,
+    leaving,
+    exiting,
+    down,
+};
+
+[[nodiscard]] constexpr const char* describe(member_status s) noexcept {
+    switch (s) {
+        case member_status::joining: return "joining";
+        case member_status::weakly_up: return "weakly up";
+        case member_status::up: return "up";
+        case member_status::leaving: return "leaving";
+        case member_status::exiting: return "exiting";
+        case member_status::down: return "down";
+    }
+    return "unknown status";
+}
+
+struct cluster_member {
+
+    std::string_view name;
+    member_status status = member_status::up;
+
+    bool is_reachable = true;
+
+    std::uint64_t up_number = 0;
+
+    std::uint64_t roles = 0;
+
+    [[nodiscard]] constexpr bool is_present() const noexcept {
+        return status < member_status::exiting;
+    }
+
+    [[nodiscard]] constexpr bool is_candidate() const noexcept {
+        return status < member_status::up;
+    }
+
+    [[nodiscard]] constexpr bool has_role(std::uint64_t wanted) const noexcept {
+        return (roles & wanted) == wanted;
+    }
+
+    friend constexpr bool operator==(const cluster_member&, const cluster_member&) = default;
+};
+
+struct cluster_view {
+
+    struct broken_link {
+        std::size_t observer = 0;
+        std::size_t subject = 0;
+
+        friend constexpr bool operator==(const broken_link&, const broken_link&) = default;
+    };
+
+    std::span<const cluster_member> members;
+
+    std::span<const broken_link> broken_links = {};
+
+    [[nodiscard]] constexpr bool is_split() const noexcept {
+        for (const cluster_member& m : members)
+            if (!m.is_reachable) return true;
+        return false;
+    }
+
+    [[nodiscard]] constexpr bool is_whole() const noexcept {
+        bool is_found = is_split();
+        for_each_indirectly_connected([&is_found](const cluster_member&) { is_found = true; });
+        return !is_found;
+    }
+
+    template <class Use>
+    constexpr void for_each_indirectly_connected(Use use) const {
+        for (const broken_link& link : broken_links) {
+            if (link.observer >= members.size() || link.subject >= members.size()) continue;
+            const cluster_member& observer = members[link.observer];
+            const cluster_member& subject = members[link.subject];
+
+            const bool is_within_a_side = observer.is_reachable == subject.is_reachable;
+            if (link.observer == link.subject || !is_within_a_side) continue;
+
+            if (!observer.is_present() || !subject.is_present()) continue;
+            use(observer);
+            use(subject);
+        }
+    }
+};
+
+}
+
+// <coterie/membership/split_brain.hpp>
+namespace coterie::inline v0::membership {
+
+enum class decision : std::uint8_t {
+    nothing,
+    down_unreachable,
+    down_reachable,
+    down_all,
+
+    down_indirectly_connected,
+};
+
+[[nodiscard]] constexpr const char* describe(decision d) noexcept {
+    switch (d) {
+        case decision::nothing: return "nothing";
+        case decision::down_unreachable: return "down the unreachable members";
+        case decision::down_reachable: return "down the reachable members";
+        case decision::down_all: return "down all members";
+        case decision::down_indirectly_connected: return "down the indirectly connected members";
+    }
+    return "unknown decision";
+}
+
+template <class S>
+concept split_brain_strategy = requires(const S& strategy, const cluster_view& view) {
+    { strategy.decide(view) } noexcept -> std::same_as<decision>;
+};
+
+struct static_quorum {
+    std::size_t size = 1;
+
+    std::uint64_t role = 0;
+
+    [[nodiscard]] constexpr decision decide(const cluster_view& view) const noexcept;
+};
+
+struct keep_majority {
+
+    std::uint64_t role = 0;
+
+    [[nodiscard]] constexpr decision decide(const cluster_view& view) const noexcept;
+};
+
+struct keep_oldest {
+
+    bool down_if_alone = true;
+
+    std::uint64_t role = 0;
+
+    [[nodiscard]] constexpr decision decide(const cluster_view& view) const noexcept;
+};
+
+struct keep_referee {
+    std::string_view referee;
+
+    std::size_t at_least = 1;
+
+    [[nodiscard]] constexpr decision decide(const cluster_view& view) const noexcept;
+};
+
+struct lease_majority {
+
+    bool has_lease = false;
+
+    std::uint64_t role = 0;
+
+    [[nodiscard]] constexpr bool asks_at_once(const cluster_view& view) const noexcept;
+
+    [[nodiscard]] constexpr decision decide(const cluster_view& view) const noexcept;
+};
+
+struct down_everybody {
+
+    [[nodiscard]] constexpr decision decide(const cluster_view& view) const noexcept;
+};
+
+struct resolution {
+    decision what = decision::nothing;
+
+    std::vector<std::string_view> removed;
+
+    [[nodiscard]] constexpr bool removes(std::string_view name) const {
+        return std::binary_search(removed.begin(), removed.end(), name);
+    }
+
+    friend bool operator==(const resolution&, const resolution&) = default;
+};
+
+template <split_brain_strategy Strategy>
+[[nodiscard]] constexpr resolution resolve(const Strategy& strategy, const cluster_view& view);
+
+template <split_brain_strategy Strategy>
+[[nodiscard]] constexpr bool survives(const Strategy& strategy, const cluster_view& view,
+                                      std::string_view self) noexcept;
+
+namespace detail {
+
+constexpr bool is_named_before(const cluster_member& a, const cluster_member& b) noexcept {
+    return a.name < b.name;
+}
+
+constexpr bool is_older(const cluster_member& a, const cluster_member& b) noexcept {
+    return a.up_number != b.up_number ? a.up_number < b.up_number : a.name < b.name;
+}
+
+struct side_counts {
+    std::size_t here = 0;
+    std::size_t there = 0;
+    const cluster_member* first = nullptr;
+
+    [[nodiscard]] constexpr bool has_first_here() const noexcept {
+        return first != nullptr && first->is_reachable;
+    }
+};
+
+template <class Counts, class Comes>
+constexpr side_counts count_sides(const cluster_view& view, std::uint64_t role, Counts counts,
+                                  Comes comes_before) noexcept {
+    side_counts sides;
+    for (const cluster_member& m : view.members) {
+        if (!m.is_present() || !m.has_role(role) || !counts(m)) continue;
+        (m.is_reachable ? sides.here : sides.there) += 1;
+        if (sides.first == nullptr || comes_before(m, *sides.first)) sides.first = &m;
+    }
+    return sides;
+}
+
+constexpr bool is_full(const cluster_member& m) noexcept { return !m.is_candidate(); }
+
+constexpr bool is_up(const cluster_member& m) noexcept { return m.status == member_status::up; }
+
+constexpr bool counts_at_worst(const cluster_member& m) noexcept {
+    return !m.is_reachable || is_up(m);
+}
+
+constexpr bool has_majority(const side_counts& sides) noexcept {
+    return sides.here != sides.there ? sides.here > sides.there : sides.has_first_here();
+}
+
+constexpr bool has_oldest(const side_counts& sides, bool down_if_alone) noexcept {
+    if (sides.has_first_here()) return !(down_if_alone && sides.here == 1 && sides.there >= 2);
+    return down_if_alone && sides.there == 1 && sides.here >= 2;
+}
+
+constexpr bool has_oldest_at_worst(const cluster_view& view, std::uint64_t role,
+                                   bool down_if_alone) noexcept {
+    const cluster_member* const last = count_sides(view, role, is_up, is_older).first;
+    if (last == nullptr) return false;
+    const auto can_be_oldest = [last](const cluster_member& m) {
+        return is_full(m) && !is_older(*last, m);
+    };
+    const side_counts oldest = count_sides(view, role, can_be_oldest, is_older);
+    side_counts sides = count_sides(view, role, counts_at_worst, is_older);
+    sides.first = last;
+    if (oldest.there == 0) return has_oldest(sides, down_if_alone);
+    return down_if_alone && sides.there == 1 && sides.here >= 2;
+}
+
+constexpr bool goes(decision split, const cluster_member& m) noexcept {
+    if (!m.is_present()) return false;
+    switch (split) {
+        case decision::down_unreachable: return !m.is_reachable;
+        case decision::down_reachable: return m.is_reachable;
+        case decision::down_all: return true;
+        default: return false;
+    }
+}
+
+}
+
+constexpr decision static_quorum::decide(const cluster_view& view) const noexcept {
+    using detail::is_named_before;
+    if (view.is_whole()) return decision::nothing;
+    const auto seen = detail::count_sides(view, role, detail::is_full, is_named_before);
+    if ((seen.here + seen.there) / 2 >= size) return decision::down_all;
+    if (!view.is_split()) return decision::nothing;
+    if (seen.here < size) return decision::down_reachable;
+    const auto worst = detail::count_sides(view, role, detail::counts_at_worst, is_named_before);
+    const bool can_both_have_it = worst.here < size && worst.there >= size;
+    return can_both_have_it ? decision::down_all : decision::down_unreachable;
+}
+
+constexpr decision keep_majority::decide(const cluster_view& view) const noexcept {
+    using detail::is_named_before;
+    if (!view.is_split()) return decision::nothing;
+    const auto seen = detail::count_sides(view, role, detail::is_full, is_named_before);
+    if (seen.first == nullptr) return decision::down_all;
+    if (!detail::has_majority(seen)) return decision::down_reachable;
+    const auto worst = detail::count_sides(view, role, detail::counts_at_worst, is_named_before);
+    return detail::has_majority(worst) ? decision::down_unreachable : decision::down_all;
+}
+
+constexpr decision keep_oldest::decide(const cluster_view& view) const noexcept {
+    if (!view.is_split()) return decision::nothing;
+    const auto seen = detail::count_sides(view, role, detail::is_full, detail::is_older);
+    if (seen.first == nullptr) return decision::down_all;
+    if (!detail::has_oldest(seen, down_if_alone)) return decision::down_reachable;
+    return detail::has_oldest_at_worst(view, role, down_if_alone) ? decision::down_unreachable
+                                                                  : decision::down_all;
+}
+
+constexpr decision keep_referee::decide(const cluster_view& view) const noexcept {
+    if (!view.is_split()) return decision::nothing;
+    bool is_here = false;
+    for (const cluster_member& m : view.members)
+        is_here = is_here || (m.name == referee && m.is_present() && m.is_reachable);
+    if (!is_here) return decision::down_reachable;
+    const auto sides = detail::count_sides(view, 0, detail::is_full, detail::is_named_before);
+    return sides.here < at_least ? decision::down_all : decision::down_unreachable;
+}
+
+constexpr bool lease_majority::asks_at_once(const cluster_view& view) const noexcept {
+    const auto sides = detail::count_sides(view, role, detail::is_full, detail::is_named_before);
+    bool is_first = sides.first == nullptr || detail::has_majority(sides);
+    view.for_each_indirectly_connected([&is_first](const cluster_member&) { is_first = true; });
+    return is_first;
+}
+
+constexpr decision lease_majority::decide(const cluster_view& view) const noexcept {
+    if (view.is_whole()) return decision::nothing;
+    return has_lease ? decision::down_unreachable : decision::down_reachable;
+}
+
+constexpr decision down_everybody::decide(const cluster_view& view) const noexcept {
+    return view.is_whole() ? decision::nothing : decision::down_all;
+}
+
+template <split_brain_strategy Strategy>
+constexpr resolution resolve(const Strategy& strategy, const cluster_view& view) {
+    const decision split = strategy.decide(view);
+    resolution result{.what = split, .removed = {}};
+    for (const cluster_member& m : view.members)
+        if (detail::goes(split, m)) result.removed.push_back(m.name);
+    if (split != decision::down_all) {
+        view.for_each_indirectly_connected([&result](const cluster_member& m) {
+            result.what = decision::down_indirectly_connected;
+            result.removed.push_back(m.name);
+        });
+    }
+    std::sort(result.removed.begin(), result.removed.end());
+    result.removed.erase(std::unique(result.removed.begin(), result.removed.end()),
+                         result.removed.end());
+    return result;
+}
+
+template <split_brain_strategy Strategy>
+constexpr bool survives(const Strategy& strategy, const cluster_view& view,
+                        std::string_view self) noexcept {
+    const decision split = strategy.decide(view);
+    bool is_member = false;
+    bool must_go = false;
+    for (const cluster_member& m : view.members) {
+        if (m.name != self) continue;
+        is_member = is_member || m.is_present();
+        must_go = must_go || detail::goes(split, m);
+    }
+    view.for_each_indirectly_connected(
+        [&](const cluster_member& m) { must_go = must_go || m.name == self; });
+    return is_member && !must_go;
+}
+
+}
+
+// <coterie/membership/detail/side_rule.hpp>
+namespace coterie::inline v0::membership::detail {
+
+using name_set = std::set<std::string, std::less<>>;
+
+[[nodiscard]] inline std::vector<cluster_member> view_of(const roster& all, const name_set& side) {
+    std::vector<cluster_member> view;
+    view.reserve(all.members.size());
+    for (const roster_member& m : all.members) {
+        if (m.is_down) continue;
+        view.push_back({.name = m.name,
+                        .is_reachable = side.contains(m.name),
+                        .up_number = m.up_number,
+                        .roles = m.roles});
+    }
+    return view;
+}
+
+class side_rule {
+public:
+    template <split_brain_strategy Strategy>
+    explicit side_rule(Strategy strategy) {
+        if constexpr (std::same_as<Strategy, static_quorum>) {
+            COTERIE_ASSERT(strategy.size > 0);
+            quorum_ = strategy;
+        }
+        if constexpr (std::same_as<Strategy, lease_majority>) {
+            strategy.has_lease = false;
+            lease_ = strategy;
+        }
+        if constexpr (std::same_as<Strategy, keep_referee>) {
+
+            decide_ = [name = std::string(strategy.referee),
+                       at_least = strategy.at_least](const cluster_view& view) {
+                return keep_referee{.referee = name, .at_least = at_least}.decide(view);
+            };
+        } else {
+            decide_ = [held = std::move(strategy)](const cluster_view& view) {
+                return held.decide(view);
+            };
+        }
+    }
+
+    [[nodiscard]] bool survives(const roster& all, const name_set& side) {
+        const std::vector<cluster_member> members = view_of(all, side);
+        const cluster_view view{.members = members};
+        return !view.is_split() || decide_(view) == decision::down_unreachable;
+    }
+
+    [[nodiscard]] bool has_room(const roster& all, const roster_member& newcomer) const {
+        if (!quorum_.has_value()) return true;
+        const std::uint64_t role = quorum_->role;
+        const auto counts = [role](const roster_member& m) {
+            return !m.is_down && (m.roles & role) == role;
+        };
+        const auto counted = static_cast<std::size_t>(std::ranges::count_if(all.members, counts));
+        return !counts(newcomer) || (counted + 1) / 2 < quorum_->size;
+    }
+
+    [[nodiscard]] const std::optional<lease_majority>& lease() const noexcept { return lease_; }
+
+private:
+    callback<decision(const cluster_view&)> decide_;
+    std::optional<static_quorum> quorum_;
+    std::optional<lease_majority> lease_;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
+
+// <coterie/membership/member_list.hpp>
+namespace coterie::inline v0::membership {
+
+namespace detail {
+
+template <class T>
+void reserve_one(std::vector<T>& v) {
+    if (v.size() == v.capacity()) v.reserve(v.size() + v.size() / 8 + 8);
+}
+
+struct member_row {
+
+    std::byte* announcement = nullptr;
+    std::uint64_t incarnation = 0;
+    std::uint64_t profile_incarnation = 0;
+    steady_time since;
+    std::uint32_t place = 0;
+    std::uint32_t suspicion = 0;
+    std::uint32_t round_trip = 0;
+    std::uint32_t removed_process = 0;
+    std::uint16_t size = 0;
+    std::uint16_t profile_size = 0;
+    member_state state = member_state::alive;
+
+    bool is_contested = false;
+    bool is_removed = false;
+
+    [[nodiscard]] std::span<const std::byte> news() const noexcept { return {announcement, size}; }
+    [[nodiscard]] std::span<const std::byte> profile() const noexcept {
+        return news().last(profile_size);
+    }
+
+    [[nodiscard]] std::string_view name() const noexcept {
+        const auto length = static_cast<std::size_t>(announcement[1]);
+        return {reinterpret_cast<const char*>(announcement + 2), length};
+    }
+};
+
+}
+
+class member {
+public:
+
+    [[nodiscard]] std::string_view name() const noexcept { return row_->name(); }
+    [[nodiscard]] member_state state() const noexcept { return row_->state; }
+
+    [[nodiscard]] bool is_removed() const noexcept { return row_->is_removed; }
+
+    [[nodiscard]] std::uint64_t incarnation() const noexcept { return row_->incarnation; }
+
+    [[nodiscard]] std::string_view address() const { return profile().address; }
+
+    [[nodiscard]] std::string_view metadata() const { return profile().metadata; }
+
+    [[nodiscard]] member_profile profile() const {
+        reader r(row_->profile());
+        return member_profile::decode(r);
+    }
+
+    [[nodiscard]] std::chrono::microseconds round_trip() const noexcept {
+        return std::chrono::microseconds(row_->round_trip);
+    }
+
+private:
+    friend class member_list;
+    explicit member(const detail::member_row& row) noexcept : row_(&row) {}
+
+    const detail::member_row* row_;
+};
+
+class member_list {
+public:
+    member_list(const member_list&) = delete;
+    member_list& operator=(const member_list&) = delete;
+
+    [[nodiscard]] std::optional<member> find(std::string_view name) const {
+        const std::optional<std::uint32_t> id = find_row(name);
+        if (!id.has_value()) return std::nullopt;
+        return member(rows_[*id]);
+    }
+
+    [[nodiscard]] std::size_t size() const noexcept {
+        return up_.size() + dead_.size() + left_.size() + 1;
+    }
+
+    [[nodiscard]] std::size_t count_up() const noexcept { return up_.size() + 1; }
+
+    [[nodiscard]] std::size_t count(member_state s) const noexcept {
+        return counts_[static_cast<std::size_t>(s)];
+    }
+
+    class iterator {
+    public:
+        using value_type = member;
+        using difference_type = std::ptrdiff_t;
+
+        iterator() = default;
+        [[nodiscard]] member operator*() const noexcept { return member(*at_); }
+        iterator& operator++() noexcept {
+            ++at_;
+            skip_free();
+            return *this;
+        }
+        iterator operator++(int) noexcept {
+            iterator before = *this;
+            ++*this;
+            return before;
+        }
+        friend bool operator==(const iterator& a, const iterator& b) noexcept {
+            return a.at_ == b.at_;
+        }
+
+    private:
+        friend member_list;
+        iterator(const detail::member_row* at, const detail::member_row* end) noexcept
+            : at_(at), end_(end) {
+            skip_free();
+        }
+        void skip_free() noexcept {
+            while (at_ != end_ && at_->announcement == nullptr) ++at_;
+        }
+
+        const detail::member_row* at_ = nullptr;
+        const detail::member_row* end_ = nullptr;
+    };
+
+    [[nodiscard]] iterator begin() const noexcept {
+        return {rows_.data(), rows_.data() + rows_.size()};
+    }
+    [[nodiscard]] iterator end() const noexcept {
+        return {rows_.data() + rows_.size(), rows_.data() + rows_.size()};
+    }
+
+protected:
+    using row_id = std::uint32_t;
+
+    member_list() = default;
+    member_list(member_list&&) = default;
+    member_list& operator=(member_list&&) = default;
+    ~member_list() = default;
+
+    [[nodiscard]] std::optional<row_id> find_row(std::string_view name) const {
+        if (!index_.is_built()) return std::nullopt;
+        const auto found = index_.find(hash_of(index_.key(), name), [&](std::uint64_t row) {
+            return rows_[static_cast<row_id>(row)].name() == name;
+        });
+        if (!found.has_value()) return std::nullopt;
+        return static_cast<row_id>(*found);
+    }
+
+    std::vector<detail::member_row> rows_;
+    std::vector<row_id> up_;
+    std::vector<row_id> dead_;
+    std::vector<row_id> left_;
+    std::array<std::size_t, 4> counts_{};
+    coterie::detail::row_index index_;
+};
+
+namespace detail {
+
+class member_rows final : public member_list {
+public:
+    using member_list::row_id;
+
+    member_rows() = default;
+    member_rows(member_rows&&) = default;
+    member_rows& operator=(member_rows&&) = delete;
+    ~member_rows() {
+        for (const member_row& row : rows_) delete[] row.announcement;
+    }
+
+    [[nodiscard]] const member_row& operator[](row_id id) const { return rows_[id]; }
+    [[nodiscard]] member_row& operator[](row_id id) { return rows_[id]; }
+
+    void prefetch(std::span<const row_id> ids) const noexcept {
+        for (const row_id id : ids) coterie::detail::prefetch(&rows_[id]);
+    }
+
+    void prefetch_news(std::span<const row_id> ids) const noexcept {
+        for (const row_id id : ids) coterie::detail::prefetch(rows_[id].announcement);
+    }
+    [[nodiscard]] std::optional<row_id> id_of(std::string_view name) const {
+        return find_row(name);
+    }
+
+    [[nodiscard]] std::size_t bound() const noexcept { return rows_.size(); }
+
+    row_id add(const swim_news& news, steady_time now) {
+        row_id id = 0;
+        if (free_.empty()) {
+            id = static_cast<row_id>(rows_.size());
+            reserve_one(rows_);
+            rows_.emplace_back();
+        } else {
+            id = free_.back();
+            free_.pop_back();
+        }
+        member_row& row = rows_[id] = {};
+        announce(id, news);
+        row.since = now;
+        ++counts_[0];
+        if (id != 0) enlist(up_, id);
+        if (!index_.is_built() || !index_.has_room(1)) {
+            rebuild_index();
+        } else {
+            insert_into_index(id);
+        }
+        return id;
+    }
+
+    void remove(row_id id) {
+        member_row& row = rows_[id];
+        COTERIE_ASSERT(id != 0 && !is_up(row.state));
+        index_.erase(hash_of(index_.key(), row.name()), id);
+        drop_out(list_of(row.state), row.place);
+        --counts_[static_cast<std::size_t>(row.state)];
+        delete[] std::exchange(row.announcement, nullptr);
+        reserve_one(free_);
+        free_.push_back(id);
+    }
+
+    void announce(row_id id, const swim_news& news) {
+        member_row& row = rows_[id];
+        encoded_.clear();
+        writer w(encoded_);
+        swim_news{.is = swim_news::kind::profile,
+                  .name = news.name,
+                  .incarnation = news.profile_incarnation,
+                  .profile_incarnation = news.profile_incarnation,
+                  .profile = news.profile}
+            .encode(w);
+        if (encoded_.size() != row.size) {
+
+            delete[] std::exchange(row.announcement, new std::byte[encoded_.size()]);
+            row.size = static_cast<std::uint16_t>(encoded_.size());
+        }
+        std::ranges::copy(encoded_, row.announcement);
+        row.profile_size = static_cast<std::uint16_t>(news.profile.size());
+        row.profile_incarnation = news.profile_incarnation;
+    }
+
+    void set_state(row_id id, member_state s, steady_time now) {
+        member_row& row = rows_[id];
+        if (row.state == s) return;
+        --counts_[static_cast<std::size_t>(row.state)];
+        ++counts_[static_cast<std::size_t>(s)];
+        std::vector<row_id>& before = list_of(std::exchange(row.state, s));
+        row.since = now;
+        if (id == 0 || &before == &list_of(s)) return;
+        if (&before == &up_) {
+            drop_out_of_round(row.place);
+        } else {
+            drop_out(before, row.place);
+        }
+        enlist(list_of(s), id);
+    }
+
+    [[nodiscard]] std::span<const row_id> up() const noexcept { return up_; }
+    [[nodiscard]] std::span<const row_id> dead() const noexcept { return dead_; }
+    [[nodiscard]] std::span<const row_id> left() const noexcept { return left_; }
+
+    template <class Random>
+    row_id next_in_round(Random& random) {
+        if (probed_ >= up_.size()) probed_ = 0;
+        const std::size_t chosen =
+            probed_ + coterie::detail::index_below(random, up_.size() - probed_);
+        swap_places(probed_, chosen);
+        return up_[probed_++];
+    }
+
+private:
+    [[nodiscard]] std::vector<row_id>& list_of(member_state s) noexcept {
+        return is_up(s) ? up_ : s == member_state::dead ? dead_ : left_;
+    }
+    void enlist(std::vector<row_id>& in, row_id id) {
+        reserve_one(in);
+        rows_[id].place = static_cast<std::uint32_t>(in.size());
+        in.push_back(id);
+    }
+    void drop_out(std::vector<row_id>& of, std::size_t place) {
+        of[place] = of.back();
+        rows_[of[place]].place = static_cast<std::uint32_t>(place);
+        of.pop_back();
+    }
+
+    void drop_out_of_round(std::size_t place) {
+        if (place < probed_) {
+            --probed_;
+            swap_places(place, probed_);
+            place = probed_;
+        }
+        drop_out(up_, place);
+    }
+    void swap_places(std::size_t a, std::size_t b) {
+        std::swap(up_[a], up_[b]);
+        rows_[up_[a]].place = static_cast<std::uint32_t>(a);
+        rows_[up_[b]].place = static_cast<std::uint32_t>(b);
+    }
+
+    void rebuild_index() {
+        index_.reset(std::max<std::size_t>(8, size() * 7 / 8));
+        for (row_id id = 0; id < rows_.size(); ++id) {
+            if (rows_[id].announcement != nullptr) insert_into_index(id);
+        }
+    }
+    void insert_into_index(row_id id) {
+        (void)index_.insert(hash_of(index_.key(), rows_[id].name()), id,
+                            [](std::uint64_t) { return false; });
+    }
+
+    std::vector<row_id> free_;
+    std::vector<std::byte> encoded_;
+    std::size_t probed_ = 0;
+};
+
+}
+
+}
+
+// <coterie/membership/swim_event.hpp>
+namespace coterie::inline v0::membership {
+
+enum class swim_event_kind : std::uint8_t {
+    joined,
+    restarted,
+    changed,
+    suspected,
+    trusted,
+    failed,
+    left,
+    unanswered,
+    name_conflict,
+    broadcast,
+    removed,
+};
+
+[[nodiscard]] constexpr const char* describe(swim_event_kind kind) noexcept {
+    switch (kind) {
+        case swim_event_kind::joined: return "joined";
+        case swim_event_kind::restarted: return "restarted";
+        case swim_event_kind::changed: return "changed";
+        case swim_event_kind::suspected: return "suspected";
+        case swim_event_kind::trusted: return "trusted";
+        case swim_event_kind::failed: return "failed";
+        case swim_event_kind::left: return "left";
+        case swim_event_kind::unanswered: return "unanswered";
+        case swim_event_kind::name_conflict: return "name conflict";
+        case swim_event_kind::broadcast: return "broadcast";
+        case swim_event_kind::removed: return "removed";
+    }
+    return "unknown event";
+}
+
+struct swim_event {
+    swim_event_kind what;
+    std::string member;
+
+    std::string payload{};
+
+    friend bool operator==(const swim_event&, const swim_event&) = default;
+};
+
+enum class swim_errc : std::uint8_t {
+
+    unknown_member,
+
+    busy,
+
+    too_large,
+};
+
+[[nodiscard]] constexpr const char* describe(swim_errc code) noexcept {
+    switch (code) {
+        case swim_errc::unknown_member: return "not a member";
+        case swim_errc::busy: return "too many requests in flight";
+        case swim_errc::too_large: return "too large";
+    }
+    return "unknown error";
+}
+
+struct swim_status {
+    std::uint64_t alive = 0;
+    std::uint64_t suspect = 0;
+    std::uint64_t dead = 0;
+    std::uint64_t left = 0;
+
+    std::uint64_t incarnation = 0;
+    std::uint64_t health = 0;
+    std::uint64_t news = 0;
+    std::uint64_t broadcasts = 0;
+    std::uint64_t probes = 0;
+    std::uint64_t unanswered = 0;
+    std::uint64_t refuted = 0;
+    std::uint64_t late_answers = 0;
+    std::uint64_t pauses = 0;
+    std::uint64_t refused_unknown_member = 0;
+    std::uint64_t refused_busy = 0;
+    std::uint64_t refused_members = 0;
+
+    void append_to(std::string& out) const {
+        append_field(out, "alive", alive);
+        append_field(out, "suspect", suspect);
+        append_field(out, "dead", dead);
+        append_field(out, "left", left);
+        append_field(out, "incarnation", incarnation);
+        append_field(out, "health", health);
+        append_field(out, "news", news);
+        append_field(out, "broadcasts", broadcasts);
+        append_field(out, "probes", probes);
+        append_field(out, "unanswered", unanswered);
+        append_field(out, "refuted", refuted);
+        append_field(out, "late_answers", late_answers);
+        append_field(out, "pauses", pauses);
+        append_field(out, "refused_unknown_member", refused_unknown_member);
+        append_field(out, "refused_busy", refused_busy);
+        append_field(out, "refused_members", refused_members);
+    }
+
+    friend bool operator==(const swim_status&, const swim_status&) = default;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_MEMBERSHIP)
+
+// <coterie/membership/resolver_event.hpp>
+namespace coterie::inline v0::membership {
+
+enum class resolver_event_kind : std::uint8_t {
+    activated,
+    must_stop,
+    admitted,
+    removed,
+    lease_wanted,
+    gossip,
+};
+
+[[nodiscard]] constexpr const char* describe(resolver_event_kind kind) noexcept {
+    switch (kind) {
+        case resolver_event_kind::activated: return "activated";
+        case resolver_event_kind::must_stop: return "must stop";
+        case resolver_event_kind::admitted: return "admitted";
+        case resolver_event_kind::removed: return "removed";
+        case resolver_event_kind::lease_wanted: return "lease wanted";
+        case resolver_event_kind::gossip: return "gossip";
+    }
+    return "unknown event";
+}
+
+enum class resolver_state : std::uint8_t {
+    joining,
+    active,
+    leaving,
+    left,
+    cut_off,
+    removed,
+};
+
+[[nodiscard]] constexpr const char* describe(resolver_state state) noexcept {
+    switch (state) {
+        case resolver_state::joining: return "joining";
+        case resolver_state::active: return "active";
+        case resolver_state::leaving: return "leaving";
+        case resolver_state::left: return "left";
+        case resolver_state::cut_off: return "cut off";
+        case resolver_state::removed: return "removed";
+    }
+    return "unknown state";
+}
+
+struct lease_request {
+    steady_time asked_at;
+
+    std::chrono::nanoseconds hold_for{};
+
+    friend bool operator==(const lease_request&, const lease_request&) = default;
+};
+
+struct resolver_event {
+    resolver_event_kind what = resolver_event_kind::gossip;
+
+    std::vector<std::string> members{};
+    lease_request lease{};
+    swim_event gossip{};
+
+    friend bool operator==(const resolver_event&, const resolver_event&) = default;
+};
+
+struct resolver_status {
+    resolver_state state = resolver_state::joining;
+    std::uint64_t epoch = 0;
+    std::uint64_t counted = 0;
+    std::uint64_t down = 0;
+    std::uint64_t responding = 0;
+    swim_status swim;
+
+    void append_to(std::string& out) const {
+        append_field(out, "state", describe(state));
+        append_field(out, "epoch", epoch);
+        append_field(out, "counted", counted);
+        append_field(out, "down", down);
+        append_field(out, "responding", responding);
+        swim.append_to(out);
+    }
+
+    friend bool operator==(const resolver_status&, const resolver_status&) = default;
+};
+
+}
+
+// <coterie/membership/stable_after.hpp>
+namespace coterie::inline v0::membership {
+
+struct stability_limits {
+
+    std::chrono::nanoseconds quiet_for = std::chrono::seconds(20);
+
+    std::chrono::nanoseconds unstable_for = std::chrono::seconds(15);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+
+    friend constexpr bool operator==(const stability_limits&, const stability_limits&) = default;
+};
+
+enum class split_step : std::uint8_t {
+    wait,
+    decide,
+    down_all,
+};
+
+[[nodiscard]] constexpr const char* describe(split_step s) noexcept {
+    switch (s) {
+        case split_step::wait: return "wait";
+        case split_step::decide: return "decide";
+        case split_step::down_all: return "down all members";
+    }
+    return "unknown step";
+}
+
+class stable_after {
+public:
+    constexpr explicit stable_after(const stability_limits& limits = {}) noexcept
+        : limits_(limits) {}
+
+    constexpr void changed(const cluster_view& view, steady_time now) noexcept {
+        if (view.is_whole()) {
+            is_waiting_ = false;
+            return;
+        }
+        if (!is_waiting_) first_change_ = last_change_ = now;
+        is_waiting_ = true;
+        last_change_ = std::max(last_change_, now);
+    }
+
+    [[nodiscard]] constexpr std::optional<steady_time> next_deadline() const noexcept {
+        if (!is_waiting_) return std::nullopt;
+        return saturating_add(is_unstable() ? last_allowed_change() : last_change_,
+                              limits_.quiet_for);
+    }
+
+    [[nodiscard]] constexpr split_step take(steady_time now) noexcept {
+        const auto deadline = next_deadline();
+        if (!deadline || now < *deadline) return split_step::wait;
+        const split_step due = is_unstable() ? split_step::down_all : split_step::decide;
+        is_waiting_ = false;
+        return due;
+    }
+
+private:
+    [[nodiscard]] constexpr steady_time last_allowed_change() const noexcept {
+        return saturating_add(first_change_, limits_.unstable_for);
+    }
+    [[nodiscard]] constexpr bool is_unstable() const noexcept {
+        return last_change_ > last_allowed_change();
+    }
+
+    stability_limits limits_;
+    bool is_waiting_ = false;
+    steady_time first_change_;
+    steady_time last_change_;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
+
+// <coterie/membership/swim_options.hpp>
+namespace coterie::inline v0::membership {
+
+enum class probe_order : std::uint8_t {
+    round_robin,
+    random,
+};
+
+enum class address_change : std::uint8_t {
+    accepted,
+    after_death,
+};
+
+struct swim_identity {
+
+    std::string name;
+    std::string address;
+    std::uint64_t boot = 0;
+
+    std::string metadata{};
+
+    std::uint64_t incarnation = 1;
+};
+
+struct swim_options {
+
+    std::chrono::nanoseconds probe_interval = std::chrono::seconds(1);
+
+    std::chrono::nanoseconds probe_timeout = std::chrono::milliseconds(500);
+    std::size_t indirect_probes = 3;
+    probe_order order = probe_order::round_robin;
+
+    std::size_t suspicion_multiplier = 4;
+
+    std::size_t suspicion_max_multiplier = 6;
+
+    std::size_t confirmations = 2;
+
+    int health_levels = 8;
+
+    bool tells_suspects = true;
+
+    std::chrono::nanoseconds gossip_interval = std::chrono::milliseconds(200);
+    std::size_t gossip_fanout = 3;
+
+    std::size_t retransmit_multiplier = 4;
+
+    std::chrono::nanoseconds push_pull_interval = std::chrono::seconds(30);
+
+    std::vector<std::string> contacts{};
+
+    std::chrono::nanoseconds forget_after = std::chrono::hours(24);
+    address_change moves = address_change::accepted;
+
+    std::size_t max_members = 65'536;
+
+    std::size_t max_packet = 1'100;
+    std::size_t max_state_part = std::size_t{256} << 10;
+    std::size_t max_metadata = 512;
+    std::size_t max_broadcast = 512;
+
+    std::size_t max_reports = 4;
+
+    bool staggers = true;
+
+    std::size_t max_removed = 64;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (probe_interval.count() <= 0 || probe_interval > std::chrono::hours(24))
+            return "probe_interval: expected more than 0 and at most a day";
+        if (probe_timeout.count() <= 0 || probe_timeout >= probe_interval)
+            return "probe_timeout: expected more than 0 and less than probe_interval";
+        if (indirect_probes > 8) return "indirect_probes: expected at most 8";
+
+        const auto most_intervals =
+            static_cast<std::uint64_t>(std::chrono::seconds(1'000'000) / probe_interval);
+        if (suspicion_multiplier == 0 || suspicion_multiplier > most_intervals)
+            return "suspicion_multiplier: expected 1 to 1000000 s / probe_interval";
+        if (suspicion_max_multiplier == 0 || suspicion_max_multiplier > 100)
+            return "suspicion_max_multiplier: expected 1 to 100";
+        if (confirmations > 7) return "confirmations: expected at most 7";
+        if (health_levels <= 0) return "health_levels: expected more than 0";
+        if (gossip_interval.count() <= 0) return "gossip_interval: expected more than 0";
+        if (gossip_fanout > 8) return "gossip_fanout: expected at most 8";
+        if (max_members == 0) return "max_members: expected more than 0";
+        if (max_packet < 1'060 || max_packet > 1'190) return "max_packet: expected 1060 to 1190";
+        if (max_state_part == 0) return "max_state_part: expected more than 0";
+        if (max_metadata > 512) return "max_metadata: expected at most 512";
+        if (max_broadcast > 512) return "max_broadcast: expected at most 512";
+        if (max_reports > 8) return "max_reports: expected at most 8";
+        return nullptr;
+    }
+
+    [[nodiscard]] static swim_options wan() {
+        swim_options o;
+        o.probe_interval = std::chrono::seconds(5);
+        o.probe_timeout = std::chrono::seconds(3);
+        o.suspicion_multiplier = 6;
+        o.confirmations = 4;
+        o.gossip_interval = std::chrono::milliseconds(500);
+        o.gossip_fanout = 4;
+        o.push_pull_interval = std::chrono::minutes(1);
+        return o;
+    }
+
+    [[nodiscard]] static swim_options loopback() {
+        swim_options o;
+        o.probe_timeout = std::chrono::milliseconds(200);
+        o.indirect_probes = 1;
+        o.suspicion_multiplier = 3;
+        o.confirmations = 1;
+        o.gossip_interval = std::chrono::milliseconds(100);
+        o.retransmit_multiplier = 2;
+        o.push_pull_interval = std::chrono::seconds(15);
+        return o;
+    }
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_MEMBERSHIP)
+
+// <coterie/membership/resolver_options.hpp>
+namespace coterie::inline v0::membership {
+
+struct resolver_options {
+
+    std::size_t founders = 0;
+
+    std::uint64_t roles = 0;
+
+    std::chrono::nanoseconds stop_after = std::chrono::seconds(30);
+
+    stability_limits stability{};
+    swim_options swim{};
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (const char* const bad = swim.find_bad()) return bad;
+        if (founders == 0) return "founders: expected the number of nodes of the cluster";
+
+        if (stop_after < 8 * swim.probe_timeout || stop_after > std::chrono::hours(24))
+            return "stop_after: expected at least 8 times probe_timeout and at most a day";
+        return nullptr;
+    }
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
 
 // <coterie/membership/detail/broadcast_queue.hpp>
 namespace coterie::inline v0::membership::detail {
@@ -48833,772 +51344,6 @@ private:
 
 }
 
-// <coterie/membership/member_state.hpp>
-namespace coterie::inline v0::membership {
-
-enum class member_state : std::uint8_t {
-    alive,
-    suspect,
-    dead,
-    left,
-};
-
-[[nodiscard]] constexpr const char* describe(member_state s) noexcept {
-    switch (s) {
-        case member_state::alive: return "alive";
-        case member_state::suspect: return "suspect";
-        case member_state::dead: return "dead";
-        case member_state::left: return "left";
-    }
-    return "unknown state";
-}
-
-[[nodiscard]] constexpr bool is_up(member_state s) noexcept { return s <= member_state::suspect; }
-
-}
-
-// <coterie/membership/detail/message_body.hpp>
-namespace coterie::inline v0::membership::detail {
-
-class message_body {
-public:
-    static constexpr std::size_t room = 1'200;
-
-    message_body() noexcept {}
-    explicit message_body(std::span<const std::byte> bytes) : size_(bytes.size()) {
-        std::byte* to = inside_;
-        if (size_ > room) to = outside_ = new std::byte[size_];
-        std::copy_n(bytes.data(), bytes.size(), to);
-    }
-    message_body(const message_body& other) : message_body(other.bytes()) {}
-    message_body(message_body&& other) noexcept : size_(other.size_) {
-        if (size_ > room) {
-            outside_ = std::exchange(other.outside_, nullptr);
-            other.size_ = 0;
-        } else {
-            std::copy_n(other.inside_, size_, inside_);
-        }
-    }
-    message_body& operator=(message_body other) noexcept {
-        this->~message_body();
-        return *new (this) message_body(std::move(other));
-    }
-    ~message_body() {
-        if (size_ > room) delete[] outside_;
-    }
-
-    [[nodiscard]] std::span<const std::byte> bytes() const noexcept {
-        return {size_ > room ? outside_ : inside_, size_};
-    }
-
-    friend bool operator==(const message_body& a, const message_body& b) noexcept {
-        const std::byte* const begin = a.bytes().data();
-        return a.size_ == b.size_ && std::equal(begin, begin + a.size_, b.bytes().data());
-    }
-
-private:
-    std::size_t size_ = 0;
-    union {
-        std::byte inside_[room];
-        std::byte* outside_;
-    };
-};
-
-}
-
-// <coterie/membership/swim_message.hpp>
-namespace coterie::inline v0::membership {
-
-enum class swim_kind : std::uint8_t {
-    ping,
-    ack,
-    ping_request,
-    indirect_ack,
-    nack,
-    gossip,
-    state_request,
-    state_answer,
-};
-
-[[nodiscard]] constexpr const char* describe(swim_kind kind) noexcept {
-    switch (kind) {
-        case swim_kind::ping: return "ping";
-        case swim_kind::ack: return "ack";
-        case swim_kind::ping_request: return "ping request";
-        case swim_kind::indirect_ack: return "indirect ack";
-        case swim_kind::nack: return "nack";
-        case swim_kind::gossip: return "gossip";
-        case swim_kind::state_request: return "state request";
-        case swim_kind::state_answer: return "state answer";
-    }
-    return "unknown message";
-}
-
-inline constexpr std::size_t max_member_name = 127;
-
-inline constexpr std::size_t max_member_address = 255;
-
-inline constexpr std::size_t max_profile = 900;
-
-inline constexpr std::uint64_t max_incarnation = std::uint64_t{1} << 62;
-
-enum class link_report : std::uint8_t {
-    one_way,
-    both_ways
-};
-
-struct member_profile {
-
-    std::uint32_t process = 0;
-
-    std::uint32_t rival = 0;
-    std::string_view address{};
-    std::string_view metadata{};
-
-    std::span<const std::byte> unreachable{};
-
-    void encode(writer& w) const {
-        w.fixed(process);
-        w.fixed(rival);
-        w.string(address);
-        w.string(metadata);
-        w.raw(unreachable);
-    }
-
-    [[nodiscard]] static member_profile decode(reader& r) {
-        member_profile p{.process = r.fixed<std::uint32_t>(), .rival = r.fixed<std::uint32_t>()};
-        p.address = r.string();
-        if (p.address.size() > max_member_address) (void)r.fail(decode_errc::limit_exceeded);
-        p.metadata = r.string();
-        const std::size_t begin = r.offset();
-        while (r.ok() && r.remaining() > 0) {
-            if (r.fixed<std::uint8_t>() > 1) (void)r.fail(decode_errc::invalid_value);
-            if (r.string().size() > max_member_name) (void)r.fail(decode_errc::limit_exceeded);
-        }
-        p.unreachable = r.read_since(begin);
-        return p;
-    }
-
-    template <std::invocable<std::string_view, link_report> F>
-    void for_each_unreachable(F&& f) const {
-        reader r(unreachable);
-        while (r.remaining() > 0) {
-            const auto how = static_cast<link_report>(r.fixed<std::uint8_t>());
-            f(r.string(), how);
-        }
-    }
-};
-
-struct swim_news {
-
-    enum class kind : std::uint8_t {
-        member,
-        profile,
-        broadcast,
-        target,
-    };
-
-    kind is = kind::member;
-    member_state state = member_state::alive;
-    std::string_view name{};
-    std::uint64_t incarnation = 0;
-    std::uint32_t accuser = 0;
-    std::uint64_t profile_incarnation = 0;
-    std::span<const std::byte> profile{};
-    std::uint32_t origin = 0;
-    std::uint64_t number = 0;
-    std::string_view payload{};
-
-    void encode(writer& w) const {
-        w.fixed(static_cast<std::uint8_t>(static_cast<int>(is) << 4 | static_cast<int>(state)));
-        w.string(name);
-        if (is == kind::broadcast) {
-            w.fixed(origin);
-            w.varint(number);
-            return w.string(payload);
-        }
-        if (is == kind::target) return w.fixed(origin);
-        w.varint(incarnation);
-        if (state == member_state::suspect) w.fixed(accuser);
-        if (is != kind::profile) return;
-        w.varint(incarnation - profile_incarnation);
-        w.bytes(profile);
-    }
-
-    [[nodiscard]] static swim_news decode(reader& r) {
-        swim_news n = decode_trusted(r);
-        if (n.payload.size() > max_profile) (void)r.fail(decode_errc::limit_exceeded);
-        if (n.name.empty() || n.name.size() > max_member_name)
-            (void)r.fail(decode_errc::invalid_value);
-        if (n.incarnation > max_incarnation) (void)r.fail(decode_errc::out_of_range);
-        if (n.is != kind::profile || !r.ok()) return n;
-        if (n.profile_incarnation > n.incarnation || n.profile_incarnation == 0)
-            (void)r.fail(decode_errc::invalid_value);
-        if (n.profile.size() > max_profile) (void)r.fail(decode_errc::limit_exceeded);
-        reader inner(n.profile);
-        (void)member_profile::decode(inner);
-        if (!inner.ok()) (void)r.fail(inner.error().code);
-        return n;
-    }
-
-    [[nodiscard]] static std::size_t size_of(std::span<const std::byte> news) noexcept {
-        const auto skip_varint = [&](std::size_t at) {
-            while ((static_cast<unsigned>(news[at]) & 0x80) != 0) ++at;
-            return at + 1;
-        };
-
-        const auto skip_text = [&](std::size_t at) {
-            const auto low = static_cast<std::size_t>(news[at]);
-            if (low < 0x80) return at + 1 + low;
-            return at + 2 + (low - 0x80) + (static_cast<std::size_t>(news[at + 1]) << 7);
-        };
-        const auto tag = static_cast<unsigned>(news[0]);
-        const auto is = static_cast<kind>(tag >> 4);
-        std::size_t at = skip_text(1);
-        if (is == kind::target) return at + 4;
-        if (is == kind::broadcast) return skip_text(skip_varint(at + 4));
-        at = skip_varint(at);
-        if (static_cast<member_state>(tag & 15) == member_state::suspect) at += 4;
-        return is == kind::profile ? skip_text(skip_varint(at)) : at;
-    }
-
-    [[nodiscard]] static swim_news decode_trusted(reader& r) {
-        const auto tag = r.fixed<std::uint8_t>();
-        swim_news n{.is = static_cast<kind>(tag >> 4),
-                    .state = static_cast<member_state>(tag & 15)};
-        if (n.is > kind::target || n.state > member_state::left)
-            (void)r.fail(decode_errc::invalid_value);
-        if (n.is >= kind::broadcast && n.state != member_state::alive)
-            (void)r.fail(decode_errc::invalid_value);
-        n.name = r.string();
-        if (n.is == kind::broadcast) {
-            n.origin = r.fixed<std::uint32_t>();
-            n.number = r.varint();
-            n.payload = r.string();
-            return n;
-        }
-        if (n.is == kind::target) {
-            n.origin = r.fixed<std::uint32_t>();
-            return n;
-        }
-        n.incarnation = r.varint();
-        if (n.state == member_state::suspect) n.accuser = r.fixed<std::uint32_t>();
-        if (n.is != kind::profile) return n;
-        n.profile_incarnation = n.incarnation - r.varint();
-        n.profile = r.bytes();
-        return n;
-    }
-};
-
-class swim_message {
-public:
-    swim_message() = default;
-
-    swim_message(swim_kind kind, std::uint32_t process, std::uint32_t sequence,
-                 std::span<const std::byte> news, bool is_last = true)
-        : body_(news), process_(process), sequence_(sequence), kind_(kind), is_last_(is_last) {}
-
-    [[nodiscard]] swim_kind kind() const noexcept { return kind_; }
-
-    [[nodiscard]] std::uint32_t process() const noexcept { return process_; }
-
-    [[nodiscard]] std::uint32_t sequence() const noexcept { return sequence_; }
-
-    [[nodiscard]] bool is_last() const noexcept { return is_last_; }
-
-    [[nodiscard]] std::span<const std::byte> news() const noexcept { return body_.bytes(); }
-
-    template <std::invocable<const swim_news&, std::span<const std::byte>> F>
-    void for_each(F&& f) const {
-        reader r(news(), own_news);
-        while (r.remaining() > 0) {
-            const std::size_t begin = r.offset();
-            const swim_news n = swim_news::decode_trusted(r);
-            f(n, r.read_since(begin));
-        }
-    }
-
-    void append_to(std::string& out) const;
-
-    friend bool operator==(const swim_message&, const swim_message&) = default;
-
-private:
-    static constexpr decode_limits own_news{.max_bytes = ~std::size_t{0}};
-
-    detail::message_body body_;
-    std::uint32_t process_ = 0;
-    std::uint32_t sequence_ = 0;
-    swim_kind kind_ = swim_kind::gossip;
-    bool is_last_ = true;
-};
-
-}
-
-inline void coterie::membership::swim_message::append_to(std::string& out) const {
-    out += describe(kind_);
-    if (sequence_ != 0) {
-        out += ' ';
-        coterie::detail::append_decimal(out, sequence_);
-    }
-    std::size_t count = 0;
-    for_each([&](const swim_news& n, std::span<const std::byte>) {
-        if (++count > 3) return;
-        (out += ", ") += n.name;
-        if (n.is == swim_news::kind::broadcast) out += " says something";
-        if (n.is < swim_news::kind::broadcast) (out += ' ') += describe(n.state);
-    });
-    if (count <= 3) return;
-    out += " and ";
-    coterie::detail::append_decimal(out, count - 3);
-    out += " more";
-}
-
-template <>
-struct coterie::codec<coterie::membership::swim_message> {
-    using swim_message = membership::swim_message;
-
-    static void encode(writer& w, const swim_message& m) {
-        w.fixed(static_cast<std::uint8_t>(static_cast<int>(m.kind()) << 1 | (m.is_last() ? 1 : 0)));
-        w.fixed(m.process());
-        w.varint(m.sequence());
-        w.bytes(m.news());
-    }
-    static std::expected<swim_message, decode_error> decode(reader& r) {
-        const auto tag = r.fixed<std::uint8_t>();
-        const auto kind = static_cast<membership::swim_kind>(tag >> 1);
-        if (kind > membership::swim_kind::state_answer) return r.fail(decode_errc::invalid_value);
-        const auto process = r.fixed<std::uint32_t>();
-        const std::uint64_t sequence = r.varint();
-        if (sequence > 0xFFFF'FFFF) return r.fail(decode_errc::out_of_range);
-        const auto news = r.bytes();
-        if (!r.ok()) return std::unexpected(r.error());
-        reader inner(news, r.limits());
-        while (inner.ok() && inner.remaining() > 0) (void)membership::swim_news::decode(inner);
-        if (!inner.ok()) return r.fail(inner.error().code);
-        if (news.size() > membership::detail::message_body::room && !r.count_memory(news.size(), 1))
-            return std::unexpected(r.error());
-        return swim_message(kind, process, static_cast<std::uint32_t>(sequence), news,
-                            (tag & 1) != 0);
-    }
-};
-
-// <coterie/membership/member_list.hpp>
-namespace coterie::inline v0::membership {
-
-namespace detail {
-
-template <class T>
-void reserve_one(std::vector<T>& v) {
-    if (v.size() == v.capacity()) v.reserve(v.size() + v.size() / 8 + 8);
-}
-
-struct member_row {
-
-    std::byte* announcement = nullptr;
-    std::uint64_t incarnation = 0;
-    std::uint64_t profile_incarnation = 0;
-    steady_time since;
-    std::uint32_t place = 0;
-    std::uint32_t suspicion = 0;
-    std::uint32_t round_trip = 0;
-    std::uint16_t size = 0;
-    std::uint16_t profile_size = 0;
-    member_state state = member_state::alive;
-
-    bool is_contested = false;
-
-    [[nodiscard]] std::span<const std::byte> news() const noexcept { return {announcement, size}; }
-    [[nodiscard]] std::span<const std::byte> profile() const noexcept {
-        return news().last(profile_size);
-    }
-
-    [[nodiscard]] std::string_view name() const noexcept {
-        const auto length = static_cast<std::size_t>(announcement[1]);
-        return {reinterpret_cast<const char*>(announcement + 2), length};
-    }
-};
-
-}
-
-class member {
-public:
-
-    [[nodiscard]] std::string_view name() const noexcept { return row_->name(); }
-    [[nodiscard]] member_state state() const noexcept { return row_->state; }
-
-    [[nodiscard]] std::uint64_t incarnation() const noexcept { return row_->incarnation; }
-
-    [[nodiscard]] std::string_view address() const { return profile().address; }
-
-    [[nodiscard]] std::string_view metadata() const { return profile().metadata; }
-
-    [[nodiscard]] member_profile profile() const {
-        reader r(row_->profile());
-        return member_profile::decode(r);
-    }
-
-    [[nodiscard]] std::chrono::microseconds round_trip() const noexcept {
-        return std::chrono::microseconds(row_->round_trip);
-    }
-
-private:
-    friend class member_list;
-    explicit member(const detail::member_row& row) noexcept : row_(&row) {}
-
-    const detail::member_row* row_;
-};
-
-class member_list {
-public:
-    member_list(const member_list&) = delete;
-    member_list& operator=(const member_list&) = delete;
-
-    [[nodiscard]] std::optional<member> find(std::string_view name) const {
-        const std::optional<std::uint32_t> id = find_row(name);
-        if (!id.has_value()) return std::nullopt;
-        return member(rows_[*id]);
-    }
-
-    [[nodiscard]] std::size_t size() const noexcept {
-        return up_.size() + dead_.size() + left_.size() + 1;
-    }
-
-    [[nodiscard]] std::size_t count_up() const noexcept { return up_.size() + 1; }
-
-    [[nodiscard]] std::size_t count(member_state s) const noexcept {
-        return counts_[static_cast<std::size_t>(s)];
-    }
-
-    class iterator {
-    public:
-        using value_type = member;
-        using difference_type = std::ptrdiff_t;
-
-        iterator() = default;
-        [[nodiscard]] member operator*() const noexcept { return member(*at_); }
-        iterator& operator++() noexcept {
-            ++at_;
-            skip_free();
-            return *this;
-        }
-        iterator operator++(int) noexcept {
-            iterator before = *this;
-            ++*this;
-            return before;
-        }
-        friend bool operator==(const iterator& a, const iterator& b) noexcept {
-            return a.at_ == b.at_;
-        }
-
-    private:
-        friend member_list;
-        iterator(const detail::member_row* at, const detail::member_row* end) noexcept
-            : at_(at), end_(end) {
-            skip_free();
-        }
-        void skip_free() noexcept {
-            while (at_ != end_ && at_->announcement == nullptr) ++at_;
-        }
-
-        const detail::member_row* at_ = nullptr;
-        const detail::member_row* end_ = nullptr;
-    };
-
-    [[nodiscard]] iterator begin() const noexcept {
-        return {rows_.data(), rows_.data() + rows_.size()};
-    }
-    [[nodiscard]] iterator end() const noexcept {
-        return {rows_.data() + rows_.size(), rows_.data() + rows_.size()};
-    }
-
-protected:
-    using row_id = std::uint32_t;
-
-    member_list() = default;
-    member_list(member_list&&) = default;
-    member_list& operator=(member_list&&) = default;
-    ~member_list() = default;
-
-    [[nodiscard]] std::optional<row_id> find_row(std::string_view name) const {
-        if (!index_.is_built()) return std::nullopt;
-        const auto found = index_.find(hash_of(index_.key(), name), [&](std::uint64_t row) {
-            return rows_[static_cast<row_id>(row)].name() == name;
-        });
-        if (!found.has_value()) return std::nullopt;
-        return static_cast<row_id>(*found);
-    }
-
-    std::vector<detail::member_row> rows_;
-    std::vector<row_id> up_;
-    std::vector<row_id> dead_;
-    std::vector<row_id> left_;
-    std::array<std::size_t, 4> counts_{};
-    coterie::detail::row_index index_;
-};
-
-namespace detail {
-
-class member_rows final : public member_list {
-public:
-    using member_list::row_id;
-
-    member_rows() = default;
-    member_rows(member_rows&&) = default;
-    member_rows& operator=(member_rows&&) = delete;
-    ~member_rows() {
-        for (const member_row& row : rows_) delete[] row.announcement;
-    }
-
-    [[nodiscard]] const member_row& operator[](row_id id) const { return rows_[id]; }
-    [[nodiscard]] member_row& operator[](row_id id) { return rows_[id]; }
-
-    void prefetch(std::span<const row_id> ids) const noexcept {
-        for (const row_id id : ids) coterie::detail::prefetch(&rows_[id]);
-    }
-
-    void prefetch_news(std::span<const row_id> ids) const noexcept {
-        for (const row_id id : ids) coterie::detail::prefetch(rows_[id].announcement);
-    }
-    [[nodiscard]] std::optional<row_id> id_of(std::string_view name) const {
-        return find_row(name);
-    }
-
-    [[nodiscard]] std::size_t bound() const noexcept { return rows_.size(); }
-
-    row_id add(const swim_news& news, steady_time now) {
-        row_id id = 0;
-        if (free_.empty()) {
-            id = static_cast<row_id>(rows_.size());
-            reserve_one(rows_);
-            rows_.emplace_back();
-        } else {
-            id = free_.back();
-            free_.pop_back();
-        }
-        member_row& row = rows_[id] = {};
-        announce(id, news);
-        row.since = now;
-        ++counts_[0];
-        if (id != 0) enlist(up_, id);
-        if (!index_.is_built() || !index_.has_room(1)) {
-            rebuild_index();
-        } else {
-            insert_into_index(id);
-        }
-        return id;
-    }
-
-    void remove(row_id id) {
-        member_row& row = rows_[id];
-        COTERIE_ASSERT(id != 0 && !is_up(row.state));
-        index_.erase(hash_of(index_.key(), row.name()), id);
-        drop_out(list_of(row.state), row.place);
-        --counts_[static_cast<std::size_t>(row.state)];
-        delete[] std::exchange(row.announcement, nullptr);
-        reserve_one(free_);
-        free_.push_back(id);
-    }
-
-    void announce(row_id id, const swim_news& news) {
-        member_row& row = rows_[id];
-        encoded_.clear();
-        writer w(encoded_);
-        swim_news{.is = swim_news::kind::profile,
-                  .name = news.name,
-                  .incarnation = news.profile_incarnation,
-                  .profile_incarnation = news.profile_incarnation,
-                  .profile = news.profile}
-            .encode(w);
-        if (encoded_.size() != row.size) {
-
-            delete[] std::exchange(row.announcement, new std::byte[encoded_.size()]);
-            row.size = static_cast<std::uint16_t>(encoded_.size());
-        }
-        std::ranges::copy(encoded_, row.announcement);
-        row.profile_size = static_cast<std::uint16_t>(news.profile.size());
-        row.profile_incarnation = news.profile_incarnation;
-    }
-
-    void set_state(row_id id, member_state s, steady_time now) {
-        member_row& row = rows_[id];
-        if (row.state == s) return;
-        --counts_[static_cast<std::size_t>(row.state)];
-        ++counts_[static_cast<std::size_t>(s)];
-        std::vector<row_id>& before = list_of(std::exchange(row.state, s));
-        row.since = now;
-        if (id == 0 || &before == &list_of(s)) return;
-        if (&before == &up_) {
-            drop_out_of_round(row.place);
-        } else {
-            drop_out(before, row.place);
-        }
-        enlist(list_of(s), id);
-    }
-
-    [[nodiscard]] std::span<const row_id> up() const noexcept { return up_; }
-    [[nodiscard]] std::span<const row_id> dead() const noexcept { return dead_; }
-    [[nodiscard]] std::span<const row_id> left() const noexcept { return left_; }
-
-    template <class Random>
-    row_id next_in_round(Random& random) {
-        if (probed_ >= up_.size()) probed_ = 0;
-        const std::size_t chosen =
-            probed_ + coterie::detail::index_below(random, up_.size() - probed_);
-        swap_places(probed_, chosen);
-        return up_[probed_++];
-    }
-
-private:
-    [[nodiscard]] std::vector<row_id>& list_of(member_state s) noexcept {
-        return is_up(s) ? up_ : s == member_state::dead ? dead_ : left_;
-    }
-    void enlist(std::vector<row_id>& in, row_id id) {
-        reserve_one(in);
-        rows_[id].place = static_cast<std::uint32_t>(in.size());
-        in.push_back(id);
-    }
-    void drop_out(std::vector<row_id>& of, std::size_t place) {
-        of[place] = of.back();
-        rows_[of[place]].place = static_cast<std::uint32_t>(place);
-        of.pop_back();
-    }
-
-    void drop_out_of_round(std::size_t place) {
-        if (place < probed_) {
-            --probed_;
-            swap_places(place, probed_);
-            place = probed_;
-        }
-        drop_out(up_, place);
-    }
-    void swap_places(std::size_t a, std::size_t b) {
-        std::swap(up_[a], up_[b]);
-        rows_[up_[a]].place = static_cast<std::uint32_t>(a);
-        rows_[up_[b]].place = static_cast<std::uint32_t>(b);
-    }
-
-    void rebuild_index() {
-        index_.reset(std::max<std::size_t>(8, size() * 7 / 8));
-        for (row_id id = 0; id < rows_.size(); ++id) {
-            if (rows_[id].announcement != nullptr) insert_into_index(id);
-        }
-    }
-    void insert_into_index(row_id id) {
-        (void)index_.insert(hash_of(index_.key(), rows_[id].name()), id,
-                            [](std::uint64_t) { return false; });
-    }
-
-    std::vector<row_id> free_;
-    std::vector<std::byte> encoded_;
-    std::size_t probed_ = 0;
-};
-
-}
-
-}
-
-// <coterie/membership/swim_event.hpp>
-namespace coterie::inline v0::membership {
-
-enum class swim_event_kind : std::uint8_t {
-    joined,
-    restarted,
-    changed,
-    suspected,
-    trusted,
-    failed,
-    left,
-    unanswered,
-    name_conflict,
-    broadcast,
-};
-
-[[nodiscard]] constexpr const char* describe(swim_event_kind kind) noexcept {
-    switch (kind) {
-        case swim_event_kind::joined: return "joined";
-        case swim_event_kind::restarted: return "restarted";
-        case swim_event_kind::changed: return "changed";
-        case swim_event_kind::suspected: return "suspected";
-        case swim_event_kind::trusted: return "trusted";
-        case swim_event_kind::failed: return "failed";
-        case swim_event_kind::left: return "left";
-        case swim_event_kind::unanswered: return "unanswered";
-        case swim_event_kind::name_conflict: return "name conflict";
-        case swim_event_kind::broadcast: return "broadcast";
-    }
-    return "unknown event";
-}
-
-struct swim_event {
-    swim_event_kind what;
-    std::string member;
-
-    std::string payload{};
-
-    friend bool operator==(const swim_event&, const swim_event&) = default;
-};
-
-enum class swim_errc : std::uint8_t {
-
-    unknown_member,
-
-    busy,
-
-    too_large,
-};
-
-[[nodiscard]] constexpr const char* describe(swim_errc code) noexcept {
-    switch (code) {
-        case swim_errc::unknown_member: return "not a member";
-        case swim_errc::busy: return "too many requests in flight";
-        case swim_errc::too_large: return "too large";
-    }
-    return "unknown error";
-}
-
-struct swim_status {
-    std::uint64_t alive = 0;
-    std::uint64_t suspect = 0;
-    std::uint64_t dead = 0;
-    std::uint64_t left = 0;
-
-    std::uint64_t incarnation = 0;
-    std::uint64_t health = 0;
-    std::uint64_t news = 0;
-    std::uint64_t broadcasts = 0;
-    std::uint64_t probes = 0;
-    std::uint64_t unanswered = 0;
-    std::uint64_t refuted = 0;
-    std::uint64_t late_answers = 0;
-    std::uint64_t pauses = 0;
-    std::uint64_t refused_unknown_member = 0;
-    std::uint64_t refused_busy = 0;
-    std::uint64_t refused_members = 0;
-
-    void append_to(std::string& out) const {
-        append_field(out, "alive", alive);
-        append_field(out, "suspect", suspect);
-        append_field(out, "dead", dead);
-        append_field(out, "left", left);
-        append_field(out, "incarnation", incarnation);
-        append_field(out, "health", health);
-        append_field(out, "news", news);
-        append_field(out, "broadcasts", broadcasts);
-        append_field(out, "probes", probes);
-        append_field(out, "unanswered", unanswered);
-        append_field(out, "refuted", refuted);
-        append_field(out, "late_answers", late_answers);
-        append_field(out, "pauses", pauses);
-        append_field(out, "refused_unknown_member", refused_unknown_member);
-        append_field(out, "refused_busy", refused_busy);
-        append_field(out, "refused_members", refused_members);
-    }
-
-    friend bool operator==(const swim_status&, const swim_status&) = default;
-};
-
-}
-
 // <coterie/membership/swim_mistake.hpp>
 namespace coterie::inline v0::membership {
 
@@ -49613,124 +51358,6 @@ enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") swim_mistake : std::ui
 struct no_mistakes {
     COTERIE_DETAIL_DEPRECATED("It has no effect.")
     [[nodiscard]] static constexpr bool has(swim_mistake  ) noexcept { return false; }
-};
-
-}
-
-// <coterie/membership/swim_options.hpp>
-namespace coterie::inline v0::membership {
-
-enum class probe_order : std::uint8_t {
-    round_robin,
-    random,
-};
-
-enum class address_change : std::uint8_t {
-    accepted,
-    after_death,
-};
-
-struct swim_identity {
-
-    std::string name;
-    std::string address;
-    std::uint64_t boot = 0;
-
-    std::string metadata{};
-
-    std::uint64_t incarnation = 1;
-};
-
-struct swim_options {
-
-    std::chrono::nanoseconds probe_interval = std::chrono::seconds(1);
-
-    std::chrono::nanoseconds probe_timeout = std::chrono::milliseconds(500);
-    std::size_t indirect_probes = 3;
-    probe_order order = probe_order::round_robin;
-
-    std::size_t suspicion_multiplier = 4;
-
-    std::size_t suspicion_max_multiplier = 6;
-
-    std::size_t confirmations = 2;
-
-    int health_levels = 8;
-
-    bool tells_suspects = true;
-
-    std::chrono::nanoseconds gossip_interval = std::chrono::milliseconds(200);
-    std::size_t gossip_fanout = 3;
-
-    std::size_t retransmit_multiplier = 4;
-
-    std::chrono::nanoseconds push_pull_interval = std::chrono::seconds(30);
-
-    std::vector<std::string> contacts{};
-
-    std::chrono::nanoseconds forget_after = std::chrono::hours(24);
-    address_change moves = address_change::accepted;
-
-    std::size_t max_members = 65'536;
-
-    std::size_t max_packet = 1'100;
-    std::size_t max_state_part = std::size_t{256} << 10;
-    std::size_t max_metadata = 512;
-    std::size_t max_broadcast = 512;
-
-    std::size_t max_reports = 4;
-
-    bool staggers = true;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (probe_interval.count() <= 0 || probe_interval > std::chrono::hours(24))
-            return "probe_interval: expected more than 0 and at most a day";
-        if (probe_timeout.count() <= 0 || probe_timeout >= probe_interval)
-            return "probe_timeout: expected more than 0 and less than probe_interval";
-        if (indirect_probes > 8) return "indirect_probes: expected at most 8";
-
-        const auto most_intervals =
-            static_cast<std::uint64_t>(std::chrono::seconds(1'000'000) / probe_interval);
-        if (suspicion_multiplier == 0 || suspicion_multiplier > most_intervals)
-            return "suspicion_multiplier: expected 1 to 1000000 s / probe_interval";
-        if (suspicion_max_multiplier == 0 || suspicion_max_multiplier > 100)
-            return "suspicion_max_multiplier: expected 1 to 100";
-        if (confirmations > 7) return "confirmations: expected at most 7";
-        if (health_levels <= 0) return "health_levels: expected more than 0";
-        if (gossip_interval.count() <= 0) return "gossip_interval: expected more than 0";
-        if (gossip_fanout > 8) return "gossip_fanout: expected at most 8";
-        if (max_members == 0) return "max_members: expected more than 0";
-        if (max_packet < 1'060 || max_packet > 1'190) return "max_packet: expected 1060 to 1190";
-        if (max_state_part == 0) return "max_state_part: expected more than 0";
-        if (max_metadata > 512) return "max_metadata: expected at most 512";
-        if (max_broadcast > 512) return "max_broadcast: expected at most 512";
-        if (max_reports > 8) return "max_reports: expected at most 8";
-        return nullptr;
-    }
-
-    [[nodiscard]] static swim_options wan() {
-        swim_options o;
-        o.probe_interval = std::chrono::seconds(5);
-        o.probe_timeout = std::chrono::seconds(3);
-        o.suspicion_multiplier = 6;
-        o.confirmations = 4;
-        o.gossip_interval = std::chrono::milliseconds(500);
-        o.gossip_fanout = 4;
-        o.push_pull_interval = std::chrono::minutes(1);
-        return o;
-    }
-
-    [[nodiscard]] static swim_options loopback() {
-        swim_options o;
-        o.probe_timeout = std::chrono::milliseconds(200);
-        o.indirect_probes = 1;
-        o.suspicion_multiplier = 3;
-        o.confirmations = 1;
-        o.gossip_interval = std::chrono::milliseconds(100);
-        o.retransmit_multiplier = 2;
-        o.push_pull_interval = std::chrono::seconds(15);
-        return o;
-    }
 };
 
 }
@@ -49771,6 +51398,8 @@ public:
         return rows_[self].state == member_state::left &&
                (!rumors_.has(self) || rows_.up().empty());
     }
+
+    std::expected<void, error> remove(std::string_view name, steady_time now, output& out);
 
     std::expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
 
@@ -49906,6 +51535,11 @@ private:
     void forget(row_id id);
     bool forget_somebody();
 
+    void believe_removed(row_id id, steady_time t, output& out);
+    bool is_outdated_by_removal(row_id id, const swim_news& n, steady_time t);
+    void end_removal(row_id id);
+    void forget_surplus_removal(steady_time t);
+
     void send(std::string_view to, swim_kind kind, std::uint32_t sequence, output& out,
               row_id asked_for = nobody);
     void send_state(std::string_view to, swim_kind kind, output& out, std::uint32_t sequence = 0);
@@ -49942,6 +51576,7 @@ private:
     std::vector<request> requests_;
     std::vector<doubt> doubts_;
     std::vector<row_id> reporters_;
+    std::vector<row_id> removed_;
     std::size_t next_doubt_ = 0;
     std::size_t next_dead_ = 0;
     std::size_t next_old_ = 0;
@@ -49963,96 +51598,1274 @@ private:
 
 }
 
-// <coterie/membership/cluster_view.hpp>
+// <coterie/membership/impl/announcements.hpp>
 namespace coterie::inline v0::membership {
 
-enum class member_status : std::uint8_t {
-    joining,
-    weakly_up,
-    up,
-    leaving,
-    exiting,
-    down,
-};
-
-[[nodiscard]] constexpr const char* describe(member_status s) noexcept {
-    switch (s) {
-        case member_status::joining: return "joining";
-        case member_status::weakly_up: return "weakly up";
-        case member_status::up: return "up";
-        case member_status::leaving: return "leaving";
-        case member_status::exiting: return "exiting";
-        case member_status::down: return "down";
+template <class M>
+std::vector<std::byte> basic_swim<M>::encode_own_profile() const {
+    std::vector<std::byte> links;
+    writer lw(links);
+    const std::size_t own = identity_.address.size() + identity_.metadata.size();
+    for (const doubt& d : doubts_) {
+        if (!d.report.has_value()) continue;
+        const std::string_view name = rows_[d.target].name();
+        if (!can_send(own + links.size() + name.size() + 2)) break;
+        lw.fixed(static_cast<std::uint8_t>(*d.report));
+        lw.string(name);
     }
-    return "unknown status";
+    std::vector<std::byte> profile;
+    writer w(profile);
+    member_profile{.process = process_,
+                   .rival = rival_,
+                   .address = identity_.address,
+                   .metadata = identity_.metadata,
+                   .unreachable = links}
+        .encode(w);
+    return profile;
 }
 
-struct cluster_member {
+template <class M>
+void basic_swim<M>::store_own_profile() {
+    const std::vector<std::byte> profile = encode_own_profile();
+    rows_.announce(self, {.name = identity_.name,
+                          .profile_incarnation = rows_[self].incarnation,
+                          .profile = profile});
+}
 
-    std::string_view name;
-    member_status status = member_status::up;
+template <class M>
+void basic_swim<M>::announce(steady_time t) {
+    if (rows_[self].incarnation < max_incarnation) ++rows_[self].incarnation;
+    store_own_profile();
+    note_reporter(self);
+    announced_ = next_sequence();
+    spread(self, t);
+}
 
-    bool is_reachable = true;
+template <class M>
+void basic_swim<M>::spread(row_id id, steady_time t) {
+    wake_gossip(t);
+    rumors_.put(id);
+}
 
-    std::uint64_t up_number = 0;
+template <class M>
+void basic_swim<M>::spread_broadcast(detail::queued_broadcast b, steady_time t) {
+    wake_gossip(t);
+    broadcasts_.add(std::move(b));
+}
 
-    std::uint64_t roles = 0;
+template <class M>
+void basic_swim<M>::wake_gossip(steady_time t) {
+    if (rumors_.is_empty() && broadcasts_.is_empty() && gossip_at_ < t) pass_gossip_times(t);
+}
 
-    [[nodiscard]] constexpr bool is_present() const noexcept {
-        return status < member_status::exiting;
+template <class M>
+void basic_swim<M>::pass_gossip_times(steady_time t) {
+    if (gossip_at_ > t) return;
+    const auto passed = (t - gossip_at_) / options_.gossip_interval + 1;
+    gossip_at_ = saturating_add(gossip_at_, passed * options_.gossip_interval);
+}
+
+}
+
+// <coterie/membership/impl/gossip.hpp>
+namespace coterie::inline v0::membership {
+
+template <class M>
+void basic_swim<M>::encode_belief(writer& w, row_id id, bool with_profile) const {
+    const detail::member_row& row = rows_[id];
+    if (row.state == member_state::alive && row.profile_incarnation == row.incarnation)
+        return w.raw(row.news());
+    swim_news n{.state = row.state, .name = row.name(), .incarnation = row.incarnation};
+    if (row.state == member_state::suspect) n.accuser = suspicions_.last_accuser(row.suspicion);
+    if (row.state == member_state::alive || row.is_removed || (with_profile && is_up(row.state))) {
+        n.is = swim_news::kind::profile;
+        n.profile = row.profile();
+        n.profile_incarnation = row.profile_incarnation;
+    }
+    n.encode(w);
+}
+
+template <class M>
+void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequence, output& out,
+                         row_id asked_for) {
+    news_.clear();
+    writer w(news_);
+    if (asked_for != nobody)
+        swim_news{.is = swim_news::kind::target,
+                  .name = rows_[asked_for].name(),
+                  .origin = process_of(rows_[asked_for].profile())}
+            .encode(w);
+    const std::size_t most = options_.max_packet - head_size;
+    if (std::exchange(must_object_, false)) encode_belief(w, self, false);
+    const row_id receiver = is_everybody_alive() ? nobody : rows_.id_of(to).value_or(nobody);
+    const member_state believed = receiver == nobody ? member_state::alive : rows_[receiver].state;
+    const bool is_to_removed = receiver != nobody && rows_[receiver].is_removed;
+    if (is_to_removed || (options_.tells_suspects && believed != member_state::alive)) {
+        const std::size_t before = news_.size();
+        encode_belief(w, receiver, false);
+        if (news_.size() > most) news_.resize(before);
     }
 
-    [[nodiscard]] constexpr bool is_candidate() const noexcept {
-        return status < member_status::up;
-    }
+    const bool has_broadcasts = !broadcasts_.is_empty() && is_up(believed);
 
-    [[nodiscard]] constexpr bool has_role(std::uint64_t wanted) const noexcept {
-        return (roles & wanted) == wanted;
-    }
-
-    friend constexpr bool operator==(const cluster_member&, const cluster_member&) = default;
-};
-
-struct cluster_view {
-
-    struct broken_link {
-        std::size_t observer = 0;
-        std::size_t subject = 0;
-
-        friend constexpr bool operator==(const broken_link&, const broken_link&) = default;
+    const std::size_t room = is_doubted(to) ? news_.size() : most;
+    const std::size_t limit = retransmit_limit(options_.retransmit_multiplier, rows_.count_up());
+    const auto fits = [&](std::size_t before, std::size_t within) {
+        if (news_.size() <= within) return true;
+        news_.resize(before);
+        return false;
     };
+    std::size_t reserved = 0;
+    if (!std::exchange(gives_way_, false) && has_broadcasts)
+        reserved = std::min(room - news_.size(), broadcasts_.front().size());
+    if (!rumors_.is_empty()) {
+        const std::size_t within = room - reserved;
+        rows_.prefetch(rumors_.upcoming(96));
+        rows_.prefetch_news(rumors_.upcoming(40));
+        rumors_.send(
+            limit,
+            [&](row_id id) {
+                const std::size_t before = news_.size();
+                encode_belief(w, id, false);
 
-    std::span<const cluster_member> members;
+                gives_way_ = gives_way_ || news_.size() - before + reserved > most;
+                return fits(before, within);
+            },
+            [&] { return news_.size() + shortest_news > within; });
+    }
+    if (has_broadcasts) {
+        broadcasts_.send(limit, [&](const detail::queued_broadcast& b) {
+            const std::size_t before = news_.size();
+            swim_news{.is = swim_news::kind::broadcast,
+                      .name = b.member,
+                      .origin = b.origin,
+                      .number = b.number,
+                      .payload = b.payload}
+                .encode(w);
+            return fits(before, room);
+        });
+    }
+    out.messages.push_back(
+        {.to = std::string(to), .message = message(kind, process_, sequence, news_)});
+}
 
-    std::span<const broken_link> broken_links = {};
+template <class M>
+void basic_swim<M>::send_state(std::string_view to, swim_kind kind, output& out,
+                               std::uint32_t sequence) {
+    if (sequence == 0) sequence = next_sequence();
+    std::vector<std::byte> part;
+    writer w(part);
+    const auto send_part = [&](std::size_t size, bool is_last) {
+        out.messages.push_back(
+            {.to = std::string(to),
+             .message = message(kind, process_, sequence, std::span(part).first(size), is_last),
+             .via = channel::stream});
+        part.erase(part.begin(), part.begin() + static_cast<std::ptrdiff_t>(size));
+    };
+    for (row_id id = 0; id < rows_.bound(); ++id) {
+        if (rows_[id].announcement == nullptr) continue;
+        const std::size_t before = part.size();
+        encode_belief(w, id, true);
+        if (before > 0 && part.size() > options_.max_state_part) send_part(before, false);
+    }
+    send_part(part.size(), true);
+}
 
-    [[nodiscard]] constexpr bool is_split() const noexcept {
-        for (const cluster_member& m : members)
-            if (!m.is_reachable) return true;
+template <class M>
+void basic_swim<M>::gossip(steady_time t, output& out) {
+    pass_gossip_times(t);
+    if (rumors_.is_empty() && broadcasts_.is_empty()) return;
+    if (rows_.up().empty()) {
+
+        rumors_.clear();
+        broadcasts_.clear();
+        return;
+    }
+    const std::size_t fanout =
+        std::max<std::size_t>(options_.gossip_fanout, rows_[self].state == member_state::left);
+    const auto to =
+        choose(fanout, [&](row_id id) { return doubts_.empty() || !is_doubted(rows_[id].name()); });
+    for (const row_id id : to) {
+        if (rumors_.is_empty() && broadcasts_.is_empty()) return;
+        send(rows_[id].name(), swim_kind::gossip, 0, out);
+    }
+}
+
+template <class M>
+void basic_swim<M>::exchange_state(steady_time t, output& out) {
+    push_pull_at_ =
+        saturating_add(t, push_pull_interval(options_.push_pull_interval, rows_.count_up()));
+    const bool is_needless = std::exchange(has_just_joined_, false) && rows_.count_up() > 32;
+    if (is_needless || rows_[self].state == member_state::left) return;
+    for (const row_id id : choose(1, [](row_id) { return true; }))
+        send_state(rows_[id].name(), swim_kind::state_request, out);
+
+    if (options_.contacts.empty()) return;
+    next_contact_ = (next_contact_ + 1) % options_.contacts.size();
+    const std::string& contact = options_.contacts[next_contact_];
+    const auto known = rows_.id_of(contact);
+    if (!known.has_value() || !is_up(rows_[*known].state))
+        send_state(contact, swim_kind::state_request, out);
+}
+
+}
+
+// <coterie/membership/impl/lifecycle.hpp>
+namespace coterie::inline v0::membership {
+
+template <class M>
+basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
+    : identity_(std::move(identity)),
+      options_(std::move(coterie::detail::checked(options))),
+      health_(options_.health_levels) {
+
+    static_assert(most_helpers == 8 && most_doubts == 8 &&
+                  detail::suspicion_table::max_expected == 7 &&
+                  detail::message_body::room == 1'190 + 10);
+    COTERIE_ASSERT(!identity_.name.empty() && identity_.name.size() <= max_member_name);
+    COTERIE_ASSERT(identity_.address.size() <= max_member_address);
+    COTERIE_ASSERT(identity_.metadata.size() <= options_.max_metadata);
+    COTERIE_ASSERT(identity_.incarnation > 0 && identity_.incarnation < max_incarnation);
+
+    options_.push_pull_interval =
+        std::clamp(options_.push_pull_interval, nanoseconds(0), nanoseconds::max() / 64);
+    const std::vector<std::byte> profile = encode_own_profile();
+    rows_.add(
+        {.name = identity_.name, .profile_incarnation = identity_.incarnation, .profile = profile},
+        steady_time());
+    rows_[self].incarnation = identity_.incarnation;
+    rumors_.reserve(1);
+    std::erase(options_.contacts, identity_.name);
+    configured_contacts_ = options_.contacts.size();
+}
+
+template <class M>
+void basic_swim<M>::run_on(const host_traits& host) {
+    if (host.boot != 0) identity_.boot = rng(identity_.boot, "host", host.boot)();
+    const std::size_t carried = std::max(
+        head_size, std::min({host.max_message, host.limits.max_bytes, host.limits.max_elements}));
+    options_.max_packet = std::min(options_.max_packet, carried);
+    options_.max_state_part = std::min(options_.max_state_part, carried - head_size);
+}
+
+template <class M>
+void basic_swim<M>::start(steady_time now, output& out) {
+    random_ = rng(coterie::detail::start_number(identity_.name, identity_.boot, now));
+    process_ = static_cast<std::uint32_t>(random_()) | 1;
+    announced_ = sequence_ = static_cast<std::uint32_t>(random_());
+    store_own_profile();
+    const auto begin = [&](nanoseconds interval) {
+        return options_.staggers
+                   ? saturating_add(now,
+                                    nanoseconds(uniform_below(
+                                        random_, static_cast<std::uint64_t>(interval.count()) + 1)))
+                   : saturating_add(now, interval);
+    };
+    called_at_ = now;
+    probe_at_ = begin(options_.probe_interval);
+    gossip_at_ = begin(options_.gossip_interval);
+    push_pull_at_ = begin(options_.push_pull_interval);
+
+    for (std::size_t i = 0; i < std::min(options_.contacts.size(), most_contacts); ++i)
+        send_state(options_.contacts[i], swim_kind::state_request, out);
+}
+
+template <class M>
+void basic_swim<M>::join(const std::string& peer, steady_time now, output& out) {
+    notice_pause(now);
+    if (peer == identity_.name) return;
+    auto& contacts = options_.contacts;
+    if (std::ranges::find(contacts, peer) == contacts.end()) {
+        if (contacts.size() == configured_contacts_ + most_contacts)
+            contacts.erase(contacts.end() - std::ptrdiff_t{most_contacts});
+        contacts.push_back(peer);
+    }
+    send_state(peer, swim_kind::state_request, out);
+}
+
+template <class M>
+void basic_swim<M>::met(const std::string& peer, steady_time now, output& out) {
+    const steady_time t = notice_pause(now);
+    const auto known = rows_.id_of(peer);
+    const bool is_dead = known.has_value() && rows_[*known].state == member_state::dead;
+    if (!known.has_value() && strangers_.size() < most_contacts &&
+        std::ranges::find(strangers_, peer) == strangers_.end())
+        strangers_.push_back(peer);
+    if (rows_.up().empty() || is_dead) greet(peer, t, out);
+}
+
+template <class M>
+void basic_swim<M>::ask_stranger(output& out) {
+    std::erase_if(strangers_, [&](const std::string& s) { return rows_.id_of(s).has_value(); });
+    if (strangers_.empty()) return;
+    send_state(strangers_.front(), swim_kind::state_request, out);
+    if (rows_.up().empty()) {
+        std::ranges::rotate(strangers_, strangers_.begin() + 1);
+    } else {
+        strangers_.erase(strangers_.begin());
+    }
+}
+
+template <class M>
+void basic_swim<M>::greet(const std::string& peer, steady_time t, output& out) {
+    if (t < greet_at_) return;
+    greet_at_ = saturating_add(t, options_.probe_interval);
+    send_state(peer, swim_kind::state_request, out);
+}
+
+template <class M>
+void basic_swim<M>::leave(steady_time now, output& out) {
+    const steady_time t = notice_pause(now);
+    if (rows_[self].state == member_state::left) return;
+    rows_.set_state(self, member_state::left, t);
+    probe_.target = nobody;
+    spread(self, t);
+    gossip_at_ = t;
+    gossip(t, out);
+}
+
+template <class M>
+std::expected<void, swim_errc> basic_swim<M>::set_metadata(std::string metadata, steady_time now,
+                                                           output&  ) {
+    const steady_time t = notice_pause(now);
+    if (metadata.size() > options_.max_metadata ||
+        !can_send(identity_.address.size() + metadata.size()))
+        return std::unexpected(swim_errc::too_large);
+    identity_.metadata = std::move(metadata);
+    announce(t);
+    return {};
+}
+
+template <class M>
+std::expected<void, swim_errc> basic_swim<M>::broadcast(std::string_view payload, steady_time now,
+                                                        output&  ) {
+    const steady_time t = notice_pause(now);
+    if (payload.size() > options_.max_broadcast || !can_send(payload.size()))
+        return std::unexpected(swim_errc::too_large);
+    if (broadcasts_.is_full()) return std::unexpected(swim_errc::busy);
+    ++broadcast_number_;
+    (void)broadcasts_.is_news(process_, broadcast_number_, t);
+    spread_broadcast({.member = identity_.name,
+                      .origin = process_,
+                      .number = broadcast_number_,
+                      .payload = std::string(payload)},
+                     t);
+    return {};
+}
+
+template <class M>
+std::vector<broken_link> basic_swim<M>::broken_links() const {
+    std::vector<broken_link> links;
+    const auto add = [&](std::string_view from, std::string_view to) {
+        const auto about = [&](const broken_link& l) { return l.to == to; };
+        const broken_link link{std::string(from), std::string(to)};
+        if (std::ranges::find(links, link) == links.end() &&
+            static_cast<std::size_t>(std::ranges::count_if(links, about)) < options_.max_reports)
+            links.push_back(link);
+    };
+    for (const row_id id : reporters_) {
+        if (!is_up(rows_[id].state)) continue;
+        const std::string_view name = rows_[id].name();
+        reader r(rows_[id].profile());
+        member_profile::decode(r).for_each_unreachable(
+            [&](std::string_view other, link_report how) {
+                add(name, other);
+                if (how == link_report::both_ways) add(other, name);
+            });
+    }
+    return links;
+}
+
+template <class M>
+swim_status basic_swim<M>::status() const noexcept {
+    swim_status s = counts_;
+    s.alive = rows_.count(member_state::alive);
+    s.suspect = rows_.count(member_state::suspect);
+    s.dead = rows_.count(member_state::dead);
+    s.left = rows_.count(member_state::left);
+    s.incarnation = rows_[self].incarnation;
+    s.health = static_cast<std::uint64_t>(health_.score());
+    s.news = rumors_.size();
+    s.broadcasts = broadcasts_.size();
+    return s;
+}
+
+template <class M>
+steady_time basic_swim<M>::notice_pause(steady_time now) {
+    const nanoseconds late = awake(now) - next_due();
+    if (late > options_.probe_timeout / 2) {
+        ++counts_.pauses;
+        stood_still_ += late;
+        const steady_time t = awake(now);
+        judge_from_ = saturating_add(t, options_.probe_interval);
+        if (probe_.target != nobody) {
+            probe_.target = nobody;
+            probe_at_ = t;
+        }
+
+        if (late > options_.probe_interval && options_.push_pull_interval.count() > 0)
+            push_pull_at_ = t;
+    }
+    called_at_ = awake(now);
+    return called_at_;
+}
+
+template <class M>
+steady_time basic_swim<M>::next_due() const {
+
+    steady_time due = std::min(probe_at_, saturating_add(called_at_, options_.probe_interval));
+    const auto by = [&](steady_time t) { due = std::min(due, t); };
+    if (probe_.target != nobody)
+        by(probe_.has_asked_others ? probe_.ends_at : probe_.ask_others_at);
+    if (!rumors_.is_empty() || !broadcasts_.is_empty()) by(gossip_at_);
+    if (options_.push_pull_interval.count() > 0) by(push_pull_at_);
+    for (const request& r : requests_) by(r.is_nacked ? r.ends_at : r.nack_at);
+    if (const auto judged = suspicions_.next_deadline()) by(std::max(*judged, judge_from_));
+    return due;
+}
+
+template <class M>
+std::optional<steady_time> basic_swim<M>::next_deadline() const {
+    return saturating_add(next_due(), stood_still_);
+}
+
+template <class M>
+void basic_swim<M>::tick(steady_time now, output& out) {
+    const steady_time t = notice_pause(now);
+    answer_requests(t, out);
+    if (probe_.target != nobody && !probe_.has_asked_others && t >= probe_.ask_others_at)
+        ask_others(t, out);
+    if (probe_.target != nobody && t >= probe_.ends_at) end_probe(t, out);
+    judge_suspects(t, out);
+    if (t >= probe_at_) begin_round(t, out);
+    if (t >= gossip_at_) gossip(t, out);
+    if (options_.push_pull_interval.count() > 0 && t >= push_pull_at_) exchange_state(t, out);
+}
+
+}
+
+// <coterie/membership/impl/probes.hpp>
+namespace coterie::inline v0::membership {
+
+template <class M>
+void basic_swim<M>::begin_round(steady_time t, output& out) {
+    const nanoseconds interval = health_.scale(options_.probe_interval);
+
+    const nanoseconds lateness = std::min(options_.probe_timeout / 2, time_for_others());
+    probe_at_ = saturating_add(std::max(probe_at_, t - lateness), interval);
+    care_for_the_dead(t, out);
+    if (rows_[self].state == member_state::left) return;
+    ask_stranger(out);
+    if (!rows_.up().empty()) {
+        begin_probe(t, out);
+        check_link(out, t);
+    } else if (!options_.contacts.empty()) {
+        next_contact_ = (next_contact_ + 1) % options_.contacts.size();
+        send_state(options_.contacts[next_contact_], swim_kind::state_request, out);
+    }
+}
+
+template <class M>
+void basic_swim<M>::begin_probe(steady_time t, output& out) {
+    const row_id target =
+        options_.order == probe_order::round_robin
+            ? rows_.next_in_round(random_)
+            : rows_.up()[coterie::detail::index_below(random_, rows_.up().size())];
+    probe_ = {.target = target,
+              .sequence = next_sequence(),
+              .sent = t,
+              .ask_others_at = saturating_add(t, health_.scale(options_.probe_timeout)),
+              .ends_at = probe_at_};
+    ++counts_.probes;
+    send(rows_[target].name(), swim_kind::ping, probe_.sequence, out);
+}
+
+template <class M>
+void basic_swim<M>::ask_others(steady_time t, output& out) {
+    probe_.has_asked_others = true;
+    const steady_time heard_by = saturating_add(t, time_for_others());
+    if (probe_.ends_at < heard_by) probe_.ends_at = probe_at_ = heard_by;
+    const auto helpers = choose(options_.indirect_probes, [&](row_id id) {
+        return id != probe_.target && rows_[id].state == member_state::alive;
+    });
+    for (const row_id helper : helpers) {
+        probe_.helpers[probe_.asked++] = helper;
+        send(rows_[helper].name(), swim_kind::ping_request, probe_.sequence, out, probe_.target);
+    }
+}
+
+template <class M>
+void basic_swim<M>::end_probe(steady_time t, output& out) {
+    const row_id target = std::exchange(probe_.target, nobody);
+    ++counts_.unanswered;
+
+    health_.add(probe_.asked > 0 ? probe_.asked - probe_.nacked : 1);
+    if (!is_up(rows_[target].state)) return;
+    tell(swim_event_kind::unanswered, target, out);
+    accuse(target, process_, t, out);
+}
+
+template <class M>
+void basic_swim<M>::take_answer(const message& m, std::optional<row_id> sender, steady_time t,
+                                output& out) {
+    const row_id by = sender.value_or(nobody);
+    const bool is_ours = probe_.target != nobody && probe_.sequence == m.sequence();
+    const auto helpers = std::span(probe_.helpers).first(probe_.asked);
+    const bool is_helper = is_ours && std::ranges::find(helpers, by) != helpers.end();
+    const auto succeed = [&] {
+        probe_.target = nobody;
+        health_.add(-1);
+    };
+    if (m.kind() == swim_kind::nack) {
+        if (is_helper && probe_.nacked < probe_.asked) return void(++probe_.nacked);
+    } else if (m.kind() == swim_kind::indirect_ack) {
+
+        if (is_helper && !rows_[probe_.target].is_contested) {
+            begin_doubt(probe_.target);
+            return succeed();
+        }
+    } else if (is_ours && by == probe_.target &&
+               is_accepted(m.process(), process_of(rows_[by].profile()))) {
+        const auto time = std::chrono::duration_cast<std::chrono::microseconds>(t - probe_.sent);
+        rows_[probe_.target].is_contested = false;
+        rows_[probe_.target].round_trip = static_cast<std::uint32_t>(
+            std::clamp<std::int64_t>(time.count(), 1, std::numeric_limits<std::uint32_t>::max()));
+        return succeed();
+    } else {
+        const auto asked = std::ranges::find_if(requests_, [&](const request& r) {
+            return r.sequence == m.sequence() && r.target == by &&
+                   is_accepted(m.process(), r.process);
+        });
+        if (asked != requests_.end()) {
+            send(asked->by, swim_kind::indirect_ack, asked->their_sequence, out);
+            requests_.erase(asked);
+            return;
+        }
+        const auto doubted = std::ranges::find_if(
+            doubts_, [&](const doubt& d) { return d.sequence == m.sequence() && d.target == by; });
+        if (doubted != doubts_.end()) {
+            const bool was_reported = doubted->report.has_value();
+            doubts_.erase(doubted);
+            if (was_reported) announce(t);
+            return;
+        }
+    }
+    ++counts_.late_answers;
+}
+
+template <class M>
+void basic_swim<M>::answer_for(const std::string& from, const message& m, row_id target,
+                               std::uint32_t process, steady_time t, output& out) {
+    request r{.by = from,
+              .their_sequence = m.sequence(),
+              .sequence = next_sequence(),
+              .target = target,
+              .process = process,
+              .nack_at = saturating_add(t, options_.probe_timeout / 5 * 4),
+              .ends_at = saturating_add(t, options_.probe_interval)};
+    send(rows_[target].name(), swim_kind::ping, r.sequence, out);
+    requests_.push_back(std::move(r));
+}
+
+template <class M>
+void basic_swim<M>::answer_requests(steady_time t, output& out) {
+    for (request& r : requests_) {
+        if (r.is_nacked || t < r.nack_at) continue;
+        r.is_nacked = true;
+        if (options_.health_levels > 1) send(r.by, swim_kind::nack, r.their_sequence, out);
+    }
+    std::erase_if(requests_, [&](const request& r) { return t >= r.ends_at; });
+}
+
+template <class M>
+template <class Property>
+std::span<const typename basic_swim<M>::row_id> basic_swim<M>::choose(std::size_t count,
+                                                                      Property&& is_good) {
+    const std::span<const row_id> up = rows_.up();
+    std::size_t chosen = 0;
+    if (up.size() <= 32) {
+        std::array<row_id, 32> good;
+        std::size_t size = 0;
+        for (const row_id id : up)
+            if (is_good(id)) good[size++] = id;
+        for (; chosen < count && size > 0; ++chosen) {
+            row_id& taken = good[coterie::detail::index_below(random_, size)];
+            chosen_[chosen] = std::exchange(taken, good[--size]);
+        }
+    } else {
+        for (std::size_t tries = 0; chosen < count && tries < 16 * count; ++tries) {
+            const row_id id = up[coterie::detail::index_below(random_, up.size())];
+            const auto end = chosen_.begin() + static_cast<std::ptrdiff_t>(chosen);
+            if (is_good(id) && std::find(chosen_.begin(), end, id) == end) chosen_[chosen++] = id;
+        }
+    }
+    return std::span(chosen_).first(chosen);
+}
+
+template <class M>
+void basic_swim<M>::begin_doubt(row_id id) {
+    const auto is_it = [&](const doubt& d) { return d.target == id; };
+    if (options_.max_reports == 0 || doubts_.size() >= most_doubts ||
+        std::ranges::any_of(doubts_, is_it))
+        return;
+    doubts_.push_back({.target = id});
+}
+
+template <class M>
+bool basic_swim<M>::is_doubted(std::string_view name) const {
+    if (rows_[self].state == member_state::left) return false;
+    return std::ranges::any_of(doubts_, [&](const doubt& d) {
+        return d.unanswered > 0 && rows_[d.target].name() == name;
+    });
+}
+
+template <class M>
+void basic_swim<M>::check_link(output& out, steady_time t) {
+    if (doubts_.empty()) return;
+    next_doubt_ = (next_doubt_ + 1) % doubts_.size();
+    doubt& d = doubts_[next_doubt_];
+    if (!is_up(rows_[d.target].state)) {
+        const bool was_reported = d.report.has_value();
+        doubts_.erase(doubts_.begin() + static_cast<std::ptrdiff_t>(next_doubt_));
+        if (was_reported) announce(t);
+        return;
+    }
+    if (d.sequence != 0) ++d.unanswered;
+    if (d.unanswered >= (d.was_heard ? 3 : 6)) {
+        const std::optional<link_report> report = judge_link(d);
+        if (std::exchange(d.report, report) != report) announce(t);
+    }
+    d.sequence = next_sequence();
+    send(rows_[d.target].name(), swim_kind::ping, d.sequence, out);
+}
+
+template <class M>
+std::optional<link_report> basic_swim<M>::judge_link(const doubt& d) const {
+    if (!d.was_heard) {
+
+        const auto said = report_of(d.target, identity_.name);
+        if (said == link_report::one_way || (said.has_value() && !d.report.has_value()))
+            return std::nullopt;
+    }
+    if (!d.report.has_value() && count_reports(rows_[d.target].name()) >= options_.max_reports)
+        return std::nullopt;
+    return d.was_heard ? link_report::one_way : link_report::both_ways;
+}
+
+template <class M>
+std::optional<link_report> basic_swim<M>::report_of(row_id id, std::string_view name) const {
+    std::optional<link_report> said;
+    reader r(rows_[id].profile());
+    member_profile::decode(r).for_each_unreachable([&](std::string_view other, link_report how) {
+        if (other == name) said = how;
+    });
+    return said;
+}
+
+template <class M>
+std::size_t basic_swim<M>::count_reports(std::string_view about) const {
+    return static_cast<std::size_t>(std::ranges::count_if(reporters_, [&](row_id id) {
+        return is_up(rows_[id].state) && report_of(id, about).has_value();
+    }));
+}
+
+template <class M>
+void basic_swim<M>::note_reporter(row_id id) {
+    reader r(rows_[id].profile());
+    const bool reports = !member_profile::decode(r).unreachable.empty();
+    const auto at = std::ranges::find(reporters_, id);
+    if (reports && at == reporters_.end()) reporters_.push_back(id);
+    if (!reports && at != reporters_.end()) reporters_.erase(at);
+}
+
+template <class M>
+void basic_swim<M>::care_for_the_dead(steady_time t, output& out) {
+    const nanoseconds age = options_.forget_after;
+    forget_surplus_removal(t);
+    ++next_old_;
+    for (int i = 0; i < 4; ++i) {
+        const auto down = i % 2 == 0 ? rows_.dead() : rows_.left();
+        if (down.empty()) continue;
+        const row_id id = down[(2 * next_old_ + static_cast<std::size_t>(i / 2)) % down.size()];
+        if (age.count() > 0 && t - rows_[id].since >= age) forget(id);
+    }
+    const std::uint64_t dead = rows_.dead().size();
+    if (dead == 0 || rows_[self].state == member_state::left) {
+        announcing_ = 0;
+        return;
+    }
+    announcing_ +=
+        std::min<std::uint64_t>(1024, (1024 * dead + rows_.count_up() - 1) / rows_.count_up());
+    if (announcing_ < 1024) return;
+    announcing_ -= 1024;
+    next_dead_ = (next_dead_ + 1) % rows_.dead().size();
+    send(rows_[rows_.dead()[next_dead_]].name(), swim_kind::ping, next_sequence(), out);
+}
+
+template <class M>
+void basic_swim<M>::forget(row_id id) {
+    if (probe_.target == id) probe_.target = nobody;
+    rumors_.take(id);
+    end_removal(id);
+    std::erase(reporters_, id);
+    const bool was_reported = std::ranges::any_of(
+        doubts_, [&](const doubt& d) { return d.target == id && d.report.has_value(); });
+    std::erase_if(doubts_, [&](const doubt& d) { return d.target == id; });
+    if (was_reported) announce(called_at_);
+    std::erase_if(requests_, [&](const request& r) { return r.target == id; });
+    rows_.remove(id);
+}
+
+template <class M>
+bool basic_swim<M>::forget_somebody() {
+    auto down = rows_.left().empty() ? rows_.dead() : rows_.left();
+    if (down.empty()) return false;
+    down = down.first(std::min<std::size_t>(16, down.size()));
+    forget(*std::ranges::min_element(down, {}, [&](row_id id) { return rows_[id].since; }));
+    return true;
+}
+
+}
+
+// <coterie/membership/impl/removal.hpp>
+namespace coterie::inline v0::membership {
+
+template <class M>
+std::expected<void, swim_errc> basic_swim<M>::remove(std::string_view name, steady_time now,
+                                                     output& out) {
+    const steady_time t = notice_pause(now);
+    const std::optional<row_id> id = rows_.id_of(name);
+    if (!id.has_value()) return std::unexpected(swim_errc::unknown_member);
+    believe_removed(*id, t, out);
+    return {};
+}
+
+template <class M>
+void basic_swim<M>::believe_removed(row_id id, steady_time t, output& out) {
+    detail::member_row& row = rows_[id];
+    if (row.is_removed) return;
+    if (row.state == member_state::suspect) end_suspicion(id);
+    if (id == self || id == probe_.target) probe_.target = nobody;
+    rows_.set_state(id, member_state::left, t);
+    row.is_removed = true;
+    row.removed_process = process_of(row.profile());
+    if (id != self) removed_.push_back(id);
+    spread(id, t);
+    tell(swim_event_kind::removed, id, out);
+}
+
+template <class M>
+bool basic_swim<M>::is_outdated_by_removal(row_id id, const swim_news& n, steady_time t) {
+    const detail::member_row& row = rows_[id];
+    if (row.removed_process == 0) return false;
+    const bool has_profile = n.is == swim_news::kind::profile;
+    const bool is_of_removed = has_profile && process_of(n.profile) == row.removed_process;
+    if (!row.is_removed) return is_of_removed;
+    if (has_profile && !is_of_removed && n.profile_incarnation > row.incarnation) return false;
+
+    if (n.state != member_state::left) spread(id, t);
+    return true;
+}
+
+template <class M>
+void basic_swim<M>::end_removal(row_id id) {
+    if (std::exchange(rows_[id].is_removed, false)) std::erase(removed_, id);
+}
+
+template <class M>
+void basic_swim<M>::forget_surplus_removal(steady_time t) {
+    constexpr int least_intervals = 300;
+    if (removed_.size() <= options_.max_removed) return;
+    const row_id oldest = removed_.front();
+    if (t - rows_[oldest].since >= least_intervals * options_.probe_interval) forget(oldest);
+}
+
+}
+
+// <coterie/membership/impl/suspicion.hpp>
+namespace coterie::inline v0::membership {
+
+template <class M>
+void basic_swim<M>::accuse(row_id id, std::uint32_t accuser, steady_time t, output& out) {
+    const detail::member_row& row = rows_[id];
+    if (row.state == member_state::alive) {
+        believe(id, member_state::suspect, row.incarnation, accuser, t, out);
+    } else if (row.state == member_state::suspect) {
+        if (suspicions_.confirm(row.suspicion, accuser)) {
+
+            if (std::max(suspicions_.next_deadline().value_or(t), judge_from_) < t)
+                judge_from_ = saturating_add(t, options_.probe_interval);
+            spread(id, t);
+        }
+    }
+}
+
+template <class M>
+void basic_swim<M>::end_suspicion(row_id id) {
+    const std::uint32_t place = rows_[id].suspicion;
+    if (const auto moved = suspicions_.end(place)) rows_[*moved].suspicion = place;
+}
+
+template <class M>
+detail::suspicion_terms basic_swim<M>::terms() const {
+    const std::size_t members = rows_.count_up();
+    const nanoseconds least =
+        suspicion_timeout(options_.suspicion_multiplier, members, options_.probe_interval);
+
+    const std::size_t expected = members < options_.confirmations + 2 ? 0 : options_.confirmations;
+    return {.expected = expected,
+            .least = least,
+            .most = least * static_cast<std::int64_t>(options_.suspicion_max_multiplier)};
+}
+
+template <class M>
+void basic_swim<M>::judge_suspects(steady_time t, output& out) {
+    if (t < judge_from_) return;
+    while (suspicions_.next_deadline().value_or(steady_time::max()) <= t) {
+        const row_id late = suspicions_.first();
+        believe(late, member_state::dead, rows_[late].incarnation, process_, t, out);
+    }
+}
+
+}
+
+// <coterie/membership/impl/updates.hpp>
+namespace coterie::inline v0::membership {
+
+template <class M>
+std::expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, const message& m,
+                                                      steady_time now, output& out) {
+    const steady_time t = notice_pause(now);
+
+    const bool is_calm = is_everybody_alive() && doubts_.empty();
+    const bool is_anonymous =
+        is_calm && (m.kind() == swim_kind::ping || m.kind() == swim_kind::gossip);
+    const std::optional<row_id> sender = is_anonymous ? std::nullopt : rows_.id_of(from);
+    const bool is_member = sender.has_value() && is_up(rows_[*sender].state);
+    const bool was_dead = sender.has_value() && rows_[*sender].state == member_state::dead;
+    swim_news asked;
+    if (m.kind() == swim_kind::ping_request) {
+        reader r(m.news());
+        if (r.remaining() > 0) asked = swim_news::decode_trusted(r);
+        std::optional<row_id> target;
+        if (asked.is == swim_news::kind::target) target = rows_.id_of(asked.name);
+        const bool is_known = target.has_value() && *target != self;
+        if (!is_known || !is_member) {
+            ++counts_.refused_unknown_member;
+            return std::unexpected(swim_errc::unknown_member);
+        }
+        if (requests_.size() >= most_requests) {
+            ++counts_.refused_busy;
+            return std::unexpected(swim_errc::busy);
+        }
+    }
+    const bool is_state =
+        m.kind() == swim_kind::state_request || m.kind() == swim_kind::state_answer;
+    if (sender.has_value() && rows_[*sender].is_removed &&
+        rows_[*sender].removed_process == m.process()) {
+
+    } else if (is_state) {
+        m.for_each([&](const swim_news& n, std::span<const std::byte>) { learn(n, m, t, out); });
+    } else {
+        learn_news(m, t, out);
+    }
+
+    if (sender.has_value() && !is_state) {
+        for (doubt& d : doubts_) d.was_heard = d.was_heard || d.target == *sender;
+
+        if (was_dead && options_.push_pull_interval.count() > 0) greet(from, t, out);
+    }
+    switch (m.kind()) {
+        case swim_kind::ping:
+            if (!is_replaced_) send(from, swim_kind::ack, m.sequence(), out);
+            break;
+        case swim_kind::ack:
+        case swim_kind::indirect_ack:
+        case swim_kind::nack: take_answer(m, sender, t, out); break;
+        case swim_kind::ping_request:
+
+            if (const auto target = rows_.id_of(asked.name))
+                answer_for(from, m, *target, asked.origin, t, out);
+            break;
+        case swim_kind::state_request:
+            if (m.is_last()) send_state(from, swim_kind::state_answer, out, m.sequence());
+            break;
+        case swim_kind::gossip:
+
+            if (must_object_) send(from, swim_kind::gossip, 1, out);
+            break;
+        case swim_kind::state_answer: break;
+    }
+    return {};
+}
+
+template <class M>
+void basic_swim<M>::learn_news(const message& m, steady_time t, output& out) {
+    struct piece {
+        std::uint64_t hash;
+        std::size_t begin;
+    };
+    std::array<piece, 64> pieces;
+    const std::span<const std::byte> news = m.news();
+    std::size_t begin = 0;
+    while (begin < news.size()) {
+        std::size_t count = 0;
+        while (begin < news.size() && count < pieces.size()) {
+            const std::size_t size = swim_news::size_of(news.subspan(begin));
+            const std::uint64_t hash = old_news_.hash(news.subspan(begin, size));
+            old_news_.prefetch(hash);
+            pieces[count++] = {hash, begin};
+            begin += size;
+        }
+        for (const auto& [hash, at] : std::span(pieces).first(count)) {
+            if (old_news_.has(hash)) continue;
+            reader r(news.subspan(at));
+            if (learn(swim_news::decode_trusted(r), m, t, out)) old_news_.add(hash);
+        }
+    }
+}
+
+template <class M>
+bool basic_swim<M>::learn(const swim_news& n, const message& in, steady_time t, output& out) {
+    if (n.is == swim_news::kind::target) return false;
+    if (n.is == swim_news::kind::broadcast) {
+        learn_broadcast(n, t, out);
+        return true;
+    }
+    const std::optional<row_id> known = rows_.id_of(n.name);
+    if (!known.has_value()) return learn_of_stranger(n, t, out);
+    if (*known == self) {
+        learn_of_self(n, in, t, out);
+        return false;
+    }
+    const row_id id = *known;
+    const detail::member_row& row = rows_[id];
+    if (is_outdated_by_removal(id, n, t)) return false;
+    if (n.is == swim_news::kind::profile && n.profile_incarnation == row.profile_incarnation &&
+        process_of(n.profile) != process_of(row.profile())) {
+
+        spread(id, t);
+        return true;
+    }
+    std::optional<swim_event_kind> changed;
+    if (n.is == swim_news::kind::profile) changed = take_profile(id, n, out);
+    if (n.is == swim_news::kind::profile && row.profile_incarnation < n.profile_incarnation)
+        return false;
+    if (n.is_removal()) {
+
+        if (process_of(n.profile) != process_of(row.profile())) return false;
+        rows_[id].incarnation = std::max(row.incarnation, n.incarnation);
+        believe_removed(id, t, out);
+        return true;
+    }
+    member_state state = n.state;
+
+    const bool is_state =
+        in.kind() == swim_kind::state_request || in.kind() == swim_kind::state_answer;
+    if (is_state && state == member_state::dead && is_up(row.state)) state = member_state::suspect;
+    const bool was_up = is_up(row.state);
+    const bool is_newer =
+        n.incarnation > row.incarnation || (n.incarnation == row.incarnation && state > row.state);
+    if (is_newer) {
+        believe(id, state, n.incarnation, n.accuser, t, out);
+    } else if (state == member_state::suspect && row.state == state &&
+               n.incarnation == row.incarnation) {
+        accuse(id, n.accuser, t, out);
+    }
+    if (changed.has_value() && was_up && is_up(row.state)) tell(*changed, id, out);
+    return true;
+}
+
+template <class M>
+bool basic_swim<M>::learn_of_stranger(const swim_news& n, steady_time t, output& out) {
+    if (!is_up(n.state) || n.is != swim_news::kind::profile) return false;
+    if (rows_.size() > options_.max_members && !forget_somebody()) {
+        ++counts_.refused_members;
         return false;
     }
 
-    [[nodiscard]] constexpr bool is_whole() const noexcept {
-        bool is_found = is_split();
-        for_each_indirectly_connected([&is_found](const cluster_member&) { is_found = true; });
-        return !is_found;
+    if (rows_.up().empty()) {
+        push_pull_at_ = std::min(push_pull_at_, saturating_add(t, 2 * options_.probe_interval));
+        has_just_joined_ = true;
     }
+    const row_id id = rows_.add(n, t);
+    rumors_.reserve(rows_.bound());
+    detail::member_row& row = rows_[id];
+    row.incarnation = n.incarnation;
+    note_reporter(id);
+    reader r(n.profile);
+    out.addresses.push_back({std::string(n.name), std::string(member_profile::decode(r).address)});
+    tell(swim_event_kind::joined, id, out);
+    if (n.state == member_state::suspect) {
+        believe(id, n.state, n.incarnation, n.accuser, t, out);
+    } else {
+        old_news_.add(old_news_.hash(row.news()));
+        spread(id, t);
+    }
+    return true;
+}
 
-    template <class Use>
-    constexpr void for_each_indirectly_connected(Use use) const {
-        for (const broken_link& link : broken_links) {
-            if (link.observer >= members.size() || link.subject >= members.size()) continue;
-            const cluster_member& observer = members[link.observer];
-            const cluster_member& subject = members[link.subject];
+template <class M>
+void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_time t,
+                                  output& out) {
+    const detail::member_row& me = rows_[self];
+    std::uint32_t other = 0;
+    if (n.is == swim_news::kind::profile) {
+        reader r(n.profile);
+        const member_profile p = member_profile::decode(r);
+        if (p.process != process_) other = p.process;
+        if (other == 0 && n.is_removal()) return believe_removed(self, t, out);
 
-            const bool is_within_a_side = observer.is_reachable == subject.is_reachable;
-            if (link.observer == link.subject || !is_within_a_side) continue;
+        const bool is_told = in.kind() == swim_kind::state_answer &&
+                             in.sequence() - announced_ - 1 < sequence_ - announced_;
+        const bool is_there = p.rival == process_ || (is_told && n.incarnation < me.incarnation);
+        if (other != 0 && is_there && std::exchange(reported_conflict_, other) != other)
+            out.events.push_back({{.what = swim_event_kind::name_conflict,
+                                   .member = identity_.name,
+                                   .payload = std::string(p.address)}});
+    }
+    const bool is_wrong = n.incarnation == me.incarnation && (n.state != me.state || other != 0);
+    const bool is_newer = n.incarnation > me.incarnation;
+    if (!is_newer && !is_wrong) {
 
-            if (!observer.is_present() || !subject.is_present()) continue;
-            use(observer);
-            use(subject);
+        must_object_ = (in.kind() == swim_kind::ping ||
+                        (in.kind() == swim_kind::gossip && in.sequence() == 0)) &&
+                       n.incarnation < me.incarnation && n.state != member_state::alive;
+        return;
+    }
+    if (me.state == member_state::left) {
+
+        if (other != 0 && is_newer) {
+            is_replaced_ = true;
+            return rumors_.take(self);
         }
+        if (is_newer) rows_[self].incarnation = n.incarnation;
+        if (is_newer || n.state < me.state) spread(self, t);
+        return;
     }
+    if (other != 0) {
+
+        if (reported_conflict_ == other && t < refute_at_) return;
+        refute_at_ = saturating_add(t, options_.probe_interval);
+        rival_ = other;
+    }
+    if (n.state == member_state::suspect) health_.add(1);
+    ++counts_.refuted;
+    rows_[self].incarnation = std::max(me.incarnation, n.incarnation);
+    announce(t);
+}
+
+template <class M>
+void basic_swim<M>::learn_broadcast(const swim_news& n, steady_time t, output& out) {
+    if (!broadcasts_.is_news(n.origin, n.number, t)) return;
+    spread_broadcast({.member = std::string(n.name),
+                      .origin = n.origin,
+                      .number = n.number,
+                      .payload = std::string(n.payload)},
+                     t);
+    out.events.push_back({{.what = swim_event_kind::broadcast,
+                           .member = std::string(n.name),
+                           .payload = std::string(n.payload)}});
+}
+
+template <class M>
+std::optional<swim_event_kind> basic_swim<M>::take_profile(row_id id, const swim_news& n,
+                                                           output& out) {
+    detail::member_row& row = rows_[id];
+    const bool is_newer = n.profile_incarnation > row.profile_incarnation;
+    if (!is_newer) return std::nullopt;
+    reader before_reader(row.profile());
+    reader now_reader(n.profile);
+    const member_profile before = member_profile::decode(before_reader);
+    const member_profile p = member_profile::decode(now_reader);
+    const bool has_moved = before.address != p.address;
+    if (has_moved && before.process != p.process && is_up(row.state) &&
+        options_.moves == address_change::after_death) {
+        row.is_contested = true;
+        return std::nullopt;
+    }
+    row.is_contested = false;
+    std::optional<swim_event_kind> change;
+    if (has_moved || before.metadata != p.metadata ||
+        !std::ranges::equal(before.unreachable, p.unreachable))
+        change = swim_event_kind::changed;
+    if (before.process != p.process) change = swim_event_kind::restarted;
+    if (has_moved) out.addresses.push_back({std::string(n.name), std::string(p.address)});
+    end_removal(id);
+    rows_.announce(id, n);
+    note_reporter(id);
+    return change;
+}
+
+template <class M>
+void basic_swim<M>::believe(row_id id, member_state state, std::uint64_t incarnation,
+                            std::uint32_t accuser, steady_time t, output& out) {
+    detail::member_row& row = rows_[id];
+    const member_state before = row.state;
+    if (before == member_state::suspect) end_suspicion(id);
+    row.incarnation = incarnation;
+    rows_.set_state(id, state, t);
+    if (state == member_state::suspect) row.suspicion = suspicions_.begin(id, accuser, terms(), t);
+    spread(id, t);
+    if (!is_up(before) && is_up(state)) tell(swim_event_kind::joined, id, out);
+    if (before == state) return;
+    switch (state) {
+        case member_state::alive:
+            if (before == member_state::suspect) tell(swim_event_kind::trusted, id, out);
+            break;
+        case member_state::suspect: tell(swim_event_kind::suspected, id, out); break;
+        case member_state::dead: tell(swim_event_kind::failed, id, out); break;
+        case member_state::left: tell(swim_event_kind::left, id, out); break;
+    }
+}
+
+}
+
+// <coterie/membership/swim.hpp>
+namespace coterie::inline v0::membership {
+
+using swim = basic_swim<>;
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_MEMBERSHIP)
+
+// <coterie/membership/basic_split_brain_resolver.hpp>
+namespace coterie::inline v0::membership {
+
+class split_brain_resolver {
+public:
+    using address = std::string;
+    using message = detail::resolver_message;
+    using event = resolver_event;
+    using error = swim_errc;
+    using output = protocol_output<address, message, event>;
+
+    template <split_brain_strategy Strategy>
+    split_brain_resolver(swim_identity identity, Strategy strategy, const resolver_options& options)
+        : self_{.name = identity.name,
+                .roles = coterie::detail::checked(options).roles,
+                .stop_after = options.stop_after},
+          founders_(options.founders),
+          rule_(std::move(strategy)),
+          swim_(std::move(identity), options.swim),
+          waiting_(options.stability) {}
+
+    [[nodiscard]] bool is_active(steady_time now) const noexcept {
+        return state_ == resolver_state::active && now < stop_at_;
+    }
+
+    [[nodiscard]] const membership::roster& roster() const noexcept { return roster_; }
+
+    [[nodiscard]] const member_list& members() const noexcept { return swim_.members(); }
+
+    [[nodiscard]] std::vector<broken_link> broken_links() const { return swim_.broken_links(); }
+
+    [[nodiscard]] resolver_status status() const noexcept;
+
+    void leave(steady_time now, output& out);
+
+    [[nodiscard]] bool has_left() const noexcept { return swim_.has_left(); }
+
+    void grant_lease(const lease_request& request, steady_time now, output& out);
+
+    void join(const std::string& peer, steady_time now, output& out);
+    std::expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
+    std::expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
+    void run_on(const host_traits& host) { swim_.run_on(host); }
+    static constexpr bool gossips_addresses = true;
+
+    void start(steady_time now, output& out);
+    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                       output& out);
+    void tick(steady_time now, output& out);
+    [[nodiscard]] std::optional<steady_time> next_deadline() const;
+    void met(const std::string& peer, steady_time now, output& out);
+
+private:
+    using nanoseconds = std::chrono::nanoseconds;
+    using roster_message = detail::roster_message;
+    using roster_kind = detail::roster_kind;
+
+    struct attendance {
+        detail::name_set present;
+        detail::name_set
+            confirming;
+        std::map<std::string, roster_member> joiners;
+        bool has_unfinished_change = false;
+    };
+
+    struct agreement {
+        coterie::detail::paxos_vote<membership::roster> vote;
+        std::uint64_t highest_round = 0;
+        steady_time busy_until =
+            steady_time::min();
+        std::optional<coterie::detail::paxos_round<membership::roster>> own;
+    };
+
+    [[nodiscard]] bool is_stopped() const noexcept { return state_ >= resolver_state::left; }
+    [[nodiscard]] bool has_roster() const noexcept { return roster_.epoch != 0; }
+    void stop_if_late(steady_time now, output& out);
+    void stop(resolver_state reason, steady_time now, output& out);
+    void send(const std::string& to, roster_message m, output& out);
+    void dispatch(const std::string& from, const roster_message& m, steady_time now, output& out);
+    void finish_call(steady_time now, output& out);
+
+    [[nodiscard]] nanoseconds round_length() const noexcept { return self_.stop_after / 8; }
+    [[nodiscard]] detail::name_set candidates() const;
+    void begin_round(steady_time now, output& out);
+    void repeat_requests(steady_time now, output& out);
+    void take_presence(const std::string& from, const roster_message& m, steady_time now,
+                       output& out);
+    void end_round(steady_time now, output& out);
+
+    [[nodiscard]] nanoseconds time_to_hold_lease() const noexcept;
+    [[nodiscard]] bool holds_lease(steady_time now) const noexcept;
+    void ask_for_lease(steady_time now, output& out);
+
+    [[nodiscard]] std::optional<member> find_process(const roster_member& m) const;
+    void watch_failures(steady_time now);
+    [[nodiscard]] membership::roster wanted_roster(steady_time now);
+    void propose_if_due(steady_time now, output& out);
+    void propose_to_leave(steady_time now, output& out);
+    void learn(const membership::roster& chosen, steady_time now, output& out);
+    void adopt(const membership::roster& chosen, steady_time now, output& out);
+
+    [[nodiscard]] bool is_quorum(const detail::name_set& side, steady_time now);
+    void propose(membership::roster value, output& out);
+    void ask_for_votes(output& out);
+    void vote(const std::string& from, const roster_message& m, steady_time now, output& out);
+    void count_vote(const std::string& from, const roster_message& m, steady_time now, output& out);
+
+    roster_member self_;
+    std::size_t founders_;
+    detail::side_rule rule_;
+    swim swim_;
+    swim::output swim_out_;
+    rng random_{0};
+    std::uint64_t proposer_ = 0;
+    resolver_state state_ = resolver_state::joining;
+    std::vector<roster_message> to_self_;
+
+    membership::roster roster_;
+    agreement next_;
+    std::map<std::string, steady_time> stopped_by_;
+    steady_time may_found_at_ = steady_time::min();
+    std::optional<lease_request> granted_;
+
+    steady_time stop_at_ = steady_time::max();
+    std::uint64_t round_ = 0;
+    steady_time round_began_;
+    steady_time round_ends_;
+    steady_time repeat_at_;
+    attendance this_round_;
+    attendance last_round_;
+
+    stable_after waiting_;
+    detail::name_set failed_;
+    bool may_remove_ = false;
 };
 
 }
@@ -50736,1399 +53549,469 @@ const Detector* heartbeat_monitor<Node, Detector>::find(const Node& node) const 
 
 }
 
-// <coterie/membership/split_brain.hpp>
+// <coterie/membership/impl/resolver_calls.hpp>
 namespace coterie::inline v0::membership {
 
-enum class decision : std::uint8_t {
-    nothing,
-    down_unreachable,
-    down_reachable,
-    down_all,
+inline resolver_status split_brain_resolver::status() const noexcept {
+    const auto down = static_cast<std::uint64_t>(
+        std::ranges::count(roster_.members, true, &roster_member::is_down));
+    return {.state = state_,
+            .epoch = roster_.epoch,
+            .counted = roster_.members.size() - down,
+            .down = down,
+            .responding = last_round_.present.size() + last_round_.joiners.size(),
+            .swim = swim_.status()};
+}
 
-    down_indirectly_connected,
-};
+inline void split_brain_resolver::start(steady_time now, output& out) {
+    swim_.start(now, swim_out_);
+    self_.process = (*members().begin()).profile().process;
+    random_ = rng(self_.process, self_.name);
+    proposer_ = random_();
+    begin_round(now, out);
+    finish_call(now, out);
+}
 
-[[nodiscard]] constexpr const char* describe(decision d) noexcept {
-    switch (d) {
-        case decision::nothing: return "nothing";
-        case decision::down_unreachable: return "down the unreachable members";
-        case decision::down_reachable: return "down the reachable members";
-        case decision::down_all: return "down all members";
-        case decision::down_indirectly_connected: return "down the indirectly connected members";
+inline std::expected<void, swim_errc> split_brain_resolver::receive(const std::string& from,
+                                                                    const message& m,
+                                                                    steady_time now, output& out) {
+    stop_if_late(now, out);
+    if (const auto* const body = std::get_if<swim_message>(&m.body)) {
+        const auto result = swim_.receive(from, *body, now, swim_out_);
+        finish_call(now, out);
+        return result;
     }
-    return "unknown decision";
+    if (const auto* const body = std::get_if<roster_message>(&m.body))
+        dispatch(from, *body, now, out);
+    finish_call(now, out);
+    return {};
 }
 
-template <class S>
-concept split_brain_strategy = requires(const S& strategy, const cluster_view& view) {
-    { strategy.decide(view) } noexcept -> std::same_as<decision>;
-};
-
-struct static_quorum {
-    std::size_t size = 1;
-
-    std::uint64_t role = 0;
-
-    [[nodiscard]] constexpr decision decide(const cluster_view& view) const noexcept;
-};
-
-struct keep_majority {
-
-    std::uint64_t role = 0;
-
-    [[nodiscard]] constexpr decision decide(const cluster_view& view) const noexcept;
-};
-
-struct keep_oldest {
-
-    bool down_if_alone = true;
-
-    std::uint64_t role = 0;
-
-    [[nodiscard]] constexpr decision decide(const cluster_view& view) const noexcept;
-};
-
-struct keep_referee {
-    std::string_view referee;
-
-    std::size_t at_least = 1;
-
-    [[nodiscard]] constexpr decision decide(const cluster_view& view) const noexcept;
-};
-
-struct lease_majority {
-
-    bool has_lease = false;
-
-    std::uint64_t role = 0;
-
-    [[nodiscard]] constexpr bool asks_at_once(const cluster_view& view) const noexcept;
-
-    [[nodiscard]] constexpr decision decide(const cluster_view& view) const noexcept;
-};
-
-struct down_everybody {
-
-    [[nodiscard]] constexpr decision decide(const cluster_view& view) const noexcept;
-};
-
-struct resolution {
-    decision what = decision::nothing;
-
-    std::vector<std::string_view> removed;
-
-    [[nodiscard]] constexpr bool removes(std::string_view name) const {
-        return std::binary_search(removed.begin(), removed.end(), name);
-    }
-
-    friend bool operator==(const resolution&, const resolution&) = default;
-};
-
-template <split_brain_strategy Strategy>
-[[nodiscard]] constexpr resolution resolve(const Strategy& strategy, const cluster_view& view);
-
-template <split_brain_strategy Strategy>
-[[nodiscard]] constexpr bool survives(const Strategy& strategy, const cluster_view& view,
-                                      std::string_view self) noexcept;
-
-namespace detail {
-
-constexpr bool is_named_before(const cluster_member& a, const cluster_member& b) noexcept {
-    return a.name < b.name;
+inline void split_brain_resolver::tick(steady_time now, output& out) {
+    stop_if_late(now, out);
+    swim_.tick(now, swim_out_);
+    if (!is_stopped() && now >= round_ends_) end_round(now, out);
+    if (!is_stopped() && now >= repeat_at_) repeat_requests(now, out);
+    finish_call(now, out);
 }
 
-constexpr bool is_older(const cluster_member& a, const cluster_member& b) noexcept {
-    return a.up_number != b.up_number ? a.up_number < b.up_number : a.name < b.name;
+inline std::optional<steady_time> split_brain_resolver::next_deadline() const {
+    if (is_stopped()) return swim_.next_deadline();
+    return std::min({swim_.next_deadline().value_or(stop_at_), stop_at_, round_ends_, repeat_at_});
 }
 
-struct side_counts {
-    std::size_t here = 0;
-    std::size_t there = 0;
-    const cluster_member* first = nullptr;
-
-    [[nodiscard]] constexpr bool has_first_here() const noexcept {
-        return first != nullptr && first->is_reachable;
-    }
-};
-
-template <class Counts, class Comes>
-constexpr side_counts count_sides(const cluster_view& view, std::uint64_t role, Counts counts,
-                                  Comes comes_before) noexcept {
-    side_counts sides;
-    for (const cluster_member& m : view.members) {
-        if (!m.is_present() || !m.has_role(role) || !counts(m)) continue;
-        (m.is_reachable ? sides.here : sides.there) += 1;
-        if (sides.first == nullptr || comes_before(m, *sides.first)) sides.first = &m;
-    }
-    return sides;
+inline void split_brain_resolver::met(const std::string& peer, steady_time now, output& out) {
+    swim_.met(peer, now, swim_out_);
+    finish_call(now, out);
 }
 
-constexpr bool is_full(const cluster_member& m) noexcept { return !m.is_candidate(); }
-
-constexpr bool is_up(const cluster_member& m) noexcept { return m.status == member_status::up; }
-
-constexpr bool counts_at_worst(const cluster_member& m) noexcept {
-    return !m.is_reachable || is_up(m);
+inline void split_brain_resolver::join(const std::string& peer, steady_time now, output& out) {
+    swim_.join(peer, now, swim_out_);
+    finish_call(now, out);
 }
 
-constexpr bool has_majority(const side_counts& sides) noexcept {
-    return sides.here != sides.there ? sides.here > sides.there : sides.has_first_here();
-}
-
-constexpr bool has_oldest(const side_counts& sides, bool down_if_alone) noexcept {
-    if (sides.has_first_here()) return !(down_if_alone && sides.here == 1 && sides.there >= 2);
-    return down_if_alone && sides.there == 1 && sides.here >= 2;
-}
-
-constexpr bool has_oldest_at_worst(const cluster_view& view, std::uint64_t role,
-                                   bool down_if_alone) noexcept {
-    const cluster_member* const last = count_sides(view, role, is_up, is_older).first;
-    if (last == nullptr) return false;
-    const auto can_be_oldest = [last](const cluster_member& m) {
-        return is_full(m) && !is_older(*last, m);
-    };
-    const side_counts oldest = count_sides(view, role, can_be_oldest, is_older);
-    side_counts sides = count_sides(view, role, counts_at_worst, is_older);
-    sides.first = last;
-    if (oldest.there == 0) return has_oldest(sides, down_if_alone);
-    return down_if_alone && sides.there == 1 && sides.here >= 2;
-}
-
-constexpr bool goes(decision split, const cluster_member& m) noexcept {
-    if (!m.is_present()) return false;
-    switch (split) {
-        case decision::down_unreachable: return !m.is_reachable;
-        case decision::down_reachable: return m.is_reachable;
-        case decision::down_all: return true;
-        default: return false;
-    }
-}
-
-}
-
-constexpr decision static_quorum::decide(const cluster_view& view) const noexcept {
-    using detail::is_named_before;
-    if (view.is_whole()) return decision::nothing;
-    const auto seen = detail::count_sides(view, role, detail::is_full, is_named_before);
-    if ((seen.here + seen.there) / 2 >= size) return decision::down_all;
-    if (!view.is_split()) return decision::nothing;
-    if (seen.here < size) return decision::down_reachable;
-    const auto worst = detail::count_sides(view, role, detail::counts_at_worst, is_named_before);
-    const bool can_both_have_it = worst.here < size && worst.there >= size;
-    return can_both_have_it ? decision::down_all : decision::down_unreachable;
-}
-
-constexpr decision keep_majority::decide(const cluster_view& view) const noexcept {
-    using detail::is_named_before;
-    if (!view.is_split()) return decision::nothing;
-    const auto seen = detail::count_sides(view, role, detail::is_full, is_named_before);
-    if (seen.first == nullptr) return decision::down_all;
-    if (!detail::has_majority(seen)) return decision::down_reachable;
-    const auto worst = detail::count_sides(view, role, detail::counts_at_worst, is_named_before);
-    return detail::has_majority(worst) ? decision::down_unreachable : decision::down_all;
-}
-
-constexpr decision keep_oldest::decide(const cluster_view& view) const noexcept {
-    if (!view.is_split()) return decision::nothing;
-    const auto seen = detail::count_sides(view, role, detail::is_full, detail::is_older);
-    if (seen.first == nullptr) return decision::down_all;
-    if (!detail::has_oldest(seen, down_if_alone)) return decision::down_reachable;
-    return detail::has_oldest_at_worst(view, role, down_if_alone) ? decision::down_unreachable
-                                                                  : decision::down_all;
-}
-
-constexpr decision keep_referee::decide(const cluster_view& view) const noexcept {
-    if (!view.is_split()) return decision::nothing;
-    bool is_here = false;
-    for (const cluster_member& m : view.members)
-        is_here = is_here || (m.name == referee && m.is_present() && m.is_reachable);
-    if (!is_here) return decision::down_reachable;
-    const auto sides = detail::count_sides(view, 0, detail::is_full, detail::is_named_before);
-    return sides.here < at_least ? decision::down_all : decision::down_unreachable;
-}
-
-constexpr bool lease_majority::asks_at_once(const cluster_view& view) const noexcept {
-    const auto sides = detail::count_sides(view, role, detail::is_full, detail::is_named_before);
-    bool is_first = sides.first == nullptr || detail::has_majority(sides);
-    view.for_each_indirectly_connected([&is_first](const cluster_member&) { is_first = true; });
-    return is_first;
-}
-
-constexpr decision lease_majority::decide(const cluster_view& view) const noexcept {
-    if (view.is_whole()) return decision::nothing;
-    return has_lease ? decision::down_unreachable : decision::down_reachable;
-}
-
-constexpr decision down_everybody::decide(const cluster_view& view) const noexcept {
-    return view.is_whole() ? decision::nothing : decision::down_all;
-}
-
-template <split_brain_strategy Strategy>
-constexpr resolution resolve(const Strategy& strategy, const cluster_view& view) {
-    const decision split = strategy.decide(view);
-    resolution result{.what = split, .removed = {}};
-    for (const cluster_member& m : view.members)
-        if (detail::goes(split, m)) result.removed.push_back(m.name);
-    if (split != decision::down_all) {
-        view.for_each_indirectly_connected([&result](const cluster_member& m) {
-            result.what = decision::down_indirectly_connected;
-            result.removed.push_back(m.name);
-        });
-    }
-    std::sort(result.removed.begin(), result.removed.end());
-    result.removed.erase(std::unique(result.removed.begin(), result.removed.end()),
-                         result.removed.end());
+inline std::expected<void, swim_errc> split_brain_resolver::set_metadata(std::string metadata,
+                                                                         steady_time now,
+                                                                         output& out) {
+    const auto result = swim_.set_metadata(std::move(metadata), now, swim_out_);
+    finish_call(now, out);
     return result;
 }
 
-template <split_brain_strategy Strategy>
-constexpr bool survives(const Strategy& strategy, const cluster_view& view,
-                        std::string_view self) noexcept {
-    const decision split = strategy.decide(view);
-    bool is_member = false;
-    bool must_go = false;
-    for (const cluster_member& m : view.members) {
-        if (m.name != self) continue;
-        is_member = is_member || m.is_present();
-        must_go = must_go || detail::goes(split, m);
+inline std::expected<void, swim_errc> split_brain_resolver::broadcast(std::string_view payload,
+                                                                      steady_time now,
+                                                                      output& out) {
+    const auto result = swim_.broadcast(payload, now, swim_out_);
+    finish_call(now, out);
+    return result;
+}
+
+inline void split_brain_resolver::leave(steady_time now, output& out) {
+    stop_if_late(now, out);
+    if (!has_roster()) stop(resolver_state::left, now, out);
+    if (state_ < resolver_state::leaving) {
+        state_ = resolver_state::leaving;
+        begin_round(now, out);
     }
-    view.for_each_indirectly_connected(
-        [&](const cluster_member& m) { must_go = must_go || m.name == self; });
-    return is_member && !must_go;
+    finish_call(now, out);
 }
 
-}
-
-// <coterie/membership/stable_after.hpp>
-namespace coterie::inline v0::membership {
-
-struct stability_limits {
-
-    std::chrono::nanoseconds quiet_for = std::chrono::seconds(20);
-
-    std::chrono::nanoseconds unstable_for = std::chrono::seconds(15);
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
-
-    friend constexpr bool operator==(const stability_limits&, const stability_limits&) = default;
-};
-
-enum class split_step : std::uint8_t {
-    wait,
-    decide,
-    down_all,
-};
-
-[[nodiscard]] constexpr const char* describe(split_step s) noexcept {
-    switch (s) {
-        case split_step::wait: return "wait";
-        case split_step::decide: return "decide";
-        case split_step::down_all: return "down all members";
+inline void split_brain_resolver::grant_lease(const lease_request& request, steady_time now,
+                                              output& out) {
+    stop_if_late(now, out);
+    if (!is_stopped() && rule_.lease().has_value()) {
+        granted_ = request;
+        if (holds_lease(now)) propose_if_due(now, out);
     }
-    return "unknown step";
+    finish_call(now, out);
 }
 
-class stable_after {
-public:
-    constexpr explicit stable_after(const stability_limits& limits = {}) noexcept
-        : limits_(limits) {}
+inline void split_brain_resolver::stop_if_late(steady_time now, output& out) {
+    if (now >= stop_at_) stop(resolver_state::cut_off, now, out);
+}
 
-    constexpr void changed(const cluster_view& view, steady_time now) noexcept {
-        if (view.is_whole()) {
-            is_waiting_ = false;
-            return;
-        }
-        if (!is_waiting_) first_change_ = last_change_ = now;
-        is_waiting_ = true;
-        last_change_ = std::max(last_change_, now);
+inline void split_brain_resolver::stop(resolver_state reason, steady_time now, output& out) {
+    if (is_stopped()) return;
+    state_ = reason;
+    out.events.push_back(event{.what = resolver_event_kind::must_stop});
+
+    swim_.leave(now, swim_out_);
+}
+
+inline void split_brain_resolver::send(const std::string& to, roster_message m, output& out) {
+    m.cluster = roster_.cluster;
+    m.epoch = roster_.epoch;
+    if (to == self_.name) {
+        to_self_.push_back(std::move(m));
+    } else {
+        out.messages.push_back({.to = to, .message = {std::move(m)}});
     }
+}
 
-    [[nodiscard]] constexpr std::optional<steady_time> next_deadline() const noexcept {
-        if (!is_waiting_) return std::nullopt;
-        return saturating_add(is_unstable() ? last_allowed_change() : last_change_,
-                              limits_.quiet_for);
+inline void split_brain_resolver::dispatch(const std::string& from, const roster_message& m,
+                                           steady_time now, output& out) {
+    if (is_stopped()) return;
+    const bool is_same_cluster = m.cluster == roster_.cluster;
+    const bool is_same_epoch = is_same_cluster && m.epoch == roster_.epoch;
+    switch (m.kind) {
+        case roster_kind::roll_call:
+            if (m.epoch < roster_.epoch && (is_same_cluster || m.epoch == 0))
+                send(from, {.kind = roster_kind::chosen, .value = roster_}, out);
+            send(from,
+                 {.kind = roster_kind::present,
+                  .round = m.round,
+                  .number = next_.vote.promised,
+                  .accepted = next_.vote.accepted,
+                  .value = {.members = {self_}},
+                  .holds_lease = holds_lease(now)},
+                 out);
+            break;
+        case roster_kind::present: take_presence(from, m, now, out); break;
+        case roster_kind::prepare:
+        case roster_kind::accept:
+            if (is_same_epoch) vote(from, m, now, out);
+            break;
+        case roster_kind::promise:
+        case roster_kind::accepted:
+            if (is_same_epoch) count_vote(from, m, now, out);
+            break;
+        case roster_kind::chosen: learn(m.value, now, out); break;
     }
+}
 
-    [[nodiscard]] constexpr split_step take(steady_time now) noexcept {
-        const auto deadline = next_deadline();
-        if (!deadline || now < *deadline) return split_step::wait;
-        const split_step due = is_unstable() ? split_step::down_all : split_step::decide;
-        is_waiting_ = false;
-        return due;
+inline void split_brain_resolver::finish_call(steady_time now, output& out) {
+    while (!to_self_.empty()) {
+        for (const roster_message& m : std::exchange(to_self_, {}))
+            dispatch(self_.name, m, now, out);
     }
-
-private:
-    [[nodiscard]] constexpr steady_time last_allowed_change() const noexcept {
-        return saturating_add(first_change_, limits_.unstable_for);
+    if (!swim_out_.events.empty()) {
+        if ((*members().begin()).is_removed()) stop(resolver_state::removed, now, out);
+        watch_failures(now);
     }
-    [[nodiscard]] constexpr bool is_unstable() const noexcept {
-        return last_change_ > last_allowed_change();
-    }
-
-    stability_limits limits_;
-    bool is_waiting_ = false;
-    steady_time first_change_;
-    steady_time last_change_;
-};
-
-}
-
-// <coterie/membership/impl/announcements.hpp>
-namespace coterie::inline v0::membership {
-
-template <class M>
-std::vector<std::byte> basic_swim<M>::encode_own_profile() const {
-    std::vector<std::byte> links;
-    writer lw(links);
-    const std::size_t own = identity_.address.size() + identity_.metadata.size();
-    for (const doubt& d : doubts_) {
-        if (!d.report.has_value()) continue;
-        const std::string_view name = rows_[d.target].name();
-        if (!can_send(own + links.size() + name.size() + 2)) break;
-        lw.fixed(static_cast<std::uint8_t>(*d.report));
-        lw.string(name);
-    }
-    std::vector<std::byte> profile;
-    writer w(profile);
-    member_profile{.process = process_,
-                   .rival = rival_,
-                   .address = identity_.address,
-                   .metadata = identity_.metadata,
-                   .unreachable = links}
-        .encode(w);
-    return profile;
-}
-
-template <class M>
-void basic_swim<M>::store_own_profile() {
-    const std::vector<std::byte> profile = encode_own_profile();
-    rows_.announce(self, {.name = identity_.name,
-                          .profile_incarnation = rows_[self].incarnation,
-                          .profile = profile});
-}
-
-template <class M>
-void basic_swim<M>::announce(steady_time t) {
-    if (rows_[self].incarnation < max_incarnation) ++rows_[self].incarnation;
-    store_own_profile();
-    note_reporter(self);
-    announced_ = next_sequence();
-    spread(self, t);
-}
-
-template <class M>
-void basic_swim<M>::spread(row_id id, steady_time t) {
-    wake_gossip(t);
-    rumors_.put(id);
-}
-
-template <class M>
-void basic_swim<M>::spread_broadcast(detail::queued_broadcast b, steady_time t) {
-    wake_gossip(t);
-    broadcasts_.add(std::move(b));
-}
-
-template <class M>
-void basic_swim<M>::wake_gossip(steady_time t) {
-    if (rumors_.is_empty() && broadcasts_.is_empty() && gossip_at_ < t) pass_gossip_times(t);
-}
-
-template <class M>
-void basic_swim<M>::pass_gossip_times(steady_time t) {
-    if (gossip_at_ > t) return;
-    const auto passed = (t - gossip_at_) / options_.gossip_interval + 1;
-    gossip_at_ = saturating_add(gossip_at_, passed * options_.gossip_interval);
-}
-
-}
-
-// <coterie/membership/impl/gossip.hpp>
-namespace coterie::inline v0::membership {
-
-template <class M>
-void basic_swim<M>::encode_belief(writer& w, row_id id, bool with_profile) const {
-    const detail::member_row& row = rows_[id];
-    if (row.state == member_state::alive && row.profile_incarnation == row.incarnation)
-        return w.raw(row.news());
-    swim_news n{.state = row.state, .name = row.name(), .incarnation = row.incarnation};
-    if (row.state == member_state::suspect) n.accuser = suspicions_.last_accuser(row.suspicion);
-    if (row.state == member_state::alive || (with_profile && is_up(row.state))) {
-        n.is = swim_news::kind::profile;
-        n.profile = row.profile();
-        n.profile_incarnation = row.profile_incarnation;
-    }
-    n.encode(w);
-}
-
-template <class M>
-void basic_swim<M>::send(std::string_view to, swim_kind kind, std::uint32_t sequence, output& out,
-                         row_id asked_for) {
-    news_.clear();
-    writer w(news_);
-    if (asked_for != nobody)
-        swim_news{.is = swim_news::kind::target,
-                  .name = rows_[asked_for].name(),
-                  .origin = process_of(rows_[asked_for].profile())}
-            .encode(w);
-    const std::size_t most = options_.max_packet - head_size;
-    if (std::exchange(must_object_, false)) encode_belief(w, self, false);
-    const row_id receiver = is_everybody_alive() ? nobody : rows_.id_of(to).value_or(nobody);
-    const member_state believed = receiver == nobody ? member_state::alive : rows_[receiver].state;
-    if (options_.tells_suspects && believed != member_state::alive) {
-        const std::size_t before = news_.size();
-        encode_belief(w, receiver, false);
-        if (news_.size() > most) news_.resize(before);
-    }
-
-    const bool has_broadcasts = !broadcasts_.is_empty() && is_up(believed);
-
-    const std::size_t room = is_doubted(to) ? news_.size() : most;
-    const std::size_t limit = retransmit_limit(options_.retransmit_multiplier, rows_.count_up());
-    const auto fits = [&](std::size_t before, std::size_t within) {
-        if (news_.size() <= within) return true;
-        news_.resize(before);
-        return false;
-    };
-    std::size_t reserved = 0;
-    if (!std::exchange(gives_way_, false) && has_broadcasts)
-        reserved = std::min(room - news_.size(), broadcasts_.front().size());
-    if (!rumors_.is_empty()) {
-        const std::size_t within = room - reserved;
-        rows_.prefetch(rumors_.upcoming(96));
-        rows_.prefetch_news(rumors_.upcoming(40));
-        rumors_.send(
-            limit,
-            [&](row_id id) {
-                const std::size_t before = news_.size();
-                encode_belief(w, id, false);
-
-                gives_way_ = gives_way_ || news_.size() - before + reserved > most;
-                return fits(before, within);
-            },
-            [&] { return news_.size() + shortest_news > within; });
-    }
-    if (has_broadcasts) {
-        broadcasts_.send(limit, [&](const detail::queued_broadcast& b) {
-            const std::size_t before = news_.size();
-            swim_news{.is = swim_news::kind::broadcast,
-                      .name = b.member,
-                      .origin = b.origin,
-                      .number = b.number,
-                      .payload = b.payload}
-                .encode(w);
-            return fits(before, room);
-        });
-    }
-    out.messages.push_back(
-        {.to = std::string(to), .message = message(kind, process_, sequence, news_)});
-}
-
-template <class M>
-void basic_swim<M>::send_state(std::string_view to, swim_kind kind, output& out,
-                               std::uint32_t sequence) {
-    if (sequence == 0) sequence = next_sequence();
-    std::vector<std::byte> part;
-    writer w(part);
-    const auto send_part = [&](std::size_t size, bool is_last) {
+    for (auto& known : swim_out_.addresses) out.addresses.push_back(std::move(known));
+    for (auto& m : swim_out_.messages) {
         out.messages.push_back(
-            {.to = std::string(to),
-             .message = message(kind, process_, sequence, std::span(part).first(size), is_last),
-             .via = channel::stream});
-        part.erase(part.begin(), part.begin() + static_cast<std::ptrdiff_t>(size));
-    };
-    for (row_id id = 0; id < rows_.bound(); ++id) {
-        if (rows_[id].announcement == nullptr) continue;
-        const std::size_t before = part.size();
-        encode_belief(w, id, true);
-        if (before > 0 && part.size() > options_.max_state_part) send_part(before, false);
+            {.to = std::move(m.to), .message = {std::move(m.message)}, .via = m.via});
     }
-    send_part(part.size(), true);
+    for (auto& e : swim_out_.events) out.events.push_back(event{.gossip = std::move(e.event)});
+    swim_out_.clear();
 }
 
-template <class M>
-void basic_swim<M>::gossip(steady_time t, output& out) {
-    pass_gossip_times(t);
-    if (rumors_.is_empty() && broadcasts_.is_empty()) return;
-    if (rows_.up().empty()) {
+}
 
-        rumors_.clear();
-        broadcasts_.clear();
+// <coterie/membership/impl/roll_calls.hpp>
+namespace coterie::inline v0::membership {
+
+inline detail::name_set split_brain_resolver::candidates() const {
+    detail::name_set names;
+    for (const roster_member& m : roster_.members) {
+        if (!m.is_down) names.insert(m.name);
+    }
+    for (const member& m : members()) {
+        if (is_up(m.state())) names.emplace(m.name());
+    }
+    return names;
+}
+
+inline void split_brain_resolver::begin_round(steady_time now, output& out) {
+    this_round_ = {};
+    round_ = random_();
+    round_began_ = now;
+
+    const auto spread = static_cast<std::uint64_t>(round_length().count() / 8);
+    round_ends_ =
+        saturating_add(now, round_length() - nanoseconds(uniform_below(random_, spread + 1)));
+    repeat_requests(now, out);
+}
+
+inline void split_brain_resolver::repeat_requests(steady_time now, output& out) {
+    repeat_at_ = saturating_add(now, round_length() / 4 + nanoseconds(1));
+    for (const std::string& name : candidates()) {
+        if (this_round_.confirming.contains(name) || this_round_.joiners.contains(name)) continue;
+        send(name, {.kind = roster_kind::roll_call, .round = round_}, out);
+    }
+    ask_for_votes(out);
+}
+
+inline void split_brain_resolver::take_presence(const std::string& from, const roster_message& m,
+                                                steady_time now, output& out) {
+    if (m.round != round_ || m.value.members.size() != 1) return;
+    const roster_member& sender = m.value.members.front();
+    if (sender.name != from) return;
+    const bool is_same_epoch = m.cluster == roster_.cluster && m.epoch == roster_.epoch;
+    if (is_same_epoch) next_.highest_round = std::max(next_.highest_round, m.number.round);
+    if (roster_.find(sender) == nullptr) {
+        if (m.epoch == 0 && find_process(sender).has_value()) this_round_.joiners[from] = sender;
         return;
     }
-    const std::size_t fanout =
-        std::max<std::size_t>(options_.gossip_fanout, rows_[self].state == member_state::left);
-    const auto to =
-        choose(fanout, [&](row_id id) { return doubts_.empty() || !is_doubted(rows_[id].name()); });
-    for (const row_id id : to) {
-        if (rumors_.is_empty() && broadcasts_.is_empty()) return;
-        send(rows_[id].name(), swim_kind::gossip, 0, out);
+
+    if (m.epoch != 0 && m.cluster != roster_.cluster) return;
+    this_round_.present.insert(from);
+    if (!is_same_epoch) return;
+    if (m.accepted.round != 0) {
+        this_round_.has_unfinished_change = true;
+        return;
     }
+    this_round_.confirming.insert(from);
+    if (state_ == resolver_state::leaving) propose_to_leave(now, out);
+    const steady_time renewed = saturating_add(round_began_, self_.stop_after);
+    const bool is_confirmed_already = stop_at_ == renewed && state_ != resolver_state::joining;
+    if (is_confirmed_already) return;
+    if (!m.holds_lease && !rule_.survives(roster_, this_round_.confirming)) return;
+    stop_at_ = renewed;
+    if (state_ != resolver_state::joining) return;
+    state_ = resolver_state::active;
+    out.events.push_back(event{.what = resolver_event_kind::activated});
 }
 
-template <class M>
-void basic_swim<M>::exchange_state(steady_time t, output& out) {
-    push_pull_at_ =
-        saturating_add(t, push_pull_interval(options_.push_pull_interval, rows_.count_up()));
-    const bool is_needless = std::exchange(has_just_joined_, false) && rows_.count_up() > 32;
-    if (is_needless || rows_[self].state == member_state::left) return;
-    for (const row_id id : choose(1, [](row_id) { return true; }))
-        send_state(rows_[id].name(), swim_kind::state_request, out);
+inline void split_brain_resolver::end_round(steady_time now, output& out) {
+    last_round_ = std::move(this_round_);
 
-    if (options_.contacts.empty()) return;
-    next_contact_ = (next_contact_ + 1) % options_.contacts.size();
-    const std::string& contact = options_.contacts[next_contact_];
-    const auto known = rows_.id_of(contact);
-    if (!known.has_value() || !is_up(rows_[*known].state))
-        send_state(contact, swim_kind::state_request, out);
+    if (waiting_.take(now) != split_step::wait) {
+        may_remove_ = true;
+    } else if (waiting_.next_deadline().has_value()) {
+        may_remove_ = false;
+    }
+    ask_for_lease(now, out);
+    const bool is_idle = now >= next_.busy_until;
+    if (is_idle) next_.own.reset();
+    begin_round(now, out);
+    if (is_idle) propose_if_due(now, out);
+}
+
+inline void split_brain_resolver::ask_for_lease(steady_time now, output& out) {
+    const std::optional<lease_majority>& lease = rule_.lease();
+    if (!lease.has_value() || !has_roster()) return;
+    const std::vector<cluster_member> view = detail::view_of(roster_, last_round_.present);
+    const cluster_view side{.members = view};
+    const int rounds_left = lease->asks_at_once(side) ? 5 : 3;
+    if (!side.is_split() || stop_at_ - now > rounds_left * round_length()) return;
+    out.events.push_back(event{.what = resolver_event_kind::lease_wanted,
+                               .lease = {.asked_at = now, .hold_for = time_to_hold_lease()}});
+}
+
+inline std::chrono::nanoseconds split_brain_resolver::time_to_hold_lease() const noexcept {
+    nanoseconds longest = self_.stop_after;
+    for (const roster_member& m : roster_.members) longest = std::max(longest, m.stop_after);
+    return 2 * longest;
+}
+
+inline bool split_brain_resolver::holds_lease(steady_time now) const noexcept {
+    return granted_.has_value() && now < saturating_add(granted_->asked_at, self_.stop_after / 2) &&
+           granted_->hold_for >= time_to_hold_lease();
 }
 
 }
 
-// <coterie/membership/impl/lifecycle.hpp>
+// <coterie/membership/impl/roster_agreement.hpp>
 namespace coterie::inline v0::membership {
 
-template <class M>
-basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
-    : identity_(std::move(identity)),
-      options_(std::move(coterie::detail::checked(options))),
-      health_(options_.health_levels) {
+inline bool split_brain_resolver::is_quorum(const detail::name_set& side, steady_time now) {
+    if (!has_roster()) return now >= may_found_at_ && side.size() >= founders_;
 
-    static_assert(most_helpers == 8 && most_doubts == 8 &&
-                  detail::suspicion_table::max_expected == 7 &&
-                  detail::message_body::room == 1'190 + 10);
-    COTERIE_ASSERT(!identity_.name.empty() && identity_.name.size() <= max_member_name);
-    COTERIE_ASSERT(identity_.address.size() <= max_member_address);
-    COTERIE_ASSERT(identity_.metadata.size() <= options_.max_metadata);
-    COTERIE_ASSERT(identity_.incarnation > 0 && identity_.incarnation < max_incarnation);
-
-    options_.push_pull_interval =
-        std::clamp(options_.push_pull_interval, nanoseconds(0), nanoseconds::max() / 64);
-    const std::vector<std::byte> profile = encode_own_profile();
-    rows_.add(
-        {.name = identity_.name, .profile_incarnation = identity_.incarnation, .profile = profile},
-        steady_time());
-    rows_[self].incarnation = identity_.incarnation;
-    rumors_.reserve(1);
-    std::erase(options_.contacts, identity_.name);
-    configured_contacts_ = options_.contacts.size();
+    if (holds_lease(now) && side.contains(self_.name)) return true;
+    return rule_.survives(roster_, side);
 }
 
-template <class M>
-void basic_swim<M>::run_on(const host_traits& host) {
-    if (host.boot != 0) identity_.boot = rng(identity_.boot, "host", host.boot)();
-    const std::size_t carried = std::max(
-        head_size, std::min({host.max_message, host.limits.max_bytes, host.limits.max_elements}));
-    options_.max_packet = std::min(options_.max_packet, carried);
-    options_.max_state_part = std::min(options_.max_state_part, carried - head_size);
+inline void split_brain_resolver::propose(membership::roster value, output& out) {
+    constexpr std::uint64_t last = std::numeric_limits<std::uint64_t>::max();
+    if (next_.highest_round == last || roster_.epoch == last) return;
+    if (!has_roster()) value.cluster = random_() | 1;
+    value.epoch = roster_.epoch + 1;
+    next_.own.emplace(detail::ballot{++next_.highest_round, proposer_}, std::move(value));
+    ask_for_votes(out);
 }
 
-template <class M>
-void basic_swim<M>::start(steady_time now, output& out) {
-    random_ = rng(coterie::detail::start_number(identity_.name, identity_.boot, now));
-    process_ = static_cast<std::uint32_t>(random_()) | 1;
-    announced_ = sequence_ = static_cast<std::uint32_t>(random_());
-    store_own_profile();
-    const auto begin = [&](nanoseconds interval) {
-        return options_.staggers
-                   ? saturating_add(now,
-                                    nanoseconds(uniform_below(
-                                        random_, static_cast<std::uint64_t>(interval.count()) + 1)))
-                   : saturating_add(now, interval);
-    };
-    called_at_ = now;
-    probe_at_ = begin(options_.probe_interval);
-    gossip_at_ = begin(options_.gossip_interval);
-    push_pull_at_ = begin(options_.push_pull_interval);
-
-    for (std::size_t i = 0; i < std::min(options_.contacts.size(), most_contacts); ++i)
-        send_state(options_.contacts[i], swim_kind::state_request, out);
-}
-
-template <class M>
-void basic_swim<M>::join(const std::string& peer, steady_time now, output& out) {
-    notice_pause(now);
-    if (peer == identity_.name) return;
-    auto& contacts = options_.contacts;
-    if (std::ranges::find(contacts, peer) == contacts.end()) {
-        if (contacts.size() == configured_contacts_ + most_contacts)
-            contacts.erase(contacts.end() - std::ptrdiff_t{most_contacts});
-        contacts.push_back(peer);
+inline void split_brain_resolver::ask_for_votes(output& out) {
+    if (!next_.own.has_value()) return;
+    const auto& own = *next_.own;
+    roster_message request{.kind = roster_kind::prepare, .number = own.number()};
+    if (own.is_phase_2()) {
+        request.kind = roster_kind::accept;
+        request.value = own.value();
     }
-    send_state(peer, swim_kind::state_request, out);
+    for (const std::string& name : candidates()) {
+        if (!own.voters().contains(name)) send(name, request, out);
+    }
 }
 
-template <class M>
-void basic_swim<M>::met(const std::string& peer, steady_time now, output& out) {
-    const steady_time t = notice_pause(now);
-    const auto known = rows_.id_of(peer);
-    const bool is_dead = known.has_value() && rows_[*known].state == member_state::dead;
-    if (!known.has_value() && strangers_.size() < most_contacts &&
-        std::ranges::find(strangers_, peer) == strangers_.end())
-        strangers_.push_back(peer);
-    if (rows_.up().empty() || is_dead) greet(peer, t, out);
-}
+inline void split_brain_resolver::vote(const std::string& from, const roster_message& m,
+                                       steady_time now, output& out) {
+    if (!has_roster() && now < may_found_at_) return;
+    if (m.number > next_.vote.promised) {
+        next_.highest_round = std::max(next_.highest_round, m.number.round);
 
-template <class M>
-void basic_swim<M>::ask_stranger(output& out) {
-    std::erase_if(strangers_, [&](const std::string& s) { return rows_.id_of(s).has_value(); });
-    if (strangers_.empty()) return;
-    send_state(strangers_.front(), swim_kind::state_request, out);
-    if (rows_.up().empty()) {
-        std::ranges::rotate(strangers_, strangers_.begin() + 1);
+        next_.busy_until = saturating_add(now, 2 * round_length());
+        if (next_.own.has_value() && next_.own->number() < m.number) next_.own.reset();
+    }
+    if (!next_.vote.promise(m.number)) return;
+    if (m.kind == roster_kind::prepare) {
+        send(from,
+             {.kind = roster_kind::promise,
+              .number = m.number,
+              .accepted = next_.vote.accepted,
+              .value = next_.vote.value},
+             out);
     } else {
-        strangers_.erase(strangers_.begin());
+        next_.vote.accept(m.number, m.value);
+        send(from, {.kind = roster_kind::accepted, .number = m.number}, out);
     }
 }
 
-template <class M>
-void basic_swim<M>::greet(const std::string& peer, steady_time t, output& out) {
-    if (t < greet_at_) return;
-    greet_at_ = saturating_add(t, options_.probe_interval);
-    send_state(peer, swim_kind::state_request, out);
-}
-
-template <class M>
-void basic_swim<M>::leave(steady_time now, output& out) {
-    const steady_time t = notice_pause(now);
-    if (rows_[self].state == member_state::left) return;
-    rows_.set_state(self, member_state::left, t);
-    probe_.target = nobody;
-    spread(self, t);
-    gossip_at_ = t;
-    gossip(t, out);
-}
-
-template <class M>
-std::expected<void, swim_errc> basic_swim<M>::set_metadata(std::string metadata, steady_time now,
-                                                           output&  ) {
-    const steady_time t = notice_pause(now);
-    if (metadata.size() > options_.max_metadata ||
-        !can_send(identity_.address.size() + metadata.size()))
-        return std::unexpected(swim_errc::too_large);
-    identity_.metadata = std::move(metadata);
-    announce(t);
-    return {};
-}
-
-template <class M>
-std::expected<void, swim_errc> basic_swim<M>::broadcast(std::string_view payload, steady_time now,
-                                                        output&  ) {
-    const steady_time t = notice_pause(now);
-    if (payload.size() > options_.max_broadcast || !can_send(payload.size()))
-        return std::unexpected(swim_errc::too_large);
-    if (broadcasts_.is_full()) return std::unexpected(swim_errc::busy);
-    ++broadcast_number_;
-    (void)broadcasts_.is_news(process_, broadcast_number_, t);
-    spread_broadcast({.member = identity_.name,
-                      .origin = process_,
-                      .number = broadcast_number_,
-                      .payload = std::string(payload)},
-                     t);
-    return {};
-}
-
-template <class M>
-std::vector<broken_link> basic_swim<M>::broken_links() const {
-    std::vector<broken_link> links;
-    const auto add = [&](std::string_view from, std::string_view to) {
-        const auto about = [&](const broken_link& l) { return l.to == to; };
-        const broken_link link{std::string(from), std::string(to)};
-        if (std::ranges::find(links, link) == links.end() &&
-            static_cast<std::size_t>(std::ranges::count_if(links, about)) < options_.max_reports)
-            links.push_back(link);
-    };
-    for (const row_id id : reporters_) {
-        if (!is_up(rows_[id].state)) continue;
-        const std::string_view name = rows_[id].name();
-        reader r(rows_[id].profile());
-        member_profile::decode(r).for_each_unreachable(
-            [&](std::string_view other, link_report how) {
-                add(name, other);
-                if (how == link_report::both_ways) add(other, name);
-            });
+inline void split_brain_resolver::count_vote(const std::string& from, const roster_message& m,
+                                             steady_time now, output& out) {
+    if (!next_.own.has_value()) return;
+    auto& own = *next_.own;
+    const bool counts = m.kind == roster_kind::promise
+                            ? own.take_promise(from, {m.number, m.accepted, m.value})
+                            : own.take_acceptance(from, m.number);
+    if (!counts || !is_quorum(own.voters(), now)) return;
+    if (!own.is_phase_2()) {
+        own.begin_phase_2();
+        return ask_for_votes(out);
     }
-    return links;
-}
-
-template <class M>
-swim_status basic_swim<M>::status() const noexcept {
-    swim_status s = counts_;
-    s.alive = rows_.count(member_state::alive);
-    s.suspect = rows_.count(member_state::suspect);
-    s.dead = rows_.count(member_state::dead);
-    s.left = rows_.count(member_state::left);
-    s.incarnation = rows_[self].incarnation;
-    s.health = static_cast<std::uint64_t>(health_.score());
-    s.news = rumors_.size();
-    s.broadcasts = broadcasts_.size();
-    return s;
-}
-
-template <class M>
-steady_time basic_swim<M>::notice_pause(steady_time now) {
-    const nanoseconds late = awake(now) - next_due();
-    if (late > options_.probe_timeout / 2) {
-        ++counts_.pauses;
-        stood_still_ += late;
-        const steady_time t = awake(now);
-        judge_from_ = saturating_add(t, options_.probe_interval);
-        if (probe_.target != nobody) {
-            probe_.target = nobody;
-            probe_at_ = t;
-        }
-
-        if (late > options_.probe_interval && options_.push_pull_interval.count() > 0)
-            push_pull_at_ = t;
-    }
-    called_at_ = awake(now);
-    return called_at_;
-}
-
-template <class M>
-steady_time basic_swim<M>::next_due() const {
-
-    steady_time due = std::min(probe_at_, saturating_add(called_at_, options_.probe_interval));
-    const auto by = [&](steady_time t) { due = std::min(due, t); };
-    if (probe_.target != nobody)
-        by(probe_.has_asked_others ? probe_.ends_at : probe_.ask_others_at);
-    if (!rumors_.is_empty() || !broadcasts_.is_empty()) by(gossip_at_);
-    if (options_.push_pull_interval.count() > 0) by(push_pull_at_);
-    for (const request& r : requests_) by(r.is_nacked ? r.ends_at : r.nack_at);
-    if (const auto judged = suspicions_.next_deadline()) by(std::max(*judged, judge_from_));
-    return due;
-}
-
-template <class M>
-std::optional<steady_time> basic_swim<M>::next_deadline() const {
-    return saturating_add(next_due(), stood_still_);
-}
-
-template <class M>
-void basic_swim<M>::tick(steady_time now, output& out) {
-    const steady_time t = notice_pause(now);
-    answer_requests(t, out);
-    if (probe_.target != nobody && !probe_.has_asked_others && t >= probe_.ask_others_at)
-        ask_others(t, out);
-    if (probe_.target != nobody && t >= probe_.ends_at) end_probe(t, out);
-    judge_suspects(t, out);
-    if (t >= probe_at_) begin_round(t, out);
-    if (t >= gossip_at_) gossip(t, out);
-    if (options_.push_pull_interval.count() > 0 && t >= push_pull_at_) exchange_state(t, out);
+    const roster_message chosen{.kind = roster_kind::chosen, .value = own.value()};
+    next_.own.reset();
+    for (const std::string& name : candidates()) send(name, chosen, out);
 }
 
 }
 
-// <coterie/membership/impl/probes.hpp>
+// <coterie/membership/impl/roster_changes.hpp>
 namespace coterie::inline v0::membership {
 
-template <class M>
-void basic_swim<M>::begin_round(steady_time t, output& out) {
-    const nanoseconds interval = health_.scale(options_.probe_interval);
+inline std::optional<member> split_brain_resolver::find_process(const roster_member& m) const {
+    const std::optional<member> known = members().find(m.name);
+    if (!known.has_value() || known->profile().process != m.process) return std::nullopt;
+    return known;
+}
 
-    const nanoseconds lateness = std::min(options_.probe_timeout / 2, time_for_others());
-    probe_at_ = saturating_add(std::max(probe_at_, t - lateness), interval);
-    care_for_the_dead(t, out);
-    if (rows_[self].state == member_state::left) return;
-    ask_stranger(out);
-    if (!rows_.up().empty()) {
-        begin_probe(t, out);
-        check_link(out, t);
-    } else if (!options_.contacts.empty()) {
-        next_contact_ = (next_contact_ + 1) % options_.contacts.size();
-        send_state(options_.contacts[next_contact_], swim_kind::state_request, out);
+inline void split_brain_resolver::watch_failures(steady_time now) {
+    detail::name_set reachable;
+    detail::name_set failed;
+    for (const roster_member& m : roster_.members) {
+        if (m.is_down) continue;
+        const std::optional<member> known = find_process(m);
+        (known.has_value() && is_up(known->state()) ? reachable : failed).insert(m.name);
     }
+    if (failed == failed_) return;
+    failed_ = std::move(failed);
+    const std::vector<cluster_member> view = detail::view_of(roster_, reachable);
+    waiting_.changed({.members = view}, now);
 }
 
-template <class M>
-void basic_swim<M>::begin_probe(steady_time t, output& out) {
-    const row_id target =
-        options_.order == probe_order::round_robin
-            ? rows_.next_in_round(random_)
-            : rows_.up()[coterie::detail::index_below(random_, rows_.up().size())];
-    probe_ = {.target = target,
-              .sequence = next_sequence(),
-              .sent = t,
-              .ask_others_at = saturating_add(t, health_.scale(options_.probe_timeout)),
-              .ends_at = probe_at_};
-    ++counts_.probes;
-    send(rows_[target].name(), swim_kind::ping, probe_.sequence, out);
-}
-
-template <class M>
-void basic_swim<M>::ask_others(steady_time t, output& out) {
-    probe_.has_asked_others = true;
-    const steady_time heard_by = saturating_add(t, time_for_others());
-    if (probe_.ends_at < heard_by) probe_.ends_at = probe_at_ = heard_by;
-    const auto helpers = choose(options_.indirect_probes, [&](row_id id) {
-        return id != probe_.target && rows_[id].state == member_state::alive;
+inline roster split_brain_resolver::wanted_roster(steady_time now) {
+    membership::roster wanted = roster_;
+    std::erase_if(wanted.members, [&](const roster_member& m) {
+        const auto stopped = stopped_by_.find(m.name);
+        return stopped != stopped_by_.end() && now >= stopped->second;
     });
-    for (const row_id helper : helpers) {
-        probe_.helpers[probe_.asked++] = helper;
-        send(rows_[helper].name(), swim_kind::ping_request, probe_.sequence, out, probe_.target);
+    const bool has_lease = holds_lease(now);
+    for (roster_member& m : wanted.members) {
+
+        const bool has_failed = has_lease || (may_remove_ && failed_.contains(m.name));
+        if (has_failed && !last_round_.present.contains(m.name)) m.is_down = true;
+    }
+
+    detail::name_set side = last_round_.present;
+    for (const auto& [name, joiner] : last_round_.joiners) {
+        if (roster_.find(name) != nullptr || !rule_.has_room(wanted, joiner)) continue;
+        wanted.members.push_back(joiner);
+        wanted.members.back().up_number = roster_.epoch + 1;
+        side.insert(name);
+    }
+
+    if (!rule_.survives(wanted, side)) return roster_;
+    return wanted;
+}
+
+inline void split_brain_resolver::propose_if_due(steady_time now, output& out) {
+
+    detail::name_set side = last_round_.present;
+    if (!has_roster()) {
+        for (const auto& joiner : last_round_.joiners) side.insert(joiner.first);
+    }
+    if (!is_quorum(side, now)) return;
+    membership::roster wanted = wanted_roster(now);
+
+    if (wanted != roster_ || last_round_.has_unfinished_change) propose(std::move(wanted), out);
+}
+
+inline void split_brain_resolver::propose_to_leave(steady_time now, output& out) {
+    const bool is_busy = next_.own.has_value() || now < next_.busy_until;
+    if (is_busy || !is_quorum(this_round_.confirming, now)) return;
+    membership::roster wanted = roster_;
+    std::erase_if(wanted.members, [&](const roster_member& m) { return m.name == self_.name; });
+    if (rule_.survives(wanted, this_round_.confirming)) propose(std::move(wanted), out);
+}
+
+inline void split_brain_resolver::learn(const membership::roster& chosen, steady_time now,
+                                        output& out) {
+    if (chosen.epoch <= roster_.epoch || (has_roster() && chosen.cluster != roster_.cluster))
+        return;
+    const roster_member* const own = chosen.find(self_);
+    if (own != nullptr && !own->is_down) {
+        adopt(chosen, now, out);
+    } else if (own != nullptr || has_roster()) {
+        const bool has_asked = state_ == resolver_state::leaving;
+        stop(has_asked ? resolver_state::left : resolver_state::removed, now, out);
+    } else {
+
+        may_found_at_ = saturating_add(now, self_.stop_after);
+        next_ = {};
     }
 }
 
-template <class M>
-void basic_swim<M>::end_probe(steady_time t, output& out) {
-    const row_id target = std::exchange(probe_.target, nobody);
-    ++counts_.unanswered;
-
-    health_.add(probe_.asked > 0 ? probe_.asked - probe_.nacked : 1);
-    if (!is_up(rows_[target].state)) return;
-    tell(swim_event_kind::unanswered, target, out);
-    accuse(target, process_, t, out);
-}
-
-template <class M>
-void basic_swim<M>::take_answer(const message& m, std::optional<row_id> sender, steady_time t,
-                                output& out) {
-    const row_id by = sender.value_or(nobody);
-    const bool is_ours = probe_.target != nobody && probe_.sequence == m.sequence();
-    const auto helpers = std::span(probe_.helpers).first(probe_.asked);
-    const bool is_helper = is_ours && std::ranges::find(helpers, by) != helpers.end();
-    const auto succeed = [&] {
-        probe_.target = nobody;
-        health_.add(-1);
+inline void split_brain_resolver::adopt(const membership::roster& chosen, steady_time now,
+                                        output& out) {
+    if (!has_roster()) stop_at_ = saturating_add(now, self_.stop_after);
+    const membership::roster before = std::exchange(roster_, chosen);
+    const auto remove_from_swim = [&](const roster_member& m) {
+        if (!find_process(m).has_value()) return;
+        const bool is_known = swim_.remove(m.name, now, swim_out_).has_value();
+        COTERIE_ASSERT(is_known);
     };
-    if (m.kind() == swim_kind::nack) {
-        if (is_helper && probe_.nacked < probe_.asked) return void(++probe_.nacked);
-    } else if (m.kind() == swim_kind::indirect_ack) {
-
-        if (is_helper && !rows_[probe_.target].is_contested) {
-            begin_doubt(probe_.target);
-            return succeed();
-        }
-    } else if (is_ours && by == probe_.target &&
-               is_accepted(m.process(), process_of(rows_[by].profile()))) {
-        const auto time = std::chrono::duration_cast<std::chrono::microseconds>(t - probe_.sent);
-        rows_[probe_.target].is_contested = false;
-        rows_[probe_.target].round_trip = static_cast<std::uint32_t>(
-            std::clamp<std::int64_t>(time.count(), 1, std::numeric_limits<std::uint32_t>::max()));
-        return succeed();
-    } else {
-        const auto asked = std::ranges::find_if(requests_, [&](const request& r) {
-            return r.sequence == m.sequence() && r.target == by &&
-                   is_accepted(m.process(), r.process);
-        });
-        if (asked != requests_.end()) {
-            send(asked->by, swim_kind::indirect_ack, asked->their_sequence, out);
-            requests_.erase(asked);
-            return;
-        }
-        const auto doubted = std::ranges::find_if(
-            doubts_, [&](const doubt& d) { return d.sequence == m.sequence() && d.target == by; });
-        if (doubted != doubts_.end()) {
-            const bool was_reported = doubted->report.has_value();
-            doubts_.erase(doubted);
-            if (was_reported) announce(t);
-            return;
-        }
+    event removed{.what = resolver_event_kind::removed};
+    for (const roster_member& m : before.members) {
+        if (roster_.find(m) != nullptr) continue;
+        removed.members.push_back(m.name);
+        stopped_by_.erase(m.name);
+        remove_from_swim(m);
     }
-    ++counts_.late_answers;
-}
+    event admitted{.what = resolver_event_kind::admitted};
+    for (const roster_member& m : roster_.members) {
+        if (before.find(m) == nullptr) admitted.members.push_back(m.name);
+        if (!m.is_down) continue;
 
-template <class M>
-void basic_swim<M>::answer_for(const std::string& from, const message& m, row_id target,
-                               std::uint32_t process, steady_time t, output& out) {
-    request r{.by = from,
-              .their_sequence = m.sequence(),
-              .sequence = next_sequence(),
-              .target = target,
-              .process = process,
-              .nack_at = saturating_add(t, options_.probe_timeout / 5 * 4),
-              .ends_at = saturating_add(t, options_.probe_interval)};
-    send(rows_[target].name(), swim_kind::ping, r.sequence, out);
-    requests_.push_back(std::move(r));
-}
-
-template <class M>
-void basic_swim<M>::answer_requests(steady_time t, output& out) {
-    for (request& r : requests_) {
-        if (r.is_nacked || t < r.nack_at) continue;
-        r.is_nacked = true;
-        if (options_.health_levels > 1) send(r.by, swim_kind::nack, r.their_sequence, out);
+        stopped_by_.try_emplace(m.name, saturating_add(now, m.stop_after + m.stop_after / 4));
+        remove_from_swim(m);
     }
-    std::erase_if(requests_, [&](const request& r) { return t >= r.ends_at; });
+    if (!removed.members.empty()) out.events.push_back(std::move(removed));
+    if (!admitted.members.empty()) out.events.push_back(std::move(admitted));
+    next_ = {};
+    watch_failures(now);
+    begin_round(now, out);
 }
-
-template <class M>
-template <class Property>
-std::span<const typename basic_swim<M>::row_id> basic_swim<M>::choose(std::size_t count,
-                                                                      Property&& is_good) {
-    const std::span<const row_id> up = rows_.up();
-    std::size_t chosen = 0;
-    if (up.size() <= 32) {
-        std::array<row_id, 32> good;
-        std::size_t size = 0;
-        for (const row_id id : up)
-            if (is_good(id)) good[size++] = id;
-        for (; chosen < count && size > 0; ++chosen) {
-            row_id& taken = good[coterie::detail::index_below(random_, size)];
-            chosen_[chosen] = std::exchange(taken, good[--size]);
-        }
-    } else {
-        for (std::size_t tries = 0; chosen < count && tries < 16 * count; ++tries) {
-            const row_id id = up[coterie::detail::index_below(random_, up.size())];
-            const auto end = chosen_.begin() + static_cast<std::ptrdiff_t>(chosen);
-            if (is_good(id) && std::find(chosen_.begin(), end, id) == end) chosen_[chosen++] = id;
-        }
-    }
-    return std::span(chosen_).first(chosen);
-}
-
-template <class M>
-void basic_swim<M>::begin_doubt(row_id id) {
-    const auto is_it = [&](const doubt& d) { return d.target == id; };
-    if (options_.max_reports == 0 || doubts_.size() >= most_doubts ||
-        std::ranges::any_of(doubts_, is_it))
-        return;
-    doubts_.push_back({.target = id});
-}
-
-template <class M>
-bool basic_swim<M>::is_doubted(std::string_view name) const {
-    if (rows_[self].state == member_state::left) return false;
-    return std::ranges::any_of(doubts_, [&](const doubt& d) {
-        return d.unanswered > 0 && rows_[d.target].name() == name;
-    });
-}
-
-template <class M>
-void basic_swim<M>::check_link(output& out, steady_time t) {
-    if (doubts_.empty()) return;
-    next_doubt_ = (next_doubt_ + 1) % doubts_.size();
-    doubt& d = doubts_[next_doubt_];
-    if (!is_up(rows_[d.target].state)) {
-        const bool was_reported = d.report.has_value();
-        doubts_.erase(doubts_.begin() + static_cast<std::ptrdiff_t>(next_doubt_));
-        if (was_reported) announce(t);
-        return;
-    }
-    if (d.sequence != 0) ++d.unanswered;
-    if (d.unanswered >= (d.was_heard ? 3 : 6)) {
-        const std::optional<link_report> report = judge_link(d);
-        if (std::exchange(d.report, report) != report) announce(t);
-    }
-    d.sequence = next_sequence();
-    send(rows_[d.target].name(), swim_kind::ping, d.sequence, out);
-}
-
-template <class M>
-std::optional<link_report> basic_swim<M>::judge_link(const doubt& d) const {
-    if (!d.was_heard) {
-
-        const auto said = report_of(d.target, identity_.name);
-        if (said == link_report::one_way || (said.has_value() && !d.report.has_value()))
-            return std::nullopt;
-    }
-    if (!d.report.has_value() && count_reports(rows_[d.target].name()) >= options_.max_reports)
-        return std::nullopt;
-    return d.was_heard ? link_report::one_way : link_report::both_ways;
-}
-
-template <class M>
-std::optional<link_report> basic_swim<M>::report_of(row_id id, std::string_view name) const {
-    std::optional<link_report> said;
-    reader r(rows_[id].profile());
-    member_profile::decode(r).for_each_unreachable([&](std::string_view other, link_report how) {
-        if (other == name) said = how;
-    });
-    return said;
-}
-
-template <class M>
-std::size_t basic_swim<M>::count_reports(std::string_view about) const {
-    return static_cast<std::size_t>(std::ranges::count_if(reporters_, [&](row_id id) {
-        return is_up(rows_[id].state) && report_of(id, about).has_value();
-    }));
-}
-
-template <class M>
-void basic_swim<M>::note_reporter(row_id id) {
-    reader r(rows_[id].profile());
-    const bool reports = !member_profile::decode(r).unreachable.empty();
-    const auto at = std::ranges::find(reporters_, id);
-    if (reports && at == reporters_.end()) reporters_.push_back(id);
-    if (!reports && at != reporters_.end()) reporters_.erase(at);
-}
-
-template <class M>
-void basic_swim<M>::care_for_the_dead(steady_time t, output& out) {
-    const nanoseconds age = options_.forget_after;
-    ++next_old_;
-    for (int i = 0; i < 4; ++i) {
-        const auto down = i % 2 == 0 ? rows_.dead() : rows_.left();
-        if (down.empty()) continue;
-        const row_id id = down[(2 * next_old_ + static_cast<std::size_t>(i / 2)) % down.size()];
-        if (age.count() > 0 && t - rows_[id].since >= age) forget(id);
-    }
-    const std::uint64_t dead = rows_.dead().size();
-    if (dead == 0 || rows_[self].state == member_state::left) {
-        announcing_ = 0;
-        return;
-    }
-    announcing_ +=
-        std::min<std::uint64_t>(1024, (1024 * dead + rows_.count_up() - 1) / rows_.count_up());
-    if (announcing_ < 1024) return;
-    announcing_ -= 1024;
-    next_dead_ = (next_dead_ + 1) % rows_.dead().size();
-    send(rows_[rows_.dead()[next_dead_]].name(), swim_kind::ping, next_sequence(), out);
-}
-
-template <class M>
-void basic_swim<M>::forget(row_id id) {
-    if (probe_.target == id) probe_.target = nobody;
-    rumors_.take(id);
-    std::erase(reporters_, id);
-    const bool was_reported = std::ranges::any_of(
-        doubts_, [&](const doubt& d) { return d.target == id && d.report.has_value(); });
-    std::erase_if(doubts_, [&](const doubt& d) { return d.target == id; });
-    if (was_reported) announce(called_at_);
-    std::erase_if(requests_, [&](const request& r) { return r.target == id; });
-    rows_.remove(id);
-}
-
-template <class M>
-bool basic_swim<M>::forget_somebody() {
-    auto down = rows_.left().empty() ? rows_.dead() : rows_.left();
-    if (down.empty()) return false;
-    down = down.first(std::min<std::size_t>(16, down.size()));
-    forget(*std::ranges::min_element(down, {}, [&](row_id id) { return rows_[id].since; }));
-    return true;
-}
-
-}
-
-// <coterie/membership/impl/suspicion.hpp>
-namespace coterie::inline v0::membership {
-
-template <class M>
-void basic_swim<M>::accuse(row_id id, std::uint32_t accuser, steady_time t, output& out) {
-    const detail::member_row& row = rows_[id];
-    if (row.state == member_state::alive) {
-        believe(id, member_state::suspect, row.incarnation, accuser, t, out);
-    } else if (row.state == member_state::suspect) {
-        if (suspicions_.confirm(row.suspicion, accuser)) {
-
-            if (std::max(suspicions_.next_deadline().value_or(t), judge_from_) < t)
-                judge_from_ = saturating_add(t, options_.probe_interval);
-            spread(id, t);
-        }
-    }
-}
-
-template <class M>
-void basic_swim<M>::end_suspicion(row_id id) {
-    const std::uint32_t place = rows_[id].suspicion;
-    if (const auto moved = suspicions_.end(place)) rows_[*moved].suspicion = place;
-}
-
-template <class M>
-detail::suspicion_terms basic_swim<M>::terms() const {
-    const std::size_t members = rows_.count_up();
-    const nanoseconds least =
-        suspicion_timeout(options_.suspicion_multiplier, members, options_.probe_interval);
-
-    const std::size_t expected = members < options_.confirmations + 2 ? 0 : options_.confirmations;
-    return {.expected = expected,
-            .least = least,
-            .most = least * static_cast<std::int64_t>(options_.suspicion_max_multiplier)};
-}
-
-template <class M>
-void basic_swim<M>::judge_suspects(steady_time t, output& out) {
-    if (t < judge_from_) return;
-    while (suspicions_.next_deadline().value_or(steady_time::max()) <= t) {
-        const row_id late = suspicions_.first();
-        believe(late, member_state::dead, rows_[late].incarnation, process_, t, out);
-    }
-}
-
-}
-
-// <coterie/membership/impl/updates.hpp>
-namespace coterie::inline v0::membership {
-
-template <class M>
-std::expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, const message& m,
-                                                      steady_time now, output& out) {
-    const steady_time t = notice_pause(now);
-
-    const bool is_calm = is_everybody_alive() && doubts_.empty();
-    const bool is_anonymous =
-        is_calm && (m.kind() == swim_kind::ping || m.kind() == swim_kind::gossip);
-    const std::optional<row_id> sender = is_anonymous ? std::nullopt : rows_.id_of(from);
-    const bool is_member = sender.has_value() && is_up(rows_[*sender].state);
-    const bool was_dead = sender.has_value() && rows_[*sender].state == member_state::dead;
-    swim_news asked;
-    if (m.kind() == swim_kind::ping_request) {
-        reader r(m.news());
-        if (r.remaining() > 0) asked = swim_news::decode_trusted(r);
-        std::optional<row_id> target;
-        if (asked.is == swim_news::kind::target) target = rows_.id_of(asked.name);
-        const bool is_known = target.has_value() && *target != self;
-        if (!is_known || !is_member) {
-            ++counts_.refused_unknown_member;
-            return std::unexpected(swim_errc::unknown_member);
-        }
-        if (requests_.size() >= most_requests) {
-            ++counts_.refused_busy;
-            return std::unexpected(swim_errc::busy);
-        }
-    }
-    const bool is_state =
-        m.kind() == swim_kind::state_request || m.kind() == swim_kind::state_answer;
-    if (is_state) {
-        m.for_each([&](const swim_news& n, std::span<const std::byte>) { learn(n, m, t, out); });
-    } else {
-        learn_news(m, t, out);
-    }
-
-    if (sender.has_value() && !is_state) {
-        for (doubt& d : doubts_) d.was_heard = d.was_heard || d.target == *sender;
-
-        if (was_dead && options_.push_pull_interval.count() > 0) greet(from, t, out);
-    }
-    switch (m.kind()) {
-        case swim_kind::ping:
-            if (!is_replaced_) send(from, swim_kind::ack, m.sequence(), out);
-            break;
-        case swim_kind::ack:
-        case swim_kind::indirect_ack:
-        case swim_kind::nack: take_answer(m, sender, t, out); break;
-        case swim_kind::ping_request:
-
-            if (const auto target = rows_.id_of(asked.name))
-                answer_for(from, m, *target, asked.origin, t, out);
-            break;
-        case swim_kind::state_request:
-            if (m.is_last()) send_state(from, swim_kind::state_answer, out, m.sequence());
-            break;
-        case swim_kind::gossip:
-
-            if (must_object_) send(from, swim_kind::gossip, 1, out);
-            break;
-        case swim_kind::state_answer: break;
-    }
-    return {};
-}
-
-template <class M>
-void basic_swim<M>::learn_news(const message& m, steady_time t, output& out) {
-    struct piece {
-        std::uint64_t hash;
-        std::size_t begin;
-    };
-    std::array<piece, 64> pieces;
-    const std::span<const std::byte> news = m.news();
-    std::size_t begin = 0;
-    while (begin < news.size()) {
-        std::size_t count = 0;
-        while (begin < news.size() && count < pieces.size()) {
-            const std::size_t size = swim_news::size_of(news.subspan(begin));
-            const std::uint64_t hash = old_news_.hash(news.subspan(begin, size));
-            old_news_.prefetch(hash);
-            pieces[count++] = {hash, begin};
-            begin += size;
-        }
-        for (const auto& [hash, at] : std::span(pieces).first(count)) {
-            if (old_news_.has(hash)) continue;
-            reader r(news.subspan(at));
-            if (learn(swim_news::decode_trusted(r), m, t, out)) old_news_.add(hash);
-        }
-    }
-}
-
-template <class M>
-bool basic_swim<M>::learn(const swim_news& n, const message& in, steady_time t, output& out) {
-    if (n.is == swim_news::kind::target) return false;
-    if (n.is == swim_news::kind::broadcast) {
-        learn_broadcast(n, t, out);
-        return true;
-    }
-    const std::optional<row_id> known = rows_.id_of(n.name);
-    if (!known.has_value()) return learn_of_stranger(n, t, out);
-    if (*known == self) {
-        learn_of_self(n, in, t, out);
-        return false;
-    }
-    const row_id id = *known;
-    const detail::member_row& row = rows_[id];
-    if (n.is == swim_news::kind::profile && n.profile_incarnation == row.profile_incarnation &&
-        process_of(n.profile) != process_of(row.profile())) {
-
-        spread(id, t);
-        return true;
-    }
-    std::optional<swim_event_kind> changed;
-    if (n.is == swim_news::kind::profile) changed = take_profile(id, n, out);
-    if (n.is == swim_news::kind::profile && row.profile_incarnation < n.profile_incarnation)
-        return false;
-    member_state state = n.state;
-
-    const bool is_state =
-        in.kind() == swim_kind::state_request || in.kind() == swim_kind::state_answer;
-    if (is_state && state == member_state::dead && is_up(row.state)) state = member_state::suspect;
-    const bool was_up = is_up(row.state);
-    const bool is_newer =
-        n.incarnation > row.incarnation || (n.incarnation == row.incarnation && state > row.state);
-    if (is_newer) {
-        believe(id, state, n.incarnation, n.accuser, t, out);
-    } else if (state == member_state::suspect && row.state == state &&
-               n.incarnation == row.incarnation) {
-        accuse(id, n.accuser, t, out);
-    }
-    if (changed.has_value() && was_up && is_up(row.state)) tell(*changed, id, out);
-    return true;
-}
-
-template <class M>
-bool basic_swim<M>::learn_of_stranger(const swim_news& n, steady_time t, output& out) {
-    if (!is_up(n.state) || n.is != swim_news::kind::profile) return false;
-    if (rows_.size() > options_.max_members && !forget_somebody()) {
-        ++counts_.refused_members;
-        return false;
-    }
-
-    if (rows_.up().empty()) {
-        push_pull_at_ = std::min(push_pull_at_, saturating_add(t, 2 * options_.probe_interval));
-        has_just_joined_ = true;
-    }
-    const row_id id = rows_.add(n, t);
-    rumors_.reserve(rows_.bound());
-    detail::member_row& row = rows_[id];
-    row.incarnation = n.incarnation;
-    note_reporter(id);
-    reader r(n.profile);
-    out.addresses.push_back({std::string(n.name), std::string(member_profile::decode(r).address)});
-    tell(swim_event_kind::joined, id, out);
-    if (n.state == member_state::suspect) {
-        believe(id, n.state, n.incarnation, n.accuser, t, out);
-    } else {
-        old_news_.add(old_news_.hash(row.news()));
-        spread(id, t);
-    }
-    return true;
-}
-
-template <class M>
-void basic_swim<M>::learn_of_self(const swim_news& n, const message& in, steady_time t,
-                                  output& out) {
-    const detail::member_row& me = rows_[self];
-    std::uint32_t other = 0;
-    if (n.is == swim_news::kind::profile) {
-        reader r(n.profile);
-        const member_profile p = member_profile::decode(r);
-        if (p.process != process_) other = p.process;
-
-        const bool is_told = in.kind() == swim_kind::state_answer &&
-                             in.sequence() - announced_ - 1 < sequence_ - announced_;
-        const bool is_there = p.rival == process_ || (is_told && n.incarnation < me.incarnation);
-        if (other != 0 && is_there && std::exchange(reported_conflict_, other) != other)
-            out.events.push_back({{.what = swim_event_kind::name_conflict,
-                                   .member = identity_.name,
-                                   .payload = std::string(p.address)}});
-    }
-    const bool is_wrong = n.incarnation == me.incarnation && (n.state != me.state || other != 0);
-    const bool is_newer = n.incarnation > me.incarnation;
-    if (!is_newer && !is_wrong) {
-
-        must_object_ = (in.kind() == swim_kind::ping ||
-                        (in.kind() == swim_kind::gossip && in.sequence() == 0)) &&
-                       n.incarnation < me.incarnation && n.state != member_state::alive;
-        return;
-    }
-    if (me.state == member_state::left) {
-
-        if (other != 0 && is_newer) {
-            is_replaced_ = true;
-            return rumors_.take(self);
-        }
-        if (is_newer) rows_[self].incarnation = n.incarnation;
-        if (is_newer || n.state < me.state) spread(self, t);
-        return;
-    }
-    if (other != 0) {
-
-        if (reported_conflict_ == other && t < refute_at_) return;
-        refute_at_ = saturating_add(t, options_.probe_interval);
-        rival_ = other;
-    }
-    if (n.state == member_state::suspect) health_.add(1);
-    ++counts_.refuted;
-    rows_[self].incarnation = std::max(me.incarnation, n.incarnation);
-    announce(t);
-}
-
-template <class M>
-void basic_swim<M>::learn_broadcast(const swim_news& n, steady_time t, output& out) {
-    if (!broadcasts_.is_news(n.origin, n.number, t)) return;
-    spread_broadcast({.member = std::string(n.name),
-                      .origin = n.origin,
-                      .number = n.number,
-                      .payload = std::string(n.payload)},
-                     t);
-    out.events.push_back({{.what = swim_event_kind::broadcast,
-                           .member = std::string(n.name),
-                           .payload = std::string(n.payload)}});
-}
-
-template <class M>
-std::optional<swim_event_kind> basic_swim<M>::take_profile(row_id id, const swim_news& n,
-                                                           output& out) {
-    detail::member_row& row = rows_[id];
-    const bool is_newer = n.profile_incarnation > row.profile_incarnation;
-    if (!is_newer) return std::nullopt;
-    reader before_reader(row.profile());
-    reader now_reader(n.profile);
-    const member_profile before = member_profile::decode(before_reader);
-    const member_profile p = member_profile::decode(now_reader);
-    const bool has_moved = before.address != p.address;
-    if (has_moved && before.process != p.process && is_up(row.state) &&
-        options_.moves == address_change::after_death) {
-        row.is_contested = true;
-        return std::nullopt;
-    }
-    row.is_contested = false;
-    std::optional<swim_event_kind> change;
-    if (has_moved || before.metadata != p.metadata ||
-        !std::ranges::equal(before.unreachable, p.unreachable))
-        change = swim_event_kind::changed;
-    if (before.process != p.process) change = swim_event_kind::restarted;
-    if (has_moved) out.addresses.push_back({std::string(n.name), std::string(p.address)});
-    rows_.announce(id, n);
-    note_reporter(id);
-    return change;
-}
-
-template <class M>
-void basic_swim<M>::believe(row_id id, member_state state, std::uint64_t incarnation,
-                            std::uint32_t accuser, steady_time t, output& out) {
-    detail::member_row& row = rows_[id];
-    const member_state before = row.state;
-    if (before == member_state::suspect) end_suspicion(id);
-    row.incarnation = incarnation;
-    rows_.set_state(id, state, t);
-    if (state == member_state::suspect) row.suspicion = suspicions_.begin(id, accuser, terms(), t);
-    spread(id, t);
-    if (!is_up(before) && is_up(state)) tell(swim_event_kind::joined, id, out);
-    if (before == state) return;
-    switch (state) {
-        case member_state::alive:
-            if (before == member_state::suspect) tell(swim_event_kind::trusted, id, out);
-            break;
-        case member_state::suspect: tell(swim_event_kind::suspected, id, out); break;
-        case member_state::dead: tell(swim_event_kind::failed, id, out); break;
-        case member_state::left: tell(swim_event_kind::left, id, out); break;
-    }
-}
-
-}
-
-// <coterie/membership/swim.hpp>
-namespace coterie::inline v0::membership {
-
-using swim = basic_swim<>;
 
 }
 
@@ -52535,6 +54418,8 @@ public:
 
     [[nodiscard]] std::size_t points() const noexcept { return points_.size(); }
 
+    [[nodiscard]] const ring_options& options() const noexcept { return options_; }
+
     template <placement_key Key>
     [[nodiscard]] std::span<const node_index> replicas_of_key(const Key& key) const noexcept {
         return replicas(key_token(key));
@@ -52566,7 +54451,9 @@ public:
 
     [[nodiscard]] std::vector<node_index> preference_list(hash_token hash, std::size_t count) const;
 
-    friend bool operator==(const hash_ring&, const hash_ring&) = default;
+    friend bool operator==(const hash_ring& a, const hash_ring& b) {
+        return a.copies_ == b.copies_ && a.nodes_ == b.nodes_ && a.points_ == b.points_;
+    }
 
 private:
     friend class bounded_loads;
@@ -52599,6 +54486,7 @@ private:
         first_from_;
     std::size_t copies_ = 0;
     unsigned shift_ = 0;
+    ring_options options_;
 };
 
 inline std::expected<hash_ring, placement_errc> hash_ring::make(std::vector<node> nodes,
@@ -52611,6 +54499,7 @@ inline std::expected<hash_ring, placement_errc> hash_ring::make(std::vector<node
     if (!(count < std::numeric_limits<std::int32_t>::max()))
         return std::unexpected(placement_errc::too_large);
     hash_ring ring;
+    ring.options_ = options;
     ring.nodes_ = *std::move(sorted);
     ring.where_ = detail::topology(ring.nodes_);
     ring.copies_ = std::min<std::size_t>(options.copies, ring.nodes_.size());
@@ -53182,6 +55071,7 @@ private:
 
 #if defined(COTERIE_WITH_REPLICATION)
 #include <deque>
+#include <memory>
 
 // <coterie/replication/clock.hpp>
 namespace coterie::inline v0::replication {
@@ -53210,61 +55100,136 @@ private:
 using hybrid_clock = causality::hybrid_logical_clock<any_wall_clock>;
 
 }
-#include <variant>
 
-// <coterie/replication/detail/leaderless/payload.hpp>
+// <coterie/replication/detail/leaderless/clock_votes.hpp>
 namespace coterie::inline v0::replication::detail {
 
-inline constexpr decode_limits any_payload{.max_bytes = ~std::size_t{0},
-                                           .max_elements = ~std::size_t{0},
-                                           .max_depth = ~std::size_t{0},
-                                           .max_memory = ~std::size_t{0}};
+using clock_offset = std::chrono::milliseconds;
 
-inline constexpr std::size_t other_fields = 320, other_levels = 2;
+inline constexpr std::chrono::milliseconds max_clock_skew{500};
 
-[[nodiscard]] constexpr decode_limits payload_limits(const host_traits& host) noexcept {
-    decode_limits limits = host.limits;
-    if (host.max_message < limits.max_bytes) limits.max_bytes = host.max_message;
-    if (limits.max_bytes > other_fields) limits.max_bytes -= other_fields;
-    if (limits.max_depth > other_levels) limits.max_depth -= other_levels;
-    return limits;
+[[nodiscard]] constexpr bool clocks_agree(clock_offset a, clock_offset b) noexcept {
+    return std::chrono::abs(a - b) <= max_clock_skew;
 }
 
-[[nodiscard]] constexpr decode_limits limits_in_parts(decode_limits limits) noexcept {
-    constexpr std::size_t factor = 16, most = ~std::size_t{0};
-    for (std::size_t* const n : {&limits.max_bytes, &limits.max_elements, &limits.max_memory})
-        *n = *n > most / factor ? most : *n * factor;
-    return limits;
+class clock_votes {
+public:
+
+    struct vote {
+        std::string peer;
+        std::optional<clock_offset> wall;
+        std::optional<clock_offset> agreed;
+    };
+
+    void clear() noexcept { votes_.clear(); }
+
+    void add(vote v) {
+        std::erase_if(votes_, [&v](const vote& earlier) { return earlier.peer == v.peer; });
+        votes_.push_back(std::move(v));
+    }
+
+    [[nodiscard]] std::size_t size() const noexcept { return votes_.size(); }
+
+    [[nodiscard]] std::size_t abstentions() const noexcept {
+        return count([](const vote& v) { return !v.wall.has_value(); });
+    }
+
+    [[nodiscard]] std::optional<clock_offset> decide(clock_offset own,
+                                                     std::optional<clock_offset> earlier,
+                                                     std::size_t peers) const {
+        if (do_walls_agree(own, peers)) return own;
+        std::vector<clock_offset> times{own};
+        for (const vote& v : votes_) {
+            if (v.wall.has_value()) times.push_back(v.agreed.value_or(*v.wall));
+            if (!earlier.has_value()) earlier = v.agreed;
+        }
+        if (times.size() == 1) return std::nullopt;
+        for (const clock_offset time : times) {
+            const auto support = std::ranges::count_if(
+                times, [time](clock_offset other) { return clocks_agree(time, other); });
+            if (2 * static_cast<std::size_t>(support) > times.size()) return time;
+        }
+
+        for (const clock_offset time : times)
+            if (earlier.has_value() && clocks_agree(time, *earlier)) return time;
+        return std::nullopt;
+    }
+
+private:
+    template <class Predicate>
+    [[nodiscard]] std::size_t count(Predicate holds) const {
+        return static_cast<std::size_t>(std::ranges::count_if(votes_, holds));
+    }
+
+    [[nodiscard]] bool do_walls_agree(clock_offset own, std::size_t peers) const {
+        const std::size_t agreeing = count(
+            [own](const vote& v) { return v.wall.has_value() && clocks_agree(own, *v.wall); });
+        return agreeing > 0 && agreeing + abstentions() >= std::min<std::size_t>(peers, 2);
+    }
+
+    std::vector<vote> votes_;
+};
+
 }
 
-template <encodable Key, encodable T>
-void encode_payload(const Key& key, const T& x, std::vector<std::byte>& scratch) {
-    scratch.clear();
-    writer w(scratch);
-    encode_to(w, key);
-    encode_to(w, x);
-}
+// <coterie/replication/ring_view.hpp>
+namespace coterie::inline v0::replication {
 
-template <encodable Key, encodable T>
-[[nodiscard]] bool fits(const std::vector<std::byte>& payload, const decode_limits& limits) {
+class ring_view {
+public:
 
-    const std::size_t size = payload.size();
-    if (size > limits.max_bytes) return false;
-    if (size <= limits.max_memory / 128 && size <= limits.max_elements / 8) return true;
-    return decode<std::pair<Key, T>>(payload, limits).has_value();
-}
+    ring_view(placement::hash_ring ring,
+              std::uint64_t number = 1)
+        : now_(std::move(ring)), number_(number) {}
 
-template <encodable Key, encodable T>
-[[nodiscard]] std::expected<void, decode_errc> read_back(const Key& key, const T& x,
-                                                         const decode_limits& limits,
-                                                         std::vector<std::byte>& scratch) {
-    encode_payload(key, x, scratch);
-    const auto decoded = decode<std::pair<Key, T>>(scratch, limits);
-    if (!decoded.has_value()) return std::unexpected(decoded.error().code);
-    return {};
-}
+    [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
+
+    [[nodiscard]] std::uint64_t settled() const noexcept {
+        return next_.has_value() ? number_ - 1 : number_;
+    }
+
+    [[nodiscard]] const placement::hash_ring& now() const noexcept { return now_; }
+
+    [[nodiscard]] const placement::hash_ring* next() const noexcept {
+        return next_.has_value() ? &*next_ : nullptr;
+    }
+
+    [[nodiscard]] bool has_node(std::string_view name) const noexcept {
+        const auto has = [name](const placement::hash_ring& ring) {
+            return std::ranges::binary_search(ring.nodes(), name, {}, &placement::node::name);
+        };
+        return has(now_) || (next_.has_value() && has(*next_));
+    }
+
+    void begin_change(placement::hash_ring next) {
+        COTERIE_ASSERT(!next_.has_value());
+        next_ = std::move(next);
+        ++number_;
+    }
+
+    void end_change() {
+        COTERIE_ASSERT(next_.has_value());
+        now_ = *std::move(next_);
+        next_.reset();
+        ++number_;
+    }
+
+    void abort_change() {
+        COTERIE_ASSERT(next_.has_value());
+        next_.reset();
+        ++number_;
+    }
+
+    friend bool operator==(const ring_view&, const ring_view&) = default;
+
+private:
+    placement::hash_ring now_;
+    std::optional<placement::hash_ring> next_;
+    std::uint64_t number_;
+};
 
 }
+#include <variant>
 
 // <coterie/replication/item_position.hpp>
 namespace coterie::inline v0::replication {
@@ -53542,6 +55507,16 @@ template <replicated_value V>
 }
 
 template <replicated_value V>
+[[nodiscard]] constexpr bool needs_quorum(const typename V::update& u) {
+    if constexpr (requires { V::needs_quorum(u); })
+        return needs_state<V>(u) && V::needs_quorum(u);
+    else if constexpr (requires { V::needs_quorum; })
+        return needs_state<V>(u) && V::needs_quorum;
+    else
+        return needs_state<V>(u);
+}
+
+template <replicated_value V>
 [[nodiscard]] constexpr bool is_deleted_before(const V& v, causality::hybrid_timestamp time) {
     if constexpr (requires { v.is_deleted_before(time); })
         return v.is_deleted_before(time);
@@ -53680,6 +55655,16 @@ struct message_part {
     friend bool operator==(const message_part&, const message_part&) = default;
 };
 
+inline constexpr std::uint64_t clock_probe_bit = std::uint64_t{1} << 62;
+
+struct clock_answer {
+    std::uint64_t wall = 0;
+
+    std::optional<std::uint64_t> agreed{};
+
+    friend bool operator==(const clock_answer&, const clock_answer&) = default;
+};
+
 template <class Key, replicated_value Value>
 struct store_message {
 
@@ -53688,7 +55673,7 @@ struct store_message {
     std::uint64_t ring = 0;
     std::variant<read_request<Key>, write_request<Key, Value>, update_request<Key, Value>,
                  fetch_request, range_comparison, state_answer<Value>, fingerprint_answer,
-                 write_answer, refusal_answer, fetch_answer<Key, Value>, message_part>
+                 write_answer, refusal_answer, fetch_answer<Key, Value>, message_part, clock_answer>
         what{};
 
     static constexpr std::uint64_t replica_request = std::uint64_t{1} << 63;
@@ -53699,10 +55684,19 @@ struct store_message {
                (part != nullptr && part->bytes.empty());
     }
 
+    [[nodiscard]] bool is_about_clocks() const noexcept {
+        if ((request & clock_probe_bit) == 0) return false;
+        const auto* const fetch = std::get_if<fetch_request>(&what);
+        if (fetch != nullptr) return fetch->tokens.size() == 1 && fetch->tokens.front() == 0;
+        return std::holds_alternative<clock_answer>(what) ||
+               std::holds_alternative<fetch_answer<Key, Value>>(what) ||
+               std::holds_alternative<refusal_answer>(what);
+    }
+
     void append_to(std::string& out) const {
         constexpr const char* names[] = {"read",    "write",   "update",      "fetch",
                                          "compare", "state",   "fingerprint", "done",
-                                         "refused", "fetched", "part"};
+                                         "refused", "fetched", "part",        "clock"};
         out += names[what.index()];
     }
 
@@ -53757,6 +55751,9 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
             w.varint(p->size);
             w.varint(p->offset);
             w.bytes(p->bytes);
+        } else if (const auto* t = std::get_if<clock_answer>(&m.what)) {
+            w.varint(t->wall);
+            encode_to(w, t->agreed);
         }
     }
 
@@ -53813,6 +55810,9 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
                 if (r.count_memory(bytes.size(), 1)) p.bytes.assign(bytes.begin(), bytes.end());
                 break;
             }
+            case 11:
+                m.what = clock_answer{r.varint(), r.value<std::optional<std::uint64_t>>()};
+                break;
             default: r.fail(decode_errc::invalid_value);
         }
         return r.result(std::move(m));
@@ -53824,10 +55824,11 @@ struct coterie::versioned_codec<coterie::replication::store_message<Key, Value>>
     using message = replication::store_message<Key, Value>;
 
     static constexpr std::uint8_t oldest = 1;
-    static constexpr std::uint8_t newest = 2;
+    static constexpr std::uint8_t newest = 3;
 
     static std::uint8_t version_of(const message& m) noexcept {
-        return std::holds_alternative<replication::message_part>(m.what) ? newest : oldest;
+        if (std::holds_alternative<replication::clock_answer>(m.what)) return 3;
+        return std::holds_alternative<replication::message_part>(m.what) ? 2 : 1;
     }
     static void encode(writer& w, const message& m, std::uint8_t  ) {
         codec<message>::encode(w, m);
@@ -53836,6 +55837,300 @@ struct coterie::versioned_codec<coterie::replication::store_message<Key, Value>>
         return codec<message>::decode(r);
     }
 };
+
+// <coterie/replication/detail/leaderless/cluster_clock.hpp>
+namespace coterie::inline v0::replication::detail {
+
+class cluster_clock {
+    using milliseconds = std::chrono::milliseconds;
+    using timestamp = causality::hybrid_timestamp;
+
+public:
+
+    static constexpr milliseconds patience{100};
+
+    explicit cluster_clock(any_wall_clock clock) : clock_(std::move(clock)) {}
+
+    void set_view(const std::string& self, const ring_view& view);
+
+    void set_life(std::uint64_t life) noexcept {
+        if (!has_probed()) life_ = life;
+    }
+
+    [[nodiscard]] bool is_alone() const noexcept { return peers_.empty(); }
+
+    template <class Output>
+    void probe(std::uint64_t route, channel via, steady_time now, Output& out);
+
+    [[nodiscard]] clock_answer respond(steady_time now);
+
+    void take(const std::string& from, std::uint64_t request, const clock_answer* answer,
+              steady_time now);
+
+    [[nodiscard]] bool has_probed() const noexcept { return asked_at_.has_value(); }
+
+    [[nodiscard]] bool awaits_time() const noexcept { return has_probed() && !has_time(); }
+
+    [[nodiscard]] bool is_confirmed(steady_time now) { return read(now).is_confirmed; }
+
+    [[nodiscard]] bool is_overdue(steady_time now) const noexcept {
+        return doubted_since_.has_value() && now - *doubted_since_ >= patience;
+    }
+
+    [[nodiscard]] milliseconds error() const noexcept {
+        return known_.has_value() ? known_->own - known_->agreed : milliseconds(0);
+    }
+
+    [[nodiscard]] std::optional<timestamp> stamp(steady_time now, timestamp floor = {});
+
+    bool observe(timestamp time, steady_time now) {
+        const reading r = read(now);
+
+        return observe_at(time,
+                          r.is_confirmed ? r.time : std::max(r.time, since_epoch(clock_.now())));
+    }
+
+    bool observe(timestamp time) { return observe_at(time, since_epoch(clock_.now()) - error()); }
+
+    [[nodiscard]] timestamp future(steady_time now) {
+        const milliseconds skew = is_alone() ? milliseconds(0) : max_clock_skew;
+        return timestamp_of(read(now).time + skew + milliseconds(1));
+    }
+
+    [[nodiscard]] timestamp before(milliseconds age, steady_time now);
+
+private:
+    static constexpr milliseconds interval{5000};
+    static constexpr milliseconds longest_trip{10'000};
+    static constexpr milliseconds least_step{250};
+    static constexpr std::size_t most_asked = 4;
+    static constexpr std::uint64_t number_mask = clock_probe_bit - 1;
+    static constexpr milliseconds last_time{timestamp::max_physical};
+
+    struct agreement {
+        clock_offset own;
+        clock_offset agreed;
+    };
+    struct reading {
+        milliseconds time;
+        bool is_confirmed;
+    };
+
+    static milliseconds since_epoch(auto time) noexcept {
+        return std::chrono::floor<milliseconds>(time.time_since_epoch());
+    }
+    static std::uint64_t count_of(milliseconds time) noexcept {
+        return static_cast<std::uint64_t>(std::clamp(time, milliseconds(0), last_time).count());
+    }
+    static timestamp timestamp_of(milliseconds time) noexcept {
+        return timestamp::from_word(count_of(time) << 16);
+    }
+    static bool is_far_ahead(timestamp t, milliseconds time) noexcept {
+        return t.word() >> 16 > count_of(time + max_clock_skew);
+    }
+
+    [[nodiscard]] std::uint64_t number_at(steady_time now) const noexcept {
+        return (life_ + static_cast<std::uint64_t>(since_epoch(now).count())) & number_mask;
+    }
+    [[nodiscard]] bool is_on_its_own() const noexcept { return is_alone() || has_old_peers_; }
+    [[nodiscard]] bool has_time() const noexcept { return known_.has_value() || is_on_its_own(); }
+    reading read(steady_time now);
+    bool observe_at(timestamp seen, milliseconds time) noexcept;
+    void end_round(steady_time now);
+
+    any_wall_clock clock_;
+    std::vector<std::string> peers_;
+    std::size_t next_peer_ = 0;
+    std::uint64_t life_ = 0;
+    std::uint64_t ring_ = 0;
+    clock_votes votes_;
+    std::optional<steady_time> asked_at_;
+    std::optional<steady_time> doubted_since_;
+    std::optional<agreement> known_;
+    bool has_old_peers_ = false;
+
+    std::optional<clock_offset> believed_;
+    clock_offset latest_{0};
+    steady_time latest_since_;
+
+    timestamp last_;
+    timestamp last_ahead_;
+};
+
+inline void cluster_clock::set_view(const std::string& self, const ring_view& view) {
+    std::vector<std::string> peers;
+    for (const placement::hash_ring* const ring : {&view.now(), view.next()}) {
+        if (ring == nullptr) continue;
+        for (const placement::node& n : ring->nodes())
+            if (n.name != self) peers.push_back(n.name);
+    }
+    std::ranges::sort(peers);
+    peers.erase(std::unique(peers.begin(), peers.end()), peers.end());
+    peers_ = std::move(peers);
+    ring_ = view.number();
+    if (is_alone()) known_.reset();
+}
+
+inline auto cluster_clock::read(steady_time now) -> reading {
+    const milliseconds wall = since_epoch(clock_.now());
+    const milliseconds steady = since_epoch(now);
+    if (!known_.has_value()) return {.time = wall, .is_confirmed = is_on_its_own()};
+    if (std::chrono::abs(wall - steady - known_->own) <= least_step)
+        return {.time = wall - error(), .is_confirmed = true};
+    return {.time = steady + known_->agreed, .is_confirmed = false};
+}
+
+template <class Output>
+void cluster_clock::probe(std::uint64_t route, channel via, steady_time now, Output& out) {
+    if (is_alone()) return;
+    const bool is_sure = is_confirmed(now);
+    const bool is_new_doubt = !is_sure && !doubted_since_.has_value();
+    if (is_sure) doubted_since_.reset();
+    if (is_new_doubt) doubted_since_ = now;
+    const milliseconds pause = is_sure ? interval : patience;
+    if (!is_new_doubt && asked_at_.has_value() && now - *asked_at_ < pause) return;
+
+    if (!is_new_doubt) end_round(now);
+    votes_.clear();
+    asked_at_ = now;
+    for (std::size_t i = 0; i < std::min(peers_.size(), most_asked); ++i) {
+        auto& sent = out.messages.emplace_back();
+        sent.via = via;
+        sent.to = peers_[next_peer_++ % peers_.size()];
+        sent.message.request = route | clock_probe_bit | number_at(now);
+        sent.message.ring = ring_;
+        sent.message.what = fetch_request{{0}};
+    }
+}
+
+inline clock_answer cluster_clock::respond(steady_time now) {
+    clock_answer answer{.wall = count_of(since_epoch(clock_.now()))};
+    if (known_.has_value()) answer.agreed = count_of(read(now).time);
+    return answer;
+}
+
+inline void cluster_clock::take(const std::string& from, std::uint64_t request,
+                                const clock_answer* answer, steady_time now) {
+    const milliseconds trip((number_at(now) - request) & number_mask);
+    if (trip > longest_trip || !std::ranges::binary_search(peers_, from)) return;
+    const clock_offset own = since_epoch(clock_.now()) - since_epoch(now);
+    clock_votes::vote vote{.peer = from, .wall = std::nullopt, .agreed = std::nullopt};
+    if (answer != nullptr) {
+        const auto offset_of = [&](std::uint64_t time) {
+            return milliseconds(std::min(time, count_of(last_time))) + trip / 2 - since_epoch(now);
+        };
+        const clock_offset wall = offset_of(answer->wall);
+
+        if (trip > max_clock_skew && !clocks_agree(own, wall)) return;
+        vote.wall = wall;
+        if (answer->agreed.has_value()) vote.agreed = offset_of(*answer->agreed);
+    }
+    votes_.add(std::move(vote));
+    const auto earlier = known_.has_value() ? std::optional(known_->agreed) : std::nullopt;
+    if (const auto agreed = votes_.decide(own, earlier, peers_.size())) {
+        known_ = {.own = own, .agreed = *agreed};
+        believed_ = agreed;
+        has_old_peers_ = false;
+        doubted_since_.reset();
+    } else if (votes_.size() >= std::min(peers_.size(), most_asked)) {
+        end_round(now);
+    }
+}
+
+inline void cluster_clock::end_round(steady_time now) {
+    if (votes_.abstentions() == 0 || is_confirmed(now)) return;
+    has_old_peers_ = true;
+    known_.reset();
+}
+
+inline auto cluster_clock::stamp(steady_time now, timestamp floor) -> std::optional<timestamp> {
+    const milliseconds time = read(now).time;
+    if (time < milliseconds(0) || time >= last_time - max_clock_skew) return std::nullopt;
+
+    if (is_far_ahead(last_, time)) last_ = {};
+
+    timestamp& last = is_far_ahead(floor, time) ? last_ahead_ : last_;
+    const std::uint64_t next = std::max(last, floor).word() + 1;
+    if (next == 0) return std::nullopt;
+    last = std::max(timestamp::from_word(next), timestamp_of(time));
+    return last;
+}
+
+inline bool cluster_clock::observe_at(timestamp seen, milliseconds time) noexcept {
+    if (is_far_ahead(seen, time)) return false;
+    last_ = std::max(last_, seen);
+    return true;
+}
+
+inline auto cluster_clock::before(milliseconds age, steady_time now) -> timestamp {
+    if (!has_time()) return {};
+    const milliseconds time = read(now).time;
+    if (known_.has_value()) return timestamp_of(time - age);
+    const clock_offset own = time - since_epoch(now);
+    if (!clocks_agree(own, latest_)) {
+        latest_ = own;
+        latest_since_ = now;
+    }
+    if (!believed_.has_value() || since_epoch(now) - since_epoch(latest_since_) >= age)
+        believed_ = own;
+    return timestamp_of(std::min(time, since_epoch(now) + *believed_ + max_clock_skew) - age);
+}
+
+}
+
+// <coterie/replication/detail/leaderless/payload.hpp>
+namespace coterie::inline v0::replication::detail {
+
+inline constexpr decode_limits any_payload{.max_bytes = ~std::size_t{0},
+                                           .max_elements = ~std::size_t{0},
+                                           .max_depth = ~std::size_t{0},
+                                           .max_memory = ~std::size_t{0}};
+
+inline constexpr std::size_t other_fields = 320, other_levels = 2;
+
+[[nodiscard]] constexpr decode_limits payload_limits(const host_traits& host) noexcept {
+    decode_limits limits = host.limits;
+    if (host.max_message < limits.max_bytes) limits.max_bytes = host.max_message;
+    if (limits.max_bytes > other_fields) limits.max_bytes -= other_fields;
+    if (limits.max_depth > other_levels) limits.max_depth -= other_levels;
+    return limits;
+}
+
+[[nodiscard]] constexpr decode_limits limits_in_parts(decode_limits limits) noexcept {
+    constexpr std::size_t factor = 16, most = ~std::size_t{0};
+    for (std::size_t* const n : {&limits.max_bytes, &limits.max_elements, &limits.max_memory})
+        *n = *n > most / factor ? most : *n * factor;
+    return limits;
+}
+
+template <encodable Key, encodable T>
+void encode_payload(const Key& key, const T& x, std::vector<std::byte>& scratch) {
+    scratch.clear();
+    writer w(scratch);
+    encode_to(w, key);
+    encode_to(w, x);
+}
+
+template <encodable Key, encodable T>
+[[nodiscard]] bool fits(const std::vector<std::byte>& payload, const decode_limits& limits) {
+
+    const std::size_t size = payload.size();
+    if (size > limits.max_bytes) return false;
+    if (size <= limits.max_memory / 128 && size <= limits.max_elements / 8) return true;
+    return decode<std::pair<Key, T>>(payload, limits).has_value();
+}
+
+template <encodable Key, encodable T>
+[[nodiscard]] std::expected<void, decode_errc> read_back(const Key& key, const T& x,
+                                                         const decode_limits& limits,
+                                                         std::vector<std::byte>& scratch) {
+    encode_payload(key, x, scratch);
+    const auto decoded = decode<std::pair<Key, T>>(scratch, limits);
+    if (!decoded.has_value()) return std::unexpected(decoded.error().code);
+    return {};
+}
+
+}
 
 // <coterie/replication/detail/leaderless/message_parts.hpp>
 namespace coterie::inline v0::replication::detail {
@@ -54076,51 +56371,6 @@ private:
 
 }
 
-// <coterie/replication/ring_view.hpp>
-namespace coterie::inline v0::replication {
-
-class ring_view {
-public:
-
-    ring_view(placement::hash_ring ring,
-              std::uint64_t number = 1)
-        : now_(std::move(ring)), number_(number) {}
-
-    [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
-
-    [[nodiscard]] std::uint64_t settled() const noexcept {
-        return next_.has_value() ? number_ - 1 : number_;
-    }
-
-    [[nodiscard]] const placement::hash_ring& now() const noexcept { return now_; }
-
-    [[nodiscard]] const placement::hash_ring* next() const noexcept {
-        return next_.has_value() ? &*next_ : nullptr;
-    }
-
-    void begin_change(placement::hash_ring next) {
-        COTERIE_ASSERT(!next_.has_value());
-        next_ = std::move(next);
-        ++number_;
-    }
-
-    void end_change() {
-        COTERIE_ASSERT(next_.has_value());
-        now_ = *std::move(next_);
-        next_.reset();
-        ++number_;
-    }
-
-    friend bool operator==(const ring_view&, const ring_view&) = default;
-
-private:
-    placement::hash_ring now_;
-    std::optional<placement::hash_ring> next_;
-    std::uint64_t number_;
-};
-
-}
-
 // <coterie/replication/detail/leaderless/key_hash.hpp>
 namespace coterie::inline v0::replication::detail {
 
@@ -54263,6 +56513,8 @@ struct store_operation {
     std::vector<std::uint64_t> tokens{};
     bool drops_damaged =
         false;
+
+    causality::hybrid_timestamp future{};
 };
 
 template <class Key, replicated_value Value>
@@ -54344,6 +56596,10 @@ std::expected<void, store_errc> change(Store& store, const store_operation<Key, 
         if (result.is_refused) return {};
         result.value = *std::move(delta);
     } else {
+        const bool is_ahead =
+            o.future != causality::hybrid_timestamp() && now.value.changed() >= o.future;
+        result.is_refused = is_ahead && o.value <= now.value && !(now.value <= o.value);
+        if (result.is_refused) return {};
         now.value.merge(o.value);
     }
     const bool was_held = *found && now.is_held;
@@ -54741,9 +56997,7 @@ public:
                                                  const write_options& options, steady_time now,
                                                  output& out);
 
-    void observe(causality::hybrid_timestamp time) {
-        [[maybe_unused]] const auto seen = clock_.receive(time);
-    }
+    void observe(causality::hybrid_timestamp time) { clock_->observe(time); }
 
     void set_reachable(std::string_view node, bool is_reachable, steady_time now);
 
@@ -54775,6 +57029,9 @@ public:
     }
 
 private:
+    template <class K, replicated_value V, class M>
+    friend class replicated_map;
+
     using slot_set = quorum::node_set;
     using vote = quorum::tally<quorum::rule_ref<requirement>>;
     static constexpr std::size_t max_slots = 48;
@@ -54787,6 +57044,7 @@ private:
         bool is_reachable = true;
     };
     enum class phase : std::uint8_t {
+        awaiting_clock,
         timing,
         reading,
         updating,
@@ -54801,6 +57059,7 @@ private:
         request& operator=(const request&) = delete;
 
         std::uint64_t id = 0;
+        std::uint64_t first_id = 0;
         std::uint64_t ring = 0;
         phase at = phase::settled;
         bool is_read = false;
@@ -54809,10 +57068,12 @@ private:
         bool has_state = false;
         bool has_seen = false;
         bool is_atomic = false;
+        bool reads_first = false;
         bool is_cleared = true;
         read_repair repair = read_repair::none;
         std::chrono::nanoseconds max_age{0};
         wanted_answers answers;
+        causality::hybrid_timestamp latest;
         Key key{};
         std::uint64_t token = 0;
         Value value{};
@@ -54834,6 +57095,7 @@ private:
         requirement needs;
         requirement on_disk;
         requirement to_hold;
+        requirement to_read;
         std::optional<vote> votes, disks;
         std::vector<std::pair<unsigned, fingerprint_answer>> fingerprints;
         steady_time began, deadline, due;
@@ -54846,12 +57108,14 @@ private:
                                                       output& out);
     std::expected<std::uint64_t, not_sent> begin_write(request& q,
                                                        const typename Value::update& update,
-                                                       const write_options& options, output& out);
+                                                       const write_options& options,
+                                                       steady_time now, output& out);
     template <class Begin>
     std::expected<std::uint64_t, not_sent> begin_request(const Key& key,
                                                          std::chrono::nanoseconds timeout,
                                                          steady_time now, output& out, Begin begin);
     request* open(const Key& key, std::chrono::nanoseconds timeout, steady_time now);
+    void renumber(request& q, std::uint64_t place);
     void release(request& q);
     static void clear(request& q);
     void close(request& q) {
@@ -54882,20 +57146,28 @@ private:
     void send_value(request& q, unsigned slot, wanted_answers answers, std::string hinted_for,
                     output& out);
     void send_to_all(request& q, output& out);
+    void plan_read(request& q, const typename Value::update& update,
+                   const write_options& options) const;
+    [[nodiscard]] bool may_stamp(const request& q, steady_time now);
+    void resume_writes(steady_time now, output& out);
+    void resume_write(request& q, steady_time now, output& out);
+    std::expected<void, not_sent> send_write(request& q, const typename Value::update& update,
+                                             steady_time now, output& out);
+    bool read_first(request& q, output& out);
+    void advance_first_read(request& q, steady_time now, output& out);
     std::expected<void, not_sent> make_write(request& q, const typename Value::update& update,
-                                             output& out);
+                                             steady_time now, output& out);
     bool ask_for_update(request& q, output& out);
+    void send_update(request& q, unsigned slot, output& out);
     void hint(request& q, unsigned slot, output& out);
     void hint_missing(request& q, bool only_unreachable, output& out);
 
-    [[nodiscard]] bool is_far_ahead(const Value& value) {
-        const auto seen = clock_.receive(value.changed());
-        return !seen.has_value() &&
-               seen.error().code == causality::clock_errc::remote_too_far_ahead;
+    [[nodiscard]] bool is_far_ahead(const Value& value, steady_time now) {
+        return !clock_->observe(value.changed(), now) && !clock_->is_alone();
     }
     void on_state(request& q, unsigned slot, const state_answer<Value>& state, steady_time now,
                   output& out);
-    void on_written(request& q, unsigned slot, bool is_durable);
+    void on_written(request& q, unsigned slot, bool is_durable, output& out);
     void on_refusal(request& q, unsigned slot, refusal why, output& out);
     void absorb(request& q, unsigned slot, const Value& value, bool is_durable);
     void match_fingerprints(request& q, output& out);
@@ -54919,11 +57191,13 @@ private:
     }
     [[nodiscard]] std::optional<unsigned> nearest(const request& q, slot_set some) const;
     std::vector<std::uint32_t> know(const placement::hash_ring& ring);
+    std::uint32_t add_peer(const std::string& name);
+    void forget_former_peers();
 
     store_identity<Key> identity_;
     coordinator_options options_;
     wall_time made_at_;
-    hybrid_clock clock_;
+    std::shared_ptr<detail::cluster_clock> clock_;
     decode_limits limits_ = detail::any_payload;
     std::vector<std::byte> scratch_;
     detail::part_receiver parts_;
@@ -55255,6 +57529,8 @@ enum class leader_follower_errc : std::uint8_t {
     other_cluster,
 
     contradiction,
+
+    behind,
 };
 
 [[nodiscard]] constexpr const char* describe(leader_follower_errc code) noexcept {
@@ -55270,6 +57546,7 @@ enum class leader_follower_errc : std::uint8_t {
         case leader_follower_errc::other_mode: return "only in synchronous mode";
         case leader_follower_errc::other_cluster: return "message from another cluster";
         case leader_follower_errc::contradiction: return "protocol violation";
+        case leader_follower_errc::behind: return "this node lacks acknowledged entries";
     }
     return "unknown error of a leader or follower";
 }
@@ -55295,6 +57572,7 @@ struct leader_follower_event {
         snapshot_wanted,
         snapshot_ready,
         in_sync,
+
         other_cluster,
         log_reverted,
         undeliverable,
@@ -55436,6 +57714,39 @@ protected:
 
 }
 
+// <coterie/replication/leader_follower_members.hpp>
+namespace coterie::inline v0::replication {
+
+struct shipping_members {
+    std::uint64_t epoch = 0;
+    std::uint64_t admissions = 0;
+
+    std::vector<std::string> names{};
+
+    friend bool operator==(const shipping_members&, const shipping_members&) = default;
+};
+
+}
+
+template <>
+struct coterie::codec<coterie::replication::shipping_members> {
+    using members = coterie::replication::shipping_members;
+
+    static void encode(writer& w, const members& x) {
+        w.varint(x.epoch);
+        w.varint(x.admissions);
+        codec<std::vector<std::string>>::encode(w, x.names);
+    }
+    static std::expected<members, decode_error> decode(reader& r) {
+        members x;
+        x.epoch = r.varint();
+        if (x.epoch == 0) return r.fail(decode_errc::invalid_value);
+        x.admissions = r.varint();
+        x.names = r.value<std::vector<std::string>>();
+        return r.result(std::move(x));
+    }
+};
+
 // <coterie/replication/leader_follower_message.hpp>
 namespace coterie::inline v0::replication {
 
@@ -55481,6 +57792,7 @@ struct shipping_message {
     std::uint64_t tag = 0;
     std::uint64_t sequence = 0;
     epoch_start origin{};
+    shipping_members members{};
 
     friend bool operator==(const shipping_message&, const shipping_message&) = default;
 
@@ -55498,6 +57810,8 @@ struct shipping_record {
     std::uint64_t epoch = 0;
     epoch_log entries;
 
+    shipping_members members{};
+
     friend bool operator==(const shipping_record&, const shipping_record&) = default;
 };
 
@@ -55507,18 +57821,39 @@ struct shipping_snapshot {
     epoch_log log;
     std::vector<std::byte> state;
 
+    shipping_members members{};
+
     friend bool operator==(const shipping_snapshot&, const shipping_snapshot&) = default;
 };
 
 namespace detail {
 
+inline constexpr std::uint64_t members_marker = max_log_number + 1;
+
+void encode_members_and_epoch(writer& w, const auto& x) {
+    if (!x.members.names.empty()) {
+        w.varint(members_marker);
+        codec<shipping_members>::encode(w, x.members);
+    }
+    w.varint(x.epoch);
+}
+
+void decode_members_and_epoch(reader& r, auto& x) {
+    x.epoch = r.varint();
+    if (x.epoch != members_marker) return;
+    x.members = r.value<shipping_members>();
+    if (x.members.names.empty()) (void)r.fail(decode_errc::invalid_value);
+    x.epoch = r.varint();
+}
+
 template <class T, epoch_log T::* Log>
 struct tagged_versions {
     static constexpr std::uint8_t oldest = 1;
-    static constexpr std::uint8_t newest = 2;
+    static constexpr std::uint8_t newest = 3;
 
     static std::uint8_t version_of(const T& x) noexcept {
-        return (x.*Log).origin().tag == 0 ? oldest : newest;
+        if (!x.members.names.empty()) return 3;
+        return (x.*Log).origin().tag == 0 ? 1 : 2;
     }
     static void encode(writer& w, const T& x, std::uint8_t  ) { codec<T>::encode(w, x); }
     static std::expected<T, decode_error> decode(reader& r, std::uint8_t  ) {
@@ -55535,22 +57870,26 @@ struct coterie::codec<coterie::replication::shipping_message> {
     using message = coterie::replication::shipping_message;
     using kind = coterie::replication::shipping_kind;
     using log = coterie::replication::epoch_log;
+    using members = coterie::replication::shipping_members;
 
     static void encode(writer& w, const message& m) {
-        w.fixed(
-            static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) | (m.tag != 0 ? tagged : 0)));
+        const bool has_members = m.kind == kind::append && m.tag != 0 && m.members.epoch != 0;
+        const unsigned flags = (m.tag != 0 ? tagged : 0) | (has_members ? with_members : 0);
+        w.fixed(static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) | flags));
         if (m.tag != 0) w.fixed(m.tag);
         if (m.tag != 0 && has_entries(m)) w.fixed(m.origin.tag);
         for_each_number(m, [&w](std::uint64_t number) { w.varint(number); });
         if (m.kind == kind::taken) w.boolean(m.wants_state);
         if (has_entries(m)) codec<log>::encode(w, m.entries);
         if (m.kind == kind::state) w.bytes(m.part);
+        if (has_members) codec<members>::encode(w, m.members);
     }
     static std::expected<message, decode_error> decode(reader& r) {
         message m;
         const unsigned what = r.fixed<std::uint8_t>();
         const bool has_tag = what >= tagged;
-        m.kind = static_cast<kind>(what & ~tagged);
+        const bool has_members = what == (tagged | with_members);
+        m.kind = has_members ? kind::append : static_cast<kind>(what & ~tagged);
         if (has_tag) m.tag = r.fixed<std::uint64_t>();
         if (m.kind > (has_tag ? kind::other_cluster : kind::state_answer) ||
             (has_tag && m.tag == 0))
@@ -55563,11 +57902,13 @@ struct coterie::codec<coterie::replication::shipping_message> {
             const auto part = r.bytes();
             if (r.count_memory(part.size(), 1)) m.part.assign(part.begin(), part.end());
         }
+        if (has_members) m.members = r.value<members>();
         return r.result(std::move(m));
     }
 
 private:
     static constexpr unsigned tagged = 0x80;
+    static constexpr unsigned with_members = 0x40;
 
     static bool has_entries(const message& m) noexcept {
         return m.kind == kind::append || m.kind == kind::state;
@@ -55609,14 +57950,18 @@ struct coterie::versioned_codec<coterie::replication::shipping_message> {
     using message = coterie::replication::shipping_message;
 
     static constexpr std::uint8_t oldest = 1;
-    static constexpr std::uint8_t newest = 2;
+    static constexpr std::uint8_t newest = 3;
 
     static void encode(writer& w, const message& m, std::uint8_t version) {
-        if (version == newest) return codec<message>::encode(w, m);
-        message untagged = m;
-        untagged.tag = 0;
-        untagged.entries.clear_tags();
-        codec<message>::encode(w, untagged);
+        if (version == newest || (version == 2 && m.members.epoch == 0))
+            return codec<message>::encode(w, m);
+        message older = m;
+        older.members = {};
+        if (version == 1) {
+            older.tag = 0;
+            older.entries.clear_tags();
+        }
+        codec<message>::encode(w, older);
     }
     static std::expected<message, decode_error> decode(reader& r, std::uint8_t  ) {
         return codec<message>::decode(r);
@@ -55628,12 +57973,12 @@ struct coterie::codec<coterie::replication::shipping_record> {
     using record = coterie::replication::shipping_record;
 
     static void encode(writer& w, const record& x) {
-        w.varint(x.epoch);
+        coterie::replication::detail::encode_members_and_epoch(w, x);
         codec<coterie::replication::epoch_log>::encode(w, x.entries);
     }
     static std::expected<record, decode_error> decode(reader& r) {
         record x;
-        x.epoch = r.varint();
+        coterie::replication::detail::decode_members_and_epoch(r, x);
         x.entries = r.value<coterie::replication::epoch_log>();
         return r.result(std::move(x));
     }
@@ -55644,14 +57989,14 @@ struct coterie::codec<coterie::replication::shipping_snapshot> {
     using snapshot = coterie::replication::shipping_snapshot;
 
     static void encode(writer& w, const snapshot& x) {
-        w.varint(x.epoch);
+        coterie::replication::detail::encode_members_and_epoch(w, x);
         w.varint(x.index);
         codec<coterie::replication::epoch_log>::encode(w, x.log);
         w.bytes(x.state);
     }
     static std::expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
-        x.epoch = r.varint();
+        coterie::replication::detail::decode_members_and_epoch(r, x);
         x.index = r.varint();
         x.log = r.value<coterie::replication::epoch_log>();
         if (x.index < x.log.base() || x.index > x.log.last())
@@ -55801,7 +58146,7 @@ public:
     result<void> admit(const std::string& node, steady_time now, output& out);
 
     void set_members(std::vector<std::string> members) {
-        identity_.members = std::move(members);
+        planned_ = {.epoch = epoch_, .names = std::move(members)};
         has_changed_members_ = true;
     }
 
@@ -55823,6 +58168,10 @@ public:
     [[nodiscard]] std::uint64_t epoch() const noexcept { return epoch_; }
 
     [[nodiscard]] const std::string& leader() const noexcept { return leader_; }
+
+    [[nodiscard]] const std::vector<std::string>& members() const noexcept {
+        return planned_.has_value() ? planned_->names : current_members();
+    }
 
     [[nodiscard]] log_position position() const noexcept {
         return {log_.epoch_at(log_.last()), log_.last()};
@@ -55855,7 +58204,7 @@ public:
 
     std::optional<std::vector<std::string>> take_changed_members() {
         if (!std::exchange(has_changed_members_, false)) return std::nullopt;
-        std::vector<std::string> names = identity_.members;
+        std::vector<std::string> names = members();
         for (const follower& f : followers_) names.push_back(f.name);
         return names;
     }
@@ -55888,7 +58237,10 @@ private:
         bool is_greeted = false;
         bool is_foreign = false;
         bool is_doubted = false;
+        bool lacks_members = false;
+        bool may_lack_members = false;
 
+        std::uint64_t members_at = 0;
         std::uint64_t ignored_until = 0;
         std::uint64_t matched_at = 0;
         std::uint64_t answered = 0;
@@ -55936,7 +58288,23 @@ private:
     [[nodiscard]] follower* find(std::string_view name) noexcept;
     [[nodiscard]] result<void> check_message(const std::string& from, const message& m) const;
 
+    [[nodiscard]] const std::vector<std::string>& current_members() const noexcept {
+        return members_.names.empty() ? identity_.members : members_.names;
+    }
+    [[nodiscard]] shipping_members stored_members() const {
+        return members_.names.empty() ? shipping_members() : members_;
+    }
+    void recover_members();
+    void begin_members(output& out);
+    void add_member(const std::string& node, output& out);
+    void write_members(output& out);
+    void send_members(follower& f, output& out);
+    void take_members(const shipping_members& sent, output& out);
+    void confirm_members(follower& f, const message& m, output& out);
+    [[nodiscard]] bool are_members_known(const follower& admitted) const noexcept;
+
     [[nodiscard]] bool is_foreign(const message& m) const noexcept;
+    [[nodiscard]] bool lacks_committed(const message& m) const noexcept;
     void turn_away(const std::string& from, const message& m, steady_time now, output& out);
     bool asks_for_tag(const std::string& from, const message& m, steady_time now, output& out);
     void take_reverted(follower& f, output& out);
@@ -55983,6 +58351,7 @@ private:
 
     std::uint64_t epoch_ = 0;
     epoch_log log_;
+    shipping_members members_;
     std::uint64_t saved_ =
         0;
     persist_token last_token_ = 0;
@@ -55993,15 +58362,19 @@ private:
     std::string leader_;
     bool is_leader_ = false;
     bool has_changed_members_ = true;
+    std::optional<shipping_members>
+        planned_;
 
     std::uint64_t tag_ = 0;
     std::uint64_t sequence_ = 0;
+    std::uint64_t refused_tag_ = 0;
     std::uint64_t untagged_epoch_ = 0;
 
     steady_time untagged_from_{};
     std::optional<steady_time> warned_at_{};
 
     std::uint64_t commit_ = 0;
+    std::uint64_t leader_commit_ = 0;
     std::uint64_t applied_ = 0;
     bool is_state_lost_ = false;
     bool is_unreadable_ = false;
@@ -56029,7 +58402,6 @@ private:
 };
 
 }
-#include <set>
 
 // <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 namespace coterie::inline v0::replication::detail {
@@ -56155,6 +58527,146 @@ public:
 private:
     std::vector<T> all_;
     std::size_t first_ = 0;
+};
+
+}
+
+// <coterie/replication/detail/leaderless/handover_window.hpp>
+namespace coterie::inline v0::replication::detail {
+
+template <class Key, class Value>
+struct handover {
+    std::pair<std::uint64_t, Key> key;
+    Value value;
+    std::uint64_t request = 0;
+    std::size_t bytes = 0;
+
+    steady_time expires{};
+};
+
+template <class Key, class Value>
+class handover_window {
+public:
+    using entry = handover<Key, Value>;
+    using place = std::pair<std::uint64_t, Key>;
+
+    void add(entry h) {
+        retry_at_ = h.expires;
+        in_flight_.push_back(std::move(h));
+    }
+
+    void pace(std::chrono::nanoseconds transfer, steady_time now) {
+        paced_until_ = saturating_add(std::max(paced_until_, now), transfer);
+    }
+
+    std::optional<entry> finish(std::uint64_t request, bool is_taken) {
+        const auto at = std::ranges::find(in_flight_, request, &entry::request);
+        if (at == in_flight_.end()) return std::nullopt;
+        std::optional<entry> finished(std::move(*at));
+        in_flight_.erase(at);
+        is_responding_ = is_taken;
+        failures_ = is_taken ? 0 : failures_ + 1;
+        return finished;
+    }
+
+    void expire(steady_time now) {
+        if (std::erase_if(in_flight_, [now](const entry& h) { return h.expires <= now; }) == 0)
+            return;
+        is_responding_ = false;
+        ++failures_;
+    }
+
+    void cancel(const place& key) {
+        std::erase_if(in_flight_, [&key](const entry& h) { return is_for(h, key); });
+    }
+
+    [[nodiscard]] bool has(const place& key) const {
+        return std::ranges::any_of(in_flight_, [&key](const entry& h) { return is_for(h, key); });
+    }
+
+    [[nodiscard]] unsigned failures() const noexcept { return failures_; }
+
+    [[nodiscard]] steady_time next_turn(steady_time now) const noexcept {
+        std::size_t bytes = 0;
+        for (const entry& h : in_flight_) bytes += h.bytes;
+        const bool has_room = in_flight_.size() < max_keys && bytes < max_bytes;
+        return is_responding_ && has_room ? std::max(paced_until_, now) : retry_at_;
+    }
+
+private:
+
+    static constexpr std::size_t max_keys = 64;
+    static constexpr std::size_t max_bytes = std::size_t{1} << 20;
+
+    static bool is_for(const entry& h, const place& key) {
+        return coterie::detail::is_same_value(h.key, key);
+    }
+
+    std::vector<entry> in_flight_;
+    steady_time retry_at_;
+    steady_time paced_until_ = steady_time::min();
+    unsigned failures_ = 0;
+    bool is_responding_ = false;
+};
+
+}
+
+// <coterie/replication/detail/leaderless/store_mark.hpp>
+namespace coterie::inline v0::replication::detail {
+
+class view_marks {
+public:
+    view_marks() = default;
+    view_marks(const hash_key& secret, const std::string& node, const ring_view& view)
+        : number_(view.number()), settled_(view.settled()) {
+        std::uint64_t ranges = 0;
+        for (std::uint64_t first = 0;;) {
+            const std::uint64_t last = view.now().same_until(first);
+
+            for (const placement::node_index n : view.now().replicas(first))
+                ranges += hash_of(secret, last, view.now().nodes()[n].name);
+            first = last + 1;
+            if (first == 0) break;
+        }
+        complete_in_0_2_ = (ranges + hash_of(secret, node, settled_)) >> 2 | incomplete_mark;
+
+        const std::uint64_t excess = settled_ - std::min(settled_, largest_number);
+        ring_ = (ranges + hash_of(secret, node, excess)) & ring_mask;
+    }
+
+    [[nodiscard]] std::uint64_t make(bool is_complete) const noexcept {
+        return has_view | (number_ != settled_ ? changing : 0) | (is_complete ? complete : 0) |
+               std::min(settled_, largest_number) << number_shift | ring_;
+    }
+
+    [[nodiscard]] bool is_complete(std::uint64_t mark) const noexcept {
+        if ((mark & has_view) == 0)
+            return mark != 0 && (mark == complete_in_0_2_ || mark == settled_);
+        return (mark | changing) == (make(true) | changing);
+    }
+
+    [[nodiscard]] std::uint64_t later_view(std::uint64_t mark) const noexcept {
+        if ((mark & has_view) == 0) return 0;
+        const bool was_changing = (mark & changing) != 0;
+
+        if (!was_changing && (mark & ring_mask) == ring_) return 0;
+        const std::uint64_t number =
+            (mark >> number_shift & largest_number) + (was_changing ? 1 : 0);
+        return number > number_ ? number : 0;
+    }
+
+private:
+    static constexpr std::uint64_t has_view = std::uint64_t{1} << 63;
+    static constexpr std::uint64_t changing = std::uint64_t{1} << 62;
+    static constexpr std::uint64_t complete = std::uint64_t{1} << 61;
+    static constexpr unsigned number_shift = 37;
+    static constexpr std::uint64_t largest_number = (std::uint64_t{1} << 24) - 1;
+    static constexpr std::uint64_t ring_mask = (std::uint64_t{1} << number_shift) - 1;
+
+    std::uint64_t number_ = 0;
+    std::uint64_t settled_ = 0;
+    std::uint64_t ring_ = 0;
+    std::uint64_t complete_in_0_2_ = 0;
 };
 
 }
@@ -56429,6 +58941,7 @@ inline void held_ranges::set_view(const ring_view& view) {
     self_ = old.self_;
     least_w_ = old.least_w_;
     lost_ = old.lost_;
+    std::erase_if(lost_, [&view](const std::string& name) { return !view.has_node(name); });
     ranges_.clear();
     next_ = next_peer_ = 0;
     constexpr std::uint64_t end = std::numeric_limits<std::uint64_t>::max();
@@ -58102,6 +60615,12 @@ struct replica_status {
 
     std::uint64_t to_verify = 0;
 
+    std::uint64_t needs_ring = 0;
+
+    std::uint64_t ready_for = 0;
+
+    std::uint64_t clock_error = 0;
+
     void append_to(std::string& out) const {
         append_field(out, "ring", ring);
         append_field(out, "waiting", waiting);
@@ -58128,6 +60647,9 @@ struct replica_status {
         append_field(out, "damaged", damaged);
         append_field(out, "blocked", blocked);
         append_field(out, "to_verify", to_verify);
+        append_field(out, "needs_ring", needs_ring);
+        append_field(out, "ready_for", ready_for);
+        append_field(out, "clock_error", clock_error);
     }
 };
 
@@ -58155,7 +60677,10 @@ public:
 
     void synced(std::expected<void, store_errc> result, steady_time now, output& out);
 
-    void reach(const std::string& node, steady_time now) { hints_.call_again(node, now); }
+    void reach(const std::string& node, steady_time now) {
+        handovers_.erase(node);
+        hints_.call_again(node, now);
+    }
 
     void set_ring(const ring_view& view);
 
@@ -58173,6 +60698,10 @@ public:
 
     void pause_copying(bool is_paused) noexcept { is_copying_paused_ = is_paused; }
 
+    void pause_serving(bool is_paused, steady_time now) noexcept {
+        if (std::exchange(is_serving_paused_, is_paused) && is_indexed_) next_comparison_ = now;
+    }
+
     [[nodiscard]] const hash_key& secret() const noexcept { return identity_.secret; }
 
     void run_on(const host_traits& host) noexcept {
@@ -58188,6 +60717,9 @@ public:
     [[nodiscard]] replica_status status() const;
 
 private:
+    template <class K, replicated_value V, class M>
+    friend class replicated_map;
+
     enum class purpose : std::uint8_t {
         value,
         fingerprint,
@@ -58225,14 +60757,7 @@ private:
         message what;
         std::uint64_t ready_for = 0;
     };
-
-    struct handover {
-        std::uint64_t request;
-        std::string to;
-        std::pair<std::uint64_t, Key> key;
-        Value value;
-        unsigned failures = 0;
-    };
+    using handover = detail::handover<Key, Value>;
 
     struct comparison {
         held_ranges::comparison what;
@@ -58274,6 +60799,11 @@ private:
     void send_in_parts(steady_time now, output& out);
     void on_part(const message& m, const message_part& part, const address& from, steady_time now,
                  output& out);
+    void probe_clocks(steady_time now, output& out);
+    void on_clock_message(const address& from, const message& m, steady_time now, output& out);
+    bool defer(const address& from, const message& m, steady_time now);
+    void resume_deferred(steady_time now, output& out);
+    void handle(const address& from, const message& m, steady_time now, output& out);
     void on_failure(const task& t, store_result<Key, Value>& result, steady_time now, output& out);
     void refuse(const std::string& to, std::uint64_t request, refusal why, output& out);
     [[nodiscard]] std::optional<refusal> objection(const message& m) const;
@@ -58288,7 +60818,8 @@ private:
 
     void on_hint_value(const task& t, const Value& value, bool is_held, steady_time now,
                        output& out);
-    void send_or_compare(const handover& h, bool is_likely_there, steady_time now, output& out);
+    void send_or_compare(const std::string& to, handover h, bool is_likely_there, steady_time now,
+                         output& out);
     void on_handed_over(const message& m, const address& from, steady_time now, output& out);
     void on_page(store_result<Key, Value>& page, steady_time now, output& out);
     void on_page_failed(const store_result<Key, Value>& page, steady_time now);
@@ -58327,17 +60858,24 @@ private:
         std::erase_if(comparisons_, [](const comparison& c) { return c.search == 0; });
     }
     void adopt_view();
-    void on_mark(std::uint64_t mark, steady_time now, output& out);
-    void write_mark(std::uint64_t mark, output& out);
+    [[nodiscard]] bool may_have_old_view() const noexcept {
+        return is_serving_paused_ || view_.number() < needed_ring_;
+    }
+    void on_mark(std::uint64_t mark);
+    bool judge_mark(steady_time now, output& out);
+    void update_mark(bool is_complete, output& out);
     void tell_ready(output& out);
 
     store_identity<Key> identity_;
     replica_options options_;
     wall_time made_at_;
-    hybrid_clock clock_;
+    std::shared_ptr<detail::cluster_clock> clock_;
+    std::vector<std::pair<address, message>> deferred_;
+    std::optional<steady_time> deferred_until_;
     decode_limits limits_ = detail::any_payload;
     ring_view view_;
     std::uint64_t newest_ring_ = 0;
+    std::uint64_t needed_ring_ = 0;
     detail::fifo<task> waiting_;
     std::vector<held_answer> unsynced_;
     std::size_t covered_ = 0;
@@ -58345,7 +60883,6 @@ private:
     std::optional<steady_time> next_sync_;
     detail::token_filter unsynced_keys_,
         syncing_keys_;
-    std::optional<std::pair<steady_time, std::uint64_t>> first_wall_;
     static constexpr std::uint64_t tolerance = 1000;
     std::uint64_t life_ = 0;
     std::uint64_t lives_ = 0;
@@ -58354,7 +60891,7 @@ private:
         {.remember_for = std::chrono::nanoseconds::max(), .capacity = 4096}, identity_.secret};
 
     hint_queue<Key> hints_;
-    std::vector<handover> handovers_;
+    std::map<std::string, detail::handover_window<Key, Value>> handovers_;
     std::uint64_t last_request_ = 0;
 
     held_ranges ranges_;
@@ -58371,10 +60908,10 @@ private:
     steady_time next_turn_ = steady_time::min();
     bool is_indexed_ = false;
     bool is_copying_paused_ = false;
-
-    static constexpr std::uint64_t hashed_mark = detail::incomplete_mark;
+    bool is_serving_paused_ = false;
+    detail::view_marks marks_;
     std::uint64_t marked_ = 0;
-    std::uint64_t full_mark_ = 0;
+    bool is_mark_judged_ = false;
     steady_time rejoin_at_;
     std::uint64_t told_ready_ = 0;
 
@@ -58384,6 +60921,8 @@ private:
     bool is_page_asked_ = false;
     bool is_verify_wanted_ = false;
     bool is_verifying_ = false;
+    std::uint64_t cleanup_passes_ =
+        0;
     static constexpr std::size_t most_scans = 64;
     std::vector<scan_slot> scans_;
 
@@ -58391,6 +60930,501 @@ private:
     detail::part_sender sent_parts_;
     detail::part_receiver received_parts_;
     replica_status counts_;
+};
+
+}
+
+// <coterie/replication/ring_view_codec.hpp>
+namespace coterie::inline v0::replication::detail {
+
+inline void encode_ring(writer& w, const placement::hash_ring& ring) {
+    w.varint(ring.options().copies);
+    w.varint(ring.options().points);
+    w.varint(ring.options().seed);
+    w.varint(ring.nodes().size());
+    for (const placement::node& n : ring.nodes()) {
+        w.string(n.name);
+        w.fixed(std::bit_cast<std::uint64_t>(n.weight));
+        w.string(n.zone);
+        w.string(n.rack);
+    }
+}
+
+inline bool count_points(reader& r, const std::vector<placement::node>& nodes,
+                         const placement::ring_options& options) {
+    double points = 0;
+    for (const placement::node& n : nodes) points += n.weight * options.points + 1;
+
+    if (!(points > 0 && points < std::numeric_limits<std::int32_t>::max())) return true;
+    return r.count_memory(static_cast<std::size_t>(points), 24 + 4 * std::size_t{options.copies});
+}
+
+inline std::expected<placement::hash_ring, decode_error> decode_ring(reader& r) {
+    const placement::ring_options options{
+        .copies = r.value<std::uint32_t>(), .points = r.value<std::uint32_t>(), .seed = r.varint()};
+    constexpr std::size_t smallest_node = 12;
+    const std::size_t count = r.count(smallest_node);
+    if (!r.count_memory(count, sizeof(placement::node))) return std::unexpected(r.error());
+    std::vector<placement::node> nodes(count);
+    for (placement::node& n : nodes) {
+        n.name = r.string();
+        n.weight = std::bit_cast<double>(r.fixed<std::uint64_t>());
+        n.zone = r.string();
+        n.rack = r.string();
+    }
+    if (!r.ok() || !count_points(r, nodes, options)) return std::unexpected(r.error());
+
+    if (!std::ranges::is_sorted(nodes, {}, &placement::node::name))
+        return r.fail(decode_errc::invalid_value);
+    auto ring = placement::hash_ring::make(std::move(nodes), options);
+    if (!ring.has_value()) return r.fail(decode_errc::invalid_value);
+    return *std::move(ring);
+}
+
+inline void encode_view(writer& w, const ring_view& view) {
+    w.version(1);
+    w.varint(view.settled());
+    encode_ring(w, view.now());
+    w.boolean(view.next() != nullptr);
+    if (view.next() != nullptr) encode_ring(w, *view.next());
+}
+
+inline std::expected<ring_view, decode_error> decode_view(reader& r) {
+    if (r.version(1) == 0 && r.ok()) return r.fail(decode_errc::unsupported_version);
+    const std::uint64_t settled = r.varint();
+    auto now = decode_ring(r);
+    if (!now.has_value()) return std::unexpected(now.error());
+    ring_view view(*std::move(now), settled);
+    if (!r.boolean()) return r.result(std::move(view));
+    auto next = decode_ring(r);
+    if (!next.has_value()) return std::unexpected(next.error());
+    if (settled == std::numeric_limits<std::uint64_t>::max())
+        return r.fail(decode_errc::invalid_value);
+    view.begin_change(*std::move(next));
+    return view;
+}
+
+}
+
+namespace coterie::inline v0 {
+
+template <std::same_as<replication::ring_view> View>
+struct codec<View> {
+    static void encode(writer& w, const View& view) { replication::detail::encode_view(w, view); }
+    static std::expected<View, decode_error> decode(reader& r) {
+        return replication::detail::decode_view(r);
+    }
+};
+
+}
+
+// <coterie/replication/detail/ring/ring_message.hpp>
+namespace coterie::inline v0::replication::detail {
+
+struct optional_view : std::optional<ring_view> {
+    using std::optional<ring_view>::optional;
+    optional_view() = default;
+
+    friend bool operator==(const optional_view& a, const optional_view& b) {
+        return a.has_value() && b.has_value() ? *a == *b : a.has_value() == b.has_value();
+    }
+};
+
+}
+
+template <>
+struct coterie::codec<coterie::replication::detail::optional_view> {
+    using optional_view = replication::detail::optional_view;
+
+    static void encode(writer& w, const optional_view& view) {
+        w.boolean(view.has_value());
+        if (view.has_value()) replication::detail::encode_view(w, *view);
+    }
+    static std::expected<optional_view, decode_error> decode(reader& r) {
+        if (!r.boolean()) return r.result(optional_view());
+        return replication::detail::decode_view(r);
+    }
+};
+
+namespace coterie::inline v0::replication::detail {
+
+using ring_vote = coterie::detail::paxos_vote<optional_view>;
+
+enum class ring_message_kind : std::uint8_t {
+    status,
+    view,
+    prepare,
+    promise,
+    accept,
+    accepted,
+    ask_vote,
+    tell_vote,
+};
+
+struct ring_message {
+    ring_message_kind kind = ring_message_kind::status;
+    std::uint64_t cluster = 0;
+    std::uint64_t number = 0;
+    std::uint64_t complete = 0;
+    std::uint64_t ranges = 0;
+    bool is_ready = false;
+    ring_vote vote{};
+
+    COTERIE_FIELDS(kind, cluster, number, complete, ranges, is_ready, vote)
+    friend bool operator==(const ring_message&, const ring_message&) = default;
+
+    void append_to(std::string& out) const {
+        constexpr std::array names{"status", "view",     "prepare",  "promise",
+                                   "accept", "accepted", "ask vote", "tell vote"};
+        const auto index = static_cast<std::size_t>(kind);
+        out += index < names.size() ? names[index] : "unknown message";
+        out += " in view " + std::to_string(number);
+    }
+};
+
+struct ring_record {
+    std::uint64_t cluster = 0;
+    optional_view view{};
+    bool is_recovering = false;
+    ring_vote vote{};
+
+    COTERIE_FIELDS(cluster, view, is_recovering, vote)
+    friend bool operator==(const ring_record&, const ring_record&) = default;
+};
+
+[[nodiscard]] inline std::uint64_t cluster_of(const ring_view& first) {
+    const placement::ring_options& options = first.now().options();
+    const placement::ring_options defaults;
+    bool is_plain = first.number() == 1 && first.next() == nullptr &&
+                    options.points == defaults.points && options.seed == defaults.seed;
+    std::string text = std::to_string(options.copies);
+    for (const placement::node& n : first.now().nodes()) {
+        text += ' ' + n.name;
+        is_plain = is_plain && n == placement::node{.name = n.name};
+    }
+    if (!is_plain)
+        for (const std::byte b : encode(optional_view(first))) text += static_cast<char>(b);
+    return hash_of(hash_key(), text);
+}
+
+}
+
+// <coterie/replication/ring_change.hpp>
+namespace coterie::inline v0::replication {
+
+enum class ring_errc : std::uint8_t {
+
+    change_in_progress,
+
+    aborted,
+
+    superseded,
+
+    nothing_to_abort,
+
+    other_cluster,
+
+    invalid_view,
+};
+
+[[nodiscard]] constexpr const char* describe(ring_errc code) noexcept {
+    switch (code) {
+        case ring_errc::change_in_progress: return "another change of the ring is in progress";
+        case ring_errc::aborted: return "the change of the ring was aborted";
+        case ring_errc::superseded: return "a later change of the ring has followed";
+        case ring_errc::nothing_to_abort: return "no change of the ring is in progress";
+        case ring_errc::other_cluster: return "the sender has another first ring";
+        case ring_errc::invalid_view: return "a view that does not follow the current one";
+    }
+    return "unknown ring error";
+}
+
+enum class change_stage : std::uint8_t {
+    no_response,
+    other_cluster,
+    copying,
+    ready,
+};
+
+[[nodiscard]] constexpr const char* describe(change_stage stage) noexcept {
+    switch (stage) {
+        case change_stage::no_response: return "no response";
+        case change_stage::other_cluster: return "started with another first ring";
+        case change_stage::copying: return "copying";
+        case change_stage::ready: return "ready";
+    }
+    return "unknown stage";
+}
+
+struct node_progress {
+    std::string node;
+    change_stage stage = change_stage::no_response;
+    std::uint64_t complete = 0;
+    std::uint64_t ranges = 0;
+
+    void append_to(std::string& out) const {
+        out.append(node).append(": ").append(describe(stage));
+        if (stage != change_stage::copying) return;
+        out.append(", ").append(std::to_string(complete));
+        out.append(" of ").append(std::to_string(ranges)).append(" ranges");
+    }
+
+    friend bool operator==(const node_progress&, const node_progress&) = default;
+};
+
+struct ring_status {
+    std::uint64_t ring = 0;
+    std::uint64_t nodes = 0;
+    bool is_changing = false;
+    std::uint64_t not_ready = 0;
+
+    bool is_recovering = false;
+    std::uint64_t rounds = 0;
+    std::uint64_t other_cluster = 0;
+
+    void append_to(std::string& out) const {
+        append_field(out, "ring", ring);
+        append_field(out, "nodes", nodes);
+        append_field(out, "is_changing", is_changing);
+        append_field(out, "not_ready", not_ready);
+        append_field(out, "is_recovering", is_recovering);
+        append_field(out, "rounds", rounds);
+        append_field(out, "other_cluster", other_cluster);
+    }
+};
+
+}
+
+// <coterie/replication/ring_calls.hpp>
+namespace coterie::inline v0::replication {
+
+namespace detail {
+
+using ring_call =
+    coterie::detail::call_type<ring_view, ring_errc, coterie::detail::call_effect::writes,
+                               coterie::detail::call_series::polled>;
+
+class change_call : public ring_call {
+public:
+    explicit change_call(placement::hash_ring next) : next_(std::move(next)) {}
+
+    std::optional<result> poll(auto& manager, steady_time now, auto&  ) {
+        const ring_view& view = manager.view();
+        if (!from_.has_value()) from_ = view.settled();
+        if (view.next() == nullptr && view.now() == next_) return view;
+        if (view.number() == *from_) {
+            if (!manager.propose_change(next_, now).has_value()) return in_progress();
+            is_proposed_ = true;
+            return std::nullopt;
+        }
+        if (view.number() == *from_ + 1) {
+            has_begun_ = has_begun_ || *view.next() == next_;
+            return has_begun_ ? std::nullopt : in_progress();
+        }
+
+        if (view.now() == next_) return ring_view(next_, view.settled());
+        if (has_begun_ && view.settled() == *from_ + 2)
+            return not_applied(call_errc::failed, ring_errc::aborted);
+        return indeterminate(call_errc::failed, ring_errc::superseded);
+    }
+    coterie::detail::abandoned abandon(auto& manager, std::uint64_t, steady_time, auto&) const {
+        if (is_proposed_ && manager.view().number() == from_) manager.withdraw();
+        return coterie::detail::abandoned::forgotten;
+    }
+
+private:
+    static std::optional<result> in_progress() {
+        return not_applied(call_errc::failed, ring_errc::change_in_progress);
+    }
+
+    placement::hash_ring next_;
+    std::optional<std::uint64_t> from_;
+    bool is_proposed_ = false;
+    bool has_begun_ = false;
+};
+
+class abort_call : public ring_call {
+public:
+    std::optional<result> poll(auto& manager, steady_time now, auto&  ) {
+        const ring_view& view = manager.view();
+        if (!change_.has_value()) {
+            if (view.next() == nullptr) return too_late();
+            change_ = view;
+        }
+        if (view.number() == change_->number()) {
+            manager.propose_abort(now);
+            return std::nullopt;
+        }
+        if (view.settled() != change_->number() + 1)
+            return indeterminate(call_errc::failed, ring_errc::superseded);
+        if (view.now() != change_->now()) return too_late();
+        return ring_view(view.now(), view.settled());
+    }
+    coterie::detail::abandoned abandon(auto& manager, std::uint64_t, steady_time, auto&) const {
+        if (change_.has_value() && manager.view().number() == change_->number()) manager.withdraw();
+        return coterie::detail::abandoned::forgotten;
+    }
+
+private:
+    static std::optional<result> too_late() {
+        return not_applied(call_errc::failed, ring_errc::nothing_to_abort);
+    }
+
+    std::optional<ring_view> change_;
+};
+
+}
+
+template <class Front>
+class ring_calls : public coterie::detail::call_front<Front> {
+public:
+
+    template <class Token>
+    auto change(placement::hash_ring next, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::change_call(std::move(next)), timeout,
+                               std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto abort_change(saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::abort_call(), timeout, std::forward<Token>(token));
+    }
+};
+
+}
+
+// <coterie/replication/basic_ring_manager.hpp>
+namespace coterie::inline v0::replication {
+
+struct ring_manager_options {
+
+    std::chrono::nanoseconds interval = std::chrono::seconds(1);
+
+    bool is_new_cluster = false;
+
+    bool is_restored = false;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (interval.count() <= 0 || interval > std::chrono::hours(24))
+            return "interval: expected more than 0 and at most a day";
+        return nullptr;
+    }
+};
+
+class ring_manager {
+public:
+    using address = std::string;
+    using message = detail::ring_message;
+    using event = ring_view;
+    using error = ring_errc;
+    using record = detail::ring_record;
+    using snapshot = record;
+    using output = protocol_output<address, message, event, record>;
+
+    template <class Front>
+    using hosted_calls = ring_calls<Front>;
+
+    ring_manager(std::string name, const ring_view& first,
+                 const ring_manager_options& options = {});
+
+    [[nodiscard]] const ring_view& view() const noexcept { return durable_view_; }
+
+    [[nodiscard]] bool is_confirmed() const noexcept { return is_confirmed_; }
+
+    [[nodiscard]] std::uint64_t cluster() const noexcept { return cluster_; }
+
+    [[nodiscard]] const std::vector<node_progress>& progress() const noexcept { return progress_; }
+
+    std::expected<void, error> propose_change(const placement::hash_ring& next, steady_time now);
+
+    void propose_abort(steady_time now);
+
+    void withdraw() noexcept {
+        proposal_.reset();
+        round_.reset();
+    }
+
+    void report(std::uint64_t number, std::uint64_t complete, std::uint64_t ranges, bool is_ready,
+                steady_time now);
+
+    void accept_loss(const std::string& node, output& out);
+
+    void run_on(const host_traits& host) noexcept { boot_ = host.boot; }
+
+    std::expected<void, error> restore(persist_token token, const snapshot& stored);
+    std::expected<void, error> replay(persist_token token, const record& stored) {
+        return restore(token, stored);
+    }
+    void start(steady_time now, output& out);
+    std::expected<void, error> receive(const address& from, const message& m, steady_time now,
+                                       output& out);
+    void persisted(persist_token token, steady_time now, output& out);
+    void met(const address& peer, steady_time now, output& out);
+    void tick(steady_time now, output& out);
+    [[nodiscard]] std::optional<steady_time> next_deadline() const;
+    [[nodiscard]] ring_status status() const;
+
+private:
+    using kind = detail::ring_message_kind;
+
+    void adopt(ring_view chosen, steady_time now, output& out);
+    void list_progress();
+    void expire_progress(steady_time now);
+    void note_progress(const node_progress& report, steady_time now);
+    void send_status(output& out);
+    void send(const std::string& to, kind what, detail::ring_vote vote, output& out) const;
+    void store(output& out);
+    [[nodiscard]] std::vector<std::string> other_nodes() const;
+    [[nodiscard]] std::size_t count_not_ready() const;
+
+    [[nodiscard]] std::optional<std::size_t> rank_of(const std::string& node) const;
+    [[nodiscard]] std::size_t majority() const { return view_.now().nodes().size() / 2 + 1; }
+    [[nodiscard]] bool follows(const ring_view& next) const;
+    [[nodiscard]] detail::optional_view wanted_view() const;
+    void propose(ring_view next, steady_time now);
+    void plan_round(steady_time at);
+    void begin_round(steady_time now, output& out);
+    std::expected<void, error> on_paxos(const std::string& from, const message& m, steady_time now,
+                                        output& out);
+    void announce(ring_view chosen, steady_time now, output& out);
+    void on_request(const std::string& from, const message& m, steady_time now, output& out);
+    void on_response(const std::string& from, const message& m, steady_time now, output& out);
+    void ask_for_votes(output& out);
+    void on_recovered_vote(const std::string& from, const detail::ring_vote& vote, output& out);
+    void end_recovery_if_possible(output& out);
+
+    static constexpr std::size_t max_met = 8;
+    static constexpr int intervals_until_silent = 5;
+    static constexpr persist_token records_per_snapshot = 32;
+
+    std::string name_;
+    ring_manager_options options_;
+    std::uint64_t boot_ = 0;
+    std::uint64_t cluster_;
+    ring_view view_;
+    ring_view durable_view_;
+    persist_token last_token_ = 0;
+    persist_token view_token_ = 0;
+
+    detail::ring_vote vote_;
+    bool is_recovering_;
+    bool is_confirmed_;
+    bool has_heard_ = false;
+    std::set<std::string> recovered_from_;
+
+    detail::optional_view proposal_;
+    std::optional<coterie::detail::paxos_round<detail::optional_view>> round_;
+    std::optional<steady_time> next_round_;
+    std::uint64_t highest_round_ = 0;
+    unsigned failed_rounds_ = 0;
+
+    std::vector<node_progress> progress_;
+    std::vector<steady_time> reported_at_;
+    std::deque<std::string>
+        met_;
+    std::size_t status_turn_ = 0;
+    steady_time next_status_;
+    ring_status counts_;
 };
 
 }
@@ -58403,18 +61437,9 @@ void basic_coordinator<Key, Value, Mistakes>::advance(request& q, output& out) {
     using quorum::verdict;
     switch (q.at) {
         case phase::reading: advance_read(q, out); break;
-        case phase::updating: break;
+        case phase::awaiting_clock:
         case phase::timing:
-            if (q.votes->state() == verdict::impossible) {
-                finish(q, outcome::refused, out);
-            } else if (q.votes->state() == verdict::reached) {
-                q.needs = q.to_hold;
-                q.asked = {};
-                (void)begin_votes(q, q.votes, q.needs);
-                if (!make_write(q, *std::exchange(q.update, std::nullopt), out))
-                    finish(q, outcome::refused, out);
-            }
-            break;
+        case phase::updating: break;
         case phase::writing:
         case phase::writing_back: {
             const verdict applied = q.votes->state();
@@ -58471,9 +61496,11 @@ void basic_coordinator<Key, Value, Mistakes>::finish(request& q, outcome result,
         lacking.missing(&lacking == &q.on_disk ? q.disks->answers() : q.votes->answers());
     counts_.timeouts += result == outcome::timeout ? 1 : 0;
     counts_.partial += result == outcome::partial ? 1 : 0;
-    out.events.push_back(
-        {.event = answered<Value>{
-             .request = q.id, .result = result, .needed = needed, .got = got, .value = q.value}});
+    out.events.push_back({.event = answered<Value>{.request = q.first_id,
+                                                   .result = result,
+                                                   .needed = needed,
+                                                   .got = got,
+                                                   .value = q.value}});
     q.at = phase::settled;
 }
 
@@ -58510,6 +61537,11 @@ void basic_coordinator<Key, Value, Mistakes>::on_due(request& q, steady_time now
         finish(q, outcome::timeout, out);
         return close(q);
     }
+    if (q.at == phase::awaiting_clock) {
+        clock_->probe(0, options_.via, now, out);
+        q.due = std::min(q.deadline, saturating_add(now, clock_->patience));
+        return resume_write(q, now, out);
+    }
     if ((q.at == phase::reading || q.at == phase::timing) && ask_one_more(q, out)) {
         ++counts_.speculative;
 
@@ -58545,7 +61577,7 @@ basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> i
     : identity_(std::move(identity)),
       options_(coterie::detail::checked(options)),
       made_at_(clock.now()),
-      clock_({}, std::move(clock)),
+      clock_(std::make_shared<detail::cluster_clock>(std::move(clock))),
       view_(std::move(view)),
       slow_(options.speculate_at == 0 ? 990 : options.speculate_at, std::chrono::milliseconds(10)) {
     COTERIE_ASSERT(identity_.token_of != nullptr);
@@ -58556,12 +61588,14 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     if (view.number() < view_.number()) return;
     view_ = view;
+    clock_->set_view(identity_.name, view_);
     has_changed_members_ = true;
     zones_.clear();
     for (peer& p : peers_) p.zone = no_zone;
     now_peers_ = know(view_.now());
     next_peers_.clear();
     if (view_.next() != nullptr) next_peers_ = know(*view_.next());
+    forget_former_peers();
     const auto own = numbers_.find(identity_.name);
     for (peer& p : peers_) {
         const bool is_near =
@@ -58575,15 +61609,38 @@ std::vector<std::uint32_t> basic_coordinator<Key, Value, Mistakes>::know(
     const placement::hash_ring& ring) {
     std::vector<std::uint32_t> numbers;
     for (const placement::node& n : ring.nodes()) {
-        const auto [known, is_new] =
-            numbers_.emplace(n.name, static_cast<std::uint32_t>(peers_.size()));
-        if (is_new) peers_.push_back({.name = n.name});
+        const auto [known, is_new] = numbers_.emplace(n.name, 0);
+        if (is_new) known->second = add_peer(n.name);
         auto zone = std::ranges::find(zones_, n.zone);
         if (zone == zones_.end()) zone = zones_.insert(zone, n.zone);
         peers_[known->second].zone = static_cast<std::uint32_t>(zone - zones_.begin());
         numbers.push_back(known->second);
     }
     return numbers;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::uint32_t basic_coordinator<Key, Value, Mistakes>::add_peer(const std::string& name) {
+    auto place = std::ranges::find(peers_, std::string_view(), &peer::name);
+    if (place == peers_.end()) place = peers_.emplace(place);
+    place->name = name;
+    return static_cast<std::uint32_t>(place - peers_.begin());
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::forget_former_peers() {
+    std::vector<bool> is_used(peers_.size());
+    for (const request& q : requests_) {
+        if (q.id == 0) continue;
+        for (unsigned slot = 0; slot < q.size; ++slot) is_used[q.nodes[slot]] = true;
+        for (const std::uint32_t number : q.candidates) is_used[number] = true;
+    }
+    for (std::size_t number = 0; number < peers_.size(); ++number) {
+        peer& p = peers_[number];
+        if (is_used[number] || p.zone != no_zone) continue;
+        numbers_.erase(p.name);
+        p = {};
+    }
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -58789,6 +61846,7 @@ auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::
                    .incarnation = detail::life_number(identity_, made_at_, now)};
 
         sequence_ = writer_.incarnation >> 18;
+        clock_->set_life(writer_.incarnation);
     }
     if (free_.empty()) {
         if (requests_.size() == options_.max_requests) {
@@ -58804,18 +61862,25 @@ auto basic_coordinator<Key, Value, Mistakes>::open(const Key& key, std::chrono::
     q.key = key;
     q.token = detail::token_for(identity_, key);
     q.is_cleared = false;
-
-    sequence_ = (sequence_ + 1) & ((std::uint64_t{1} << 46) - 1);
-    q.id = (sequence_ + 1) << 16 | free_.back();
+    renumber(q, free_.back());
+    q.first_id = q.id;
     free_.pop_back();
     q.began = now;
     q.due = q.deadline = saturating_add(now, timeout.count() > 0 ? timeout : options_.timeout);
     q.has_state = q.has_seen = q.by_fingerprint = false;
+    q.latest = {};
     q.on_disk.clear();
     q.to_hold.clear();
     q.disks.reset();
     locate(q);
     return &q;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::renumber(request& q, std::uint64_t place) {
+
+    sequence_ = sequence_ % ((std::uint64_t{1} << 46) - 1) + 1;
+    q.id = sequence_ << 16 | (place & 0xFFFF);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -58876,6 +61941,8 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
         (void)ask_one_more(q, out);
     else
         ask_enough(q, out);
+
+    if (clock_->error().count() != 0) clock_->probe(0, options_.via, now, out);
     if (options_.speculate_at != 0)
         q.due = std::min(q.deadline, saturating_add(now, slow_.estimate()));
     wake(q.due);
@@ -58886,21 +61953,23 @@ template <class Key, replicated_value Value, class Mistakes>
 std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::write(
     const Key& key, const typename Value::update& update, const write_options& options,
     steady_time now, output& out) {
-    return begin_request(
-        key, options.timeout, now, out, [&](request& q) -> std::expected<std::uint64_t, not_sent> {
-            const auto begun = begin_write(q, update, options, out);
-            if (!begun.has_value()) return refuse(q, begun.error());
-            ++counts_.writes;
-            if (options_.hint_after.count() > 0)
-                q.due = std::min(q.deadline, saturating_add(now, options_.hint_after));
-            wake(q.due);
-            return begun;
-        });
+    return begin_request(key, options.timeout, now, out,
+                         [&](request& q) -> std::expected<std::uint64_t, not_sent> {
+                             const auto begun = begin_write(q, update, options, now, out);
+                             if (!begun.has_value()) return refuse(q, begun.error());
+                             ++counts_.writes;
+                             clock_->probe(0, options_.via, now, out);
+                             if (options_.hint_after.count() > 0)
+                                 q.due = std::min(q.due, saturating_add(now, options_.hint_after));
+                             wake(q.due);
+                             return begun;
+                         });
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_write(
-    request& q, const typename Value::update& update, const write_options& options, output& out) {
+    request& q, const typename Value::update& update, const write_options& options, steady_time now,
+    output& out) {
     q.is_read = false;
     q.is_sloppy = options.is_sloppy || options.level == quorum::consistency_level::any;
     q.is_atomic = false;
@@ -58921,38 +61990,22 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     };
     if (is_impossible(q.votes) || is_impossible(q.disks))
         return std::unexpected(not_sent::unavailable);
-    const bool needs_state = detail::needs_state<Value>(update);
-    if (needs_state || options.is_atomic) {
+    plan_read(q, update, options);
+    const bool must_wait = !may_stamp(q, now);
+    if (must_wait || q.reads_first || detail::needs_state<Value>(update)) {
         if (const auto fits = check_payload(q.key, update); !fits.has_value())
             return std::unexpected(fits.error());
         q.update = update;
+    } else if (clock_->is_alone()) {
+        q.update = update;
     }
-    if (needs_state) {
-        if (!ask_for_update(q, out)) return std::unexpected(not_sent::unavailable);
-    } else if (options.is_atomic) {
-
-        q.at = phase::timing;
-        q.to_hold = q.needs;
-        q.needs = q.needs.meeting_all();
-        if (!begin_votes(q, q.votes, q.needs)) return std::unexpected(not_sent::unavailable);
-        ask_enough(q, out);
-    } else if (const auto made = make_write(q, update, out); !made.has_value()) {
-        return std::unexpected(made.error());
+    if (must_wait) {
+        q.at = phase::awaiting_clock;
+        q.due = std::min(q.deadline, saturating_add(now, clock_->patience));
+    } else if (const auto sent = send_write(q, update, now, out); !sent.has_value()) {
+        return std::unexpected(sent.error());
     }
     return q.id;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
-    request& q, const typename Value::update& update, output& out) {
-    const auto time = clock_.now();
-    if (!time.has_value()) return std::unexpected(not_sent::clock_failed);
-    auto made = Value().apply(update, {.time = *time, .writer = writer_});
-    if (!made.has_value()) return std::unexpected(not_sent::refused);
-    if (const auto fits = check_payload(q.key, *made); !fits.has_value()) return fits;
-    q.value = *std::move(made);
-    send_to_all(q, out);
-    return {};
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -59004,7 +62057,7 @@ template <class Key, replicated_value Value, class Mistakes>
 bool basic_coordinator<Key, Value, Mistakes>::ask_one_more(request& q, output& out) {
     std::optional<unsigned> next =
         nearest(q, slot_set::all(q.size) - q.votes->answers() - q.asked - q.votes->failures());
-    if (!next.has_value() && q.is_sloppy) next = take_stand_in(q);
+    if (!next.has_value() && q.is_sloppy && q.is_read) next = take_stand_in(q);
     if (!next.has_value()) return false;
     q.by_fingerprint = false;
     ask_for_value(q, *next, out);
@@ -59029,18 +62082,6 @@ void basic_coordinator<Key, Value, Mistakes>::send_to_all(request& q, output& ou
         else
             hint(q, slot, out);
     }
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_coordinator<Key, Value, Mistakes>::ask_for_update(request& q, output& out) {
-    q.at = phase::updating;
-    std::optional<unsigned> best = nearest(q, q.now - q.tried);
-    if (!best.has_value() && q.is_sloppy) best = take_stand_in(q);
-    if (!best.has_value()) return false;
-    q.tried.insert(*best);
-    q.asked.insert(*best);
-    send(q, *best, update_request<Key, Value>{q.key, *q.update}, out);
-    return true;
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -59085,6 +62126,11 @@ std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::slot_of(
 template <class Key, replicated_value Value, class Mistakes>
 std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>::receive(
     const address& from, const message& m, steady_time now, output& out) {
+    if (m.is_about_clocks()) {
+        clock_->take(from, m.request, std::get_if<clock_answer>(&m.what), now);
+        resume_writes(now, out);
+        return {};
+    }
     request* const q = find(m.request);
     if (q == nullptr) {
         ++counts_.late;
@@ -59113,12 +62159,13 @@ std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>:
         q->fingerprints.emplace_back(*slot, *print);
         match_fingerprints(*q, out);
     } else if (const auto* written = std::get_if<write_answer>(&m.what)) {
-        on_written(*q, *slot, written->is_durable);
+        on_written(*q, *slot, written->is_durable, out);
     } else if (const auto* no = std::get_if<refusal_answer>(&m.what)) {
         on_refusal(*q, *slot, no->why, out);
     } else {
         return std::unexpected(error::not_asked);
     }
+    if (q->at == phase::timing) advance_first_read(*q, now, out);
     advance(*q, out);
     return {};
 }
@@ -59148,16 +62195,25 @@ void basic_coordinator<Key, Value, Mistakes>::on_state(request& q, unsigned slot
         q.asked = {};
         q.value = state.value;
         q.update.reset();
+
+        if (q.has_state) renumber(q, q.id);
+        q.holders = {};
         q.holders.insert(slot);
         q.votes->answered(slot);
         if (q.disks.has_value()) q.disks->answered(slot);
         send_to_all(q, out);
     } else if (q.at == phase::timing) {
-        if (is_far_ahead(state.value)) return on_refusal(q, slot, refusal::clock_ahead, out);
+        if (is_far_ahead(state.value, now)) return on_refusal(q, slot, refusal::clock_ahead, out);
         q.asked.erase(slot);
         q.votes->answered(slot);
+        q.latest = std::max(q.latest, state.value.changed());
+        if (detail::needs_state<Value>(*q.update)) {
+            absorb(q, slot, state.value, state.is_durable);
+
+            if (!state.is_durable && at(q, slot).distance != 0) q.holders.erase(slot);
+        }
     } else if (q.is_read && (q.at == phase::reading || q.at == phase::settled)) {
-        if (is_far_ahead(state.value)) return on_refusal(q, slot, refusal::clock_ahead, out);
+        if (is_far_ahead(state.value, now)) return on_refusal(q, slot, refusal::clock_ahead, out);
         q.asked.erase(slot);
         absorb(q, slot, state.value, state.is_durable);
         if (q.at == phase::reading) q.votes->answered(slot);
@@ -59191,8 +62247,9 @@ void basic_coordinator<Key, Value, Mistakes>::match_fingerprints(request& q, out
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-void basic_coordinator<Key, Value, Mistakes>::on_written(request& q, unsigned slot,
-                                                         bool is_durable) {
+void basic_coordinator<Key, Value, Mistakes>::on_written(request& q, unsigned slot, bool is_durable,
+                                                         output& out) {
+    if (q.at == phase::updating && !q.holders.contains(slot)) send_update(q, slot, out);
     if (q.at == phase::reading || q.at == phase::updating || q.at == phase::timing) return;
 
     if (is_durable || !q.answers.durable || q.is_read) q.asked.erase(slot);
@@ -59219,10 +62276,16 @@ void basic_coordinator<Key, Value, Mistakes>::on_refusal(request& q, unsigned sl
         if (q.asked.empty() && !ask_for_update(q, out)) finish(q, outcome::partial, out);
         return;
     }
+    if (q.at == phase::writing && why == refusal::clock_ahead && q.update.has_value()) {
+
+        q.to_read = q.needs;
+        if (!read_first(q, out)) finish(q, outcome::partial, out);
+        return;
+    }
     q.votes->failed(slot);
     if (q.disks.has_value()) q.disks->failed(slot);
     if (q.at == phase::reading || q.at == phase::timing) {
-        if (q.is_sloppy) (void)take_stand_in(q);
+        if (q.is_sloppy && q.is_read) (void)take_stand_in(q);
         q.by_fingerprint = false;
         ask_enough(q, out);
     } else if (q.at == phase::writing && is_replica) {
@@ -59232,11 +62295,2280 @@ void basic_coordinator<Key, Value, Mistakes>::on_refusal(request& q, unsigned sl
 
 }
 
+// <coterie/replication/impl/leaderless/coordinator_writes.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_coordinator<Key, Value, Mistakes>::may_stamp(const request& q, steady_time now) {
+    if (clock_->is_confirmed(now)) return true;
+    const bool needs_peer = q.needs.missing({}).first > 1 || q.on_disk.missing({}).first > 1;
+    return !needs_peer && clock_->is_overdue(now);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::resume_writes(steady_time now, output& out) {
+    for (request& q : requests_)
+        if (q.id != 0 && q.at == phase::awaiting_clock) resume_write(q, now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::resume_write(request& q, steady_time now,
+                                                           output& out) {
+    if (!q.update.has_value() || !may_stamp(q, now)) return;
+    if (const auto sent = send_write(q, *q.update, now, out); !sent.has_value()) {
+        finish(q, sent.error() == not_sent::unavailable ? outcome::partial : outcome::refused, out);
+        return close(q);
+    }
+    if (q.at == phase::writing && !clock_->is_alone()) q.update.reset();
+    q.due = q.deadline;
+    if (options_.hint_after.count() > 0)
+        q.due = std::min(q.due, saturating_add(now, options_.hint_after));
+    wake(q.due);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::plan_read(request& q,
+                                                        const typename Value::update& update,
+                                                        const write_options& options) const {
+
+    q.reads_first = options.is_atomic && !detail::needs_state<Value>(update);
+    if (q.reads_first) q.to_read = q.needs.meeting_all();
+    if (!detail::needs_quorum<Value>(update)) return;
+
+    q.to_read = options.is_atomic ? q.needs.meeting_all().with_majorities() : q.needs;
+    if (q.is_sloppy) {
+        q.to_read.clear();
+        for (const slot_set ring : {q.now, q.next})
+            if (!ring.empty()) q.to_read.add(ring, options.pw);
+    }
+
+    q.reads_first = q.to_read.missing({}).first > 1;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::send_write(
+    request& q, const typename Value::update& update, steady_time now, output& out) {
+    if (!q.reads_first && !detail::needs_state<Value>(update))
+        return make_write(q, update, now, out);
+    if (q.reads_first ? read_first(q, out) : ask_for_update(q, out)) return {};
+    return std::unexpected(not_sent::unavailable);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_coordinator<Key, Value, Mistakes>::read_first(request& q, output& out) {
+    q.at = phase::timing;
+    q.to_hold = q.needs;
+    q.needs = q.to_read;
+    if (!begin_votes(q, q.votes, q.needs)) return false;
+    if (q.update.has_value() && detail::needs_state<Value>(*q.update)) {
+
+        for (const unsigned slot : (q.now | q.next) - q.votes->failures())
+            if (q.needs.is_wanted({}, slot)) ask_for_value(q, slot, out);
+    } else {
+        ask_enough(q, out);
+    }
+    return true;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::advance_first_read(request& q, steady_time now,
+                                                                 output& out) {
+    const quorum::verdict verdict = q.votes->state();
+    const bool needs_state = detail::needs_state<Value>(*q.update);
+    if (verdict == quorum::verdict::impossible)
+        return finish(q, needs_state ? outcome::partial : outcome::refused, out);
+    if (verdict != quorum::verdict::reached) return;
+
+    renumber(q, q.id);
+    q.needs = q.to_hold;
+    q.asked = {};
+    (void)begin_votes(q, q.votes, q.needs);
+    if (q.disks.has_value()) (void)begin_votes(q, q.disks, q.on_disk);
+    if (needs_state) {
+        if (!ask_for_update(q, out)) finish(q, outcome::partial, out);
+    } else if (!make_write(q, *std::exchange(q.update, std::nullopt), now, out)) {
+        finish(q, outcome::refused, out);
+    }
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
+    request& q, const typename Value::update& update, steady_time now, output& out) {
+    const auto time = clock_->stamp(now, q.latest);
+    if (!time.has_value()) return std::unexpected(not_sent::clock_failed);
+    auto made = Value().apply(update, {.time = *time, .writer = writer_});
+    if (!made.has_value()) return std::unexpected(not_sent::refused);
+    if (const auto fits = check_payload(q.key, *made); !fits.has_value()) return fits;
+    q.value = *std::move(made);
+    send_to_all(q, out);
+    return {};
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_coordinator<Key, Value, Mistakes>::ask_for_update(request& q, output& out) {
+    q.at = phase::updating;
+    const slot_set untried = q.now - q.tried;
+    std::optional<unsigned> best = nearest(q, untried & q.holders);
+
+    const std::optional<unsigned> any = nearest(q, untried);
+    if (!best.has_value() || (any.has_value() && at(q, *any).distance == 0)) best = any;
+    if (!best.has_value() && q.is_sloppy) best = take_stand_in(q);
+    if (!best.has_value()) return false;
+    q.tried.insert(*best);
+    if (!q.has_state || q.holders.contains(*best) || q.value == Value()) {
+        send_update(q, *best, out);
+    } else {
+
+        const bool is_own = at(q, *best).distance == 0;
+        send_value(q, *best, {.applied = is_own, .durable = !is_own}, {}, out);
+    }
+    return true;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_coordinator<Key, Value, Mistakes>::send_update(request& q, unsigned slot, output& out) {
+    q.holders.insert(slot);
+    q.asked.insert(slot);
+    send(q, slot, update_request<Key, Value>{q.key, *q.update}, out);
+}
+
+}
+
 // <coterie/replication/coordinator.hpp>
 namespace coterie::inline v0::replication {
 
 template <class Key, replicated_value Value>
 using coordinator = basic_coordinator<Key, Value>;
+
+}
+
+// <coterie/replication/request_error.hpp>
+namespace coterie::inline v0::replication {
+
+struct request_error {
+    explicit request_error(not_sent why) noexcept : refusal(why) {}
+    request_error(outcome how, unsigned responses_needed, unsigned responses) noexcept
+        : result(how), needed(responses_needed), got(responses) {}
+
+    [[nodiscard]] bool is_indeterminate() const noexcept { return result != outcome::refused; }
+
+    void append_to(std::string& text) const {
+        if (is_stopped) return void(text += describe(call_errc::stopped));
+        if (refusal.has_value()) return void(text += describe(*refusal));
+        text.append(describe(result)).append(" (").append(std::to_string(got));
+        text.append(" of ").append(std::to_string(needed)).append(" responses)");
+    }
+
+    std::optional<not_sent> refusal;
+    outcome result = outcome::refused;
+    unsigned needed = 0;
+    unsigned got = 0;
+
+    bool is_stopped = false;
+};
+
+[[nodiscard]] constexpr const char* describe(const request_error& e) noexcept {
+    if (e.is_stopped) return describe(call_errc::stopped);
+    return e.refusal.has_value() ? describe(*e.refusal) : describe(e.result);
+}
+
+}
+
+// <coterie/replication/detail/leaderless/map_call.hpp>
+namespace coterie::inline v0::replication::detail {
+
+template <class Value, coterie::detail::call_effect Effect>
+class map_call : public coterie::detail::call_type<Value, request_error, Effect> {
+public:
+    using begun = std::expected<std::uint64_t, call_error<request_error>>;
+
+    std::optional<call_result<Value, request_error>> take(const auto&  ,
+                                                          const auto& e) const {
+        const auto& response = *std::get_if<answered<Value>>(&e);
+        if (response.result == outcome::ok) return response.value;
+        const request_error cause(response.result, response.needed, response.got);
+        const bool is_late = response.result == outcome::timeout;
+        return std::unexpected(
+            call_error<request_error>{.code = is_late ? call_errc::timed_out : call_errc::failed,
+                                      .is_indeterminate = this->writes && cause.is_indeterminate(),
+                                      .cause = cause});
+    }
+
+protected:
+    [[nodiscard]] static begun begun_as(const std::expected<std::uint64_t, not_sent>& number) {
+        if (number.has_value()) return *number;
+        const bool is_overloaded = number.error() == not_sent::overloaded;
+        return map_call::not_applied(is_overloaded ? call_errc::overloaded : call_errc::failed,
+                                     request_error(number.error()));
+    }
+};
+
+template <class Key, class Value>
+class map_read : public map_call<Value, coterie::detail::call_effect::none> {
+public:
+    map_read(Key key, std::optional<Value> seen, const read_options& options)
+        : key_(std::move(key)), seen_(std::move(seen)), options_(options) {}
+
+    typename map_read::begun begin(auto& map, steady_time now, auto& out) const {
+        return this->begun_as(seen_.has_value() ? map.read_since(key_, *seen_, options_, now, out)
+                                                : map.read(key_, options_, now, out));
+    }
+
+private:
+    Key key_;
+    std::optional<Value> seen_;
+    read_options options_;
+};
+
+template <class Key, class Value>
+class map_write : public map_call<Value, coterie::detail::call_effect::writes> {
+public:
+    map_write(Key key, typename Value::update update, const write_options& options)
+        : key_(std::move(key)), update_(std::move(update)), options_(options) {}
+
+    typename map_write::begun begin(auto& map, steady_time now, auto& out) const {
+        return this->begun_as(map.write(key_, update_, options_, now, out));
+    }
+
+private:
+    Key key_;
+    typename Value::update update_;
+    write_options options_;
+};
+
+}
+
+// <coterie/replication/map_calls.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Front, class Key, class Value>
+class map_calls : public coterie::detail::call_front<Front> {
+public:
+
+    template <class Token>
+    auto read(Key key, saturated_nanoseconds timeout, Token&& token) const {
+        return read(std::move(key), read_options(), timeout, std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto read(Key key, const read_options& options, saturated_nanoseconds timeout,
+              Token&& token) const {
+        return this->make_call(detail::map_read<Key, Value>(std::move(key), std::nullopt, options),
+                               timeout, std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto read_since(Key key, Value seen, const read_options& options, saturated_nanoseconds timeout,
+                    Token&& token) const {
+        return this->make_call(
+            detail::map_read<Key, Value>(std::move(key), std::move(seen), options), timeout,
+            std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto write(Key key, typename Value::update update, saturated_nanoseconds timeout,
+               Token&& token) const {
+        return write(std::move(key), std::move(update), write_options(), timeout,
+                     std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto write(Key key, typename Value::update update, const write_options& options,
+               saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(
+            detail::map_write<Key, Value>(std::move(key), std::move(update), options), timeout,
+            std::forward<Token>(token));
+    }
+
+protected:
+    [[nodiscard]] static std::optional<coterie::detail::responses> responses_in(
+        const store_event<Key, Value>& e) {
+        const auto* const response = std::get_if<answered<Value>>(&e);
+        if (response == nullptr) return std::nullopt;
+        return {{.first = response->request, .last = response->request}};
+    }
+};
+
+}
+
+// <coterie/replication/map_requests.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Hosted, class Key, class Value>
+class map_requests : public map_calls<Hosted, Key, Value> {
+public:
+    using map_calls<Hosted, Key, Value>::read;
+    using map_calls<Hosted, Key, Value>::read_since;
+    using map_calls<Hosted, Key, Value>::write;
+
+    using request_result = std::expected<Value, request_error>;
+
+    void read(const Key& key, callback<void(request_result)> done) {
+        read(key, {}, std::move(done));
+    }
+
+    void read(const Key& key, const read_options& options, callback<void(request_result)> done) {
+        request(detail::map_read<Key, Value>(key, std::nullopt, options), std::move(done));
+    }
+
+    void read_since(const Key& key, const Value& seen, const read_options& options,
+                    callback<void(request_result)> done) {
+        request(detail::map_read<Key, Value>(key, seen, options), std::move(done));
+    }
+
+    void write(const Key& key, const typename Value::update& update,
+               callback<void(request_result)> done) {
+        write(key, update, {}, std::move(done));
+    }
+
+    void write(const Key& key, const typename Value::update& update, const write_options& options,
+               callback<void(request_result)> done) {
+        request(detail::map_write<Key, Value>(key, update, options), std::move(done));
+    }
+
+private:
+    friend Hosted;
+    map_requests() = default;
+
+    template <class Call>
+    void request(Call call, callback<void(request_result)> done) {
+        auto pass_on = [done = std::move(done)](typename Call::result result) mutable {
+            if (!done) return;
+            if (result.has_value()) return done(*std::move(result));
+            done(std::unexpected(cause_of(result.error())));
+        };
+        static_cast<Hosted&>(*this).call_once(std::move(call), std::nullopt, std::move(pass_on));
+    }
+
+    [[nodiscard]] static request_error cause_of(const call_error<request_error>& error) {
+        if (error.cause.has_value()) return *error.cause;
+        request_error cause(error.is_indeterminate ? outcome::timeout : outcome::refused, 0, 0);
+        cause.is_stopped = error.code == call_errc::stopped;
+        return cause;
+    }
+};
+
+}
+
+// <coterie/replication/impl/leaderless/replica_anti_entropy.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
+    begin_life(now);
+    probe_clocks(now, out);
+    items_ = item_set(life_, identity_.secret, {.timeout = options_.compare_retry});
+    items_.run_on({.limits = limits_});
+    rejoin_at_ = saturating_add(now, options_.rejoin_delay);
+    if (compares()) {
+
+        ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
+        ask_for_page(out);
+    } else if (options_.page_interval.count() > 0) {
+        next_page_ = now;
+    }
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+auto basic_replica<Key, Value, Mistakes>::item_of(std::uint64_t token, std::uint64_t print) noexcept
+    -> item_set::item {
+    typename item_set::item x{.token = token};
+    coterie::detail::store<std::endian::little>(print, x.id.data());
+    return x;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::note_change(std::uint64_t token, std::uint64_t before,
+                                                      std::uint64_t after) {
+    if (before == after || !compares()) return;
+    if (before != 0) (void)items_.erase(item_of(token, before));
+    if (after != 0) (void)items_.insert(item_of(token, after));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& out) {
+    if (!judge_mark(now, out)) return next_comparison_.reset();
+    tell_ready(out);
+    items_.tick(now, found_);
+    pass_on(now, out);
+    for (comparison& c : comparisons_) {
+        if (c.request != 0 && now < c.due) continue;
+        if (c.request != 0 && c.attempts >= 5) {
+            ranges_.postpone(c.what.peer);
+            end(c, false, now, out);
+        } else {
+            c.request = 0;
+            go_on(c, now, out);
+        }
+    }
+    drop_ended();
+    if (is_copying_paused_ || !next_comparison_.has_value() || now < *next_comparison_) return;
+
+    const bool is_turn = !ranges_.has_requests() || !ranges_.is_ready() || now >= next_turn_;
+    while (comparisons_.size() < options_.max_comparisons) {
+
+        const auto next = ranges_.take(now, !comparisons_.empty() || !is_turn);
+        if (!next.has_value()) break;
+        const auto search = items_.reconcile(next->peer, next->first, next->last, now, found_);
+        if (!search.has_value()) {
+            ranges_.failed(*next, saturating_add(now, options_.compare_retry));
+            break;
+        }
+        comparisons_.push_back({.what = *next, .search = *search, .began = now});
+        pass_on(now, out);
+    }
+    const auto after = [now](std::chrono::nanoseconds pause) {
+        return saturating_add(now, std::max(pause, std::chrono::nanoseconds(1)));
+    };
+    if (is_turn)
+        next_turn_ =
+            after(options_.compare_interval / static_cast<std::int64_t>(1 + ranges_.pairs()));
+    next_comparison_ = next_turn_;
+    if (!ranges_.is_ready() || ranges_.has_requests())
+        next_comparison_ = std::min(next_turn_, after(options_.compare_retry / 8));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::compare_now(steady_time now) {
+    if (!compares()) return;
+    ranges_.request_all();
+    blocked_.retry_all();
+    if (is_indexed_) next_comparison_ = now;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::accept_loss(const std::string& node, steady_time now) {
+    if (!compares()) return;
+    ranges_.accept_loss(node);
+    release_tokens();
+    compare_now(now);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, bool is_complete) {
+    for (auto& m : found_.messages) {
+        for (comparison& c : comparisons_)
+            if (!m.message.is_answer && c.what.peer == m.to && c.what.first == m.message.first)
+                c.asked = m.message.number;
+        const bool claim = m.message.is_answer ? is_complete
+                                               : ranges_.is_complete(m.message.first) ||
+                                                     ranges_.is_new(m.message.first);
+        answer(m.to, message::replica_request, range_comparison{std::move(m.message), claim}, out);
+    }
+    const auto events = std::exchange(found_.events, {});
+    found_.clear();
+    for (const auto& [e, after] : events) {
+        const auto c = std::ranges::find(comparisons_, e.reconciliation, &comparison::search);
+        if (c == comparisons_.end()) continue;
+        switch (e.what) {
+            case reconcile_news::missing_here:
+                for (const auto& x : e.items)
+                    if ((c->tokens.empty() || c->tokens.back() != x.token) &&
+                        !blocked_.skip(x.token, may_lack_writes(x.token), now))
+                        c->tokens.push_back(x.token);
+                break;
+            case reconcile_news::missing_there: break;
+            case reconcile_news::finished:
+                c->is_found = true;
+                go_on(*c, now, out);
+                break;
+            case reconcile_news::failed:
+                ranges_.postpone(c->what.peer);
+                end(*c, false, now, out);
+
+                ranges_.avoid(c->what.peer, saturating_add(now, 2 * (now - c->began)));
+                break;
+        }
+    }
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const range_comparison& c,
+                                                        const address& from, steady_time now,
+                                                        output& out) {
+
+    if (!is_mark_judged_) return;
+    if (!c.part.is_answer) {
+
+        if (!c.is_complete) rejoin_at_ = steady_time::min();
+        if (questions_.size() >= 64) return;
+        questions_.push_back({from, view_.number(), c.part});
+        if (waiting_.empty()) return on_question(now, out);
+        return ask({.action = store_action::read_mark}, {.what = purpose::question}, out);
+    }
+    for (comparison& own : comparisons_)
+        if (own.what.peer == from && own.asked == c.part.number) {
+            own.was_complete = own.was_complete && c.is_complete;
+
+            if (c.is_complete && own.what.is_urgent && own.began < rejoin_at_) own.is_void = true;
+
+            if (m.ring != view_.number()) own.is_void = true;
+        }
+    [[maybe_unused]] const auto taken = items_.receive(from, c.part, now, found_);
+    pass_on(now, out);
+    drop_ended();
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_question(steady_time now, output& out) {
+    const question q = std::move(questions_.front());
+    questions_.erase(questions_.begin());
+    if (q.ring != view_.number()) return;
+    [[maybe_unused]] const auto taken = items_.receive(q.from, q.part, now, found_);
+    pass_on(now, out,
+            ranges_.is_complete(q.part.first, q.part.last) &&
+                !blocked_.is_missing(q.part.first, q.part.last));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::go_on(comparison& c, steady_time now, output& out) {
+
+    if (c.search == 0 || !c.is_found || c.request != 0 || c.in_store > 0) return;
+    if (c.tokens.empty()) return end(c, !c.is_void, now, out);
+    if (is_copying_paused_) return;
+    c.request = message::replica_request | ++last_request_;
+    c.due = saturating_add(now, options_.compare_retry * (1 << c.attempts++));
+    const std::size_t size = std::min(c.tokens.size(), most_tokens);
+    answer(c.what.peer, c.request,
+           fetch_request{{c.tokens.end() - static_cast<std::ptrdiff_t>(size), c.tokens.end()}},
+           out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
+                                                     const fetch_answer<Key, Value>& f,
+                                                     const address& from, steady_time now,
+                                                     output& out) {
+    const auto c = std::ranges::find_if(comparisons_, [&](const comparison& x) {
+        return x.request == m.request && x.what.peer == from;
+    });
+    if (c == comparisons_.end()) return;
+    c->request = 0;
+    c->attempts = 0;
+    if (f.done == 0) return end(*c, false, now, out);
+
+    const std::size_t sent = std::min(c->tokens.size(), most_tokens);
+    const auto begin = c->tokens.end() - static_cast<std::ptrdiff_t>(sent);
+    const auto end_of_done =
+        begin + static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(f.done, sent));
+
+    auto entry = f.entries.begin();
+    for (auto t = begin; t != end_of_done; ++t) {
+        const auto first = entry;
+        while (entry != f.entries.end() && detail::token_for(identity_, entry->first) == *t)
+            ++entry;
+        c->is_void = c->is_void || entry == first;
+    }
+    c->tokens.erase(begin, end_of_done);
+    for (const auto& [key, value] : f.entries) {
+        const std::uint64_t token = detail::token_for(identity_, key);
+
+        if (!clock_->observe(value.changed(), now)) {
+            block(*c, token, now);
+            continue;
+        }
+        ++c->in_store;
+        ask({.action = store_action::merge,
+             .token = token,
+             .key = key,
+             .value = value,
+             .forgotten = forgotten_before(now),
+             .may_outgrow = true},
+            {.what = purpose::copy, .request = c->search, .key = {token, key}}, out);
+    }
+    go_on(*c, now, out);
+    drop_ended();
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_fetch_refused(comparison& c, refusal why,
+                                                           steady_time now, output& out) {
+    if (c.request == 0 || why == refusal::overloaded)
+        return;
+    c.request = 0;
+    c.attempts = 0;
+    const auto first =
+        c.tokens.end() - static_cast<std::ptrdiff_t>(std::min(c.tokens.size(), most_tokens));
+    block(c, *first, now);
+    c.tokens.erase(first);
+    go_on(c, now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::block(comparison& c, std::uint64_t token,
+                                                steady_time now) {
+    if (!blocked_.block(token, may_lack_writes(token), options_.compare_retry, now))
+        c.is_void = c.needs_pause = true;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::release_tokens() {
+    blocked_.release(
+        [this](std::uint64_t token, steady_time t) {
+            return ranges_.has_compared_enough(token, t);
+        },
+        [this](std::uint64_t token, steady_time t) { return ranges_.has_compared_all(token, t); });
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_copied(const task& t,
+                                                    std::optional<store_errc> failure,
+                                                    steady_time now, output& out) {
+    if (!failure.has_value()) {
+        ++counts_.copied;
+        copy_failures_ = 0;
+    }
+    const auto c = std::ranges::find(comparisons_, t.request, &comparison::search);
+    if (c == comparisons_.end()) return;
+    --c->in_store;
+    if (failure.value_or(store_errc::too_large) == store_errc::too_large) {
+        if (failure.has_value()) block(*c, t.key.first, now);
+        go_on(*c, now, out);
+    } else {
+        c->needs_pause = true;
+        end(*c, false, now, out);
+    }
+    drop_ended();
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_fetch(const message& m, const fetch_request& f,
+                                                   const address& from, output& out) {
+    if (f.tokens.empty() || f.tokens.size() > most_tokens || deliveries_ >= 64) return;
+    ++deliveries_;
+
+    ask({.action = store_action::scan,
+         .token = f.tokens.front(),
+         .last = f.tokens.front(),
+         .limit = std::numeric_limits<std::size_t>::max(),
+         .max_bytes = options_.page_bytes,
+         .tokens = f.tokens},
+        {.what = purpose::fetch, .request = m.request, .from = from}, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_looked_up(const task& t,
+                                                       store_result<Key, Value>& found,
+                                                       steady_time now, output& out) {
+    --deliveries_;
+    if (found.bytes > detail::limits_in_parts(limits_).max_bytes)
+        return refuse(t.from, t.request, refusal::not_possible, out);
+    fetch_answer<Key, Value> keys{.done = std::max<std::size_t>(found.tokens_done, 1)};
+    for (auto& e : found.entries) keys.entries.emplace_back(std::move(e.key), std::move(e.value));
+    answer(t.from, t.request, std::move(keys), out);
+    if (!found.oversize.empty()) send_in_parts(now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, steady_time now,
+                                              output& out) {
+    items_.cancel(c.search);
+    c.search = 0;
+    c.request = 0;
+    if (!is_good) {
+        ranges_.failed(c.what, saturating_add(now, options_.compare_retry));
+        if (!c.needs_pause) return;
+        if (copy_pause_end_ <= now)
+            copy_pause_end_ =
+                saturating_add(now, detail::doubled(options_.compare_retry, copy_failures_++, 6));
+        return ranges_.avoid(c.what.peer, copy_pause_end_);
+    }
+    ++counts_.compared;
+    ranges_.succeeded(c.what, c.began, c.was_complete, saturating_add(now, options_.compare_retry));
+    release_tokens();
+    if (ranges_.complete() < ranges_.size() || ranges_.has_requests())
+        next_comparison_ = now;
+    tell_ready(out);
+}
+
+}
+
+// <coterie/replication/impl/leaderless/replica_handoff.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_replica<Key, Value, Mistakes>::is_ours(std::uint64_t token) const {
+
+    return newest_ring_ > view_.number() || may_have_old_view() ||
+           is_replica(identity_.name, token);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_replica<Key, Value, Mistakes>::is_replica(const std::string& node,
+                                                     std::uint64_t token) const {
+    const auto has = [&](const placement::hash_ring& ring) {
+        return std::ranges::any_of(ring.replicas(token), [&](placement::node_index n) {
+            return ring.nodes()[n].name == node;
+        });
+    };
+    return has(view_.now()) || (view_.next() != nullptr && has(*view_.next()));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::forget(std::uint64_t token, const Key& key,
+                                                 const Value& value, output& out) {
+    ask({.action = store_action::forget, .token = token, .key = key, .value = value},
+        {.what = purpose::forget, .key = {token, key}}, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Value& value,
+                                                        bool is_held, steady_time now,
+                                                        output& out) {
+
+    if (is_held && clock_->awaits_time())
+        return hints_.call_again(t.from, saturating_add(now, clock_->patience));
+
+    const bool is_too_old = value.changed() < forgotten_before(now) && is_held;
+    if (is_too_old || value == Value()) {
+        ++counts_.expired;
+        hints_.call_again(t.from, now);
+        if (hints_.remove(t.from, t.key) && !is_ours(t.key.first))
+            forget(t.key.first, t.key.second, value, out);
+        return;
+    }
+    auto& window = handovers_[t.from];
+    window.expire(now);
+
+    if (window.has(t.key)) return;
+    send_or_compare(t.from, {.key = t.key, .value = value}, t.is_likely_there, now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::send_or_compare(const std::string& to, handover h,
+                                                          bool is_likely_there, steady_time now,
+                                                          output& out) {
+    h.request = message::replica_request | ++last_request_;
+    h.bytes = encode(h.value).size();
+    const Key& key = h.key.second;
+    if (is_likely_there) {
+        answer(to, h.request, read_request<Key>{.key = key, .only_fingerprint = true}, out);
+    } else {
+        answer(to, h.request, write_request<Key, Value>{key, h.value, {.durable = true}, {}}, out);
+        std::vector<std::byte> scratch;
+        if (oversize_.contains(h.key.first) && !detail::read_back(key, h.value, limits_, scratch))
+            send_in_parts(now, out);
+    }
+    auto& window = handovers_[to];
+    const auto transfer = time_for(h.bytes, options_.hint_rate);
+
+    const auto patience = detail::doubled(transfer, window.failures(), 8);
+    h.expires = saturating_add(now, std::max(options_.hint_retry, patience));
+    if (!is_likely_there) window.pace(transfer, now);
+    window.add(std::move(h));
+    hints_.call_again(to, window.next_turn(now));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_handed_over(const message& m, const address& from,
+                                                         steady_time now, output& out) {
+    const auto window = handovers_.find(from);
+    if (window == handovers_.end()) return;
+    const auto* const theirs = std::get_if<fingerprint_answer>(&m.what);
+    const bool is_taken = theirs != nullptr || std::holds_alternative<write_answer>(m.what);
+    std::optional<handover> h = window->second.finish(m.request, is_taken);
+    if (!h.has_value()) return;
+
+    newest_ring_ = std::max(newest_ring_, m.ring);
+    if (!is_taken) return;
+    if (theirs != nullptr && theirs->fingerprint != h->value.fingerprint(identity_.secret))
+        return send_or_compare(from, *std::move(h), false, now, out);
+    ++counts_.handed_over;
+    hints_.call_again(from, window->second.next_turn(now));
+    if (hints_.remove(from, h->key) && !is_ours(h->key.first))
+        forget(h->key.first, h->key.second, h->value, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::hand_over(const stored_entry<Key, Value>& e,
+                                                    steady_time now) {
+    const std::pair key(e.token, e.key);
+    if (hints_.is_wanted(key)) return;
+    const std::size_t bytes = encode(e.key).size() + encode(e.value).size();
+
+    std::size_t nodes = view_.now().replicas(e.token).size();
+    if (view_.next() != nullptr) nodes += view_.next()->replicas(e.token).size();
+    if (hints_.bytes() + nodes * bytes > options_.max_hint_bytes) return;
+    const auto to_all = [&](const placement::hash_ring& ring) {
+        for (const placement::node_index n : ring.replicas(e.token))
+            (void)hints_.add(ring.nodes()[n].name, key, {bytes, true}, options_.max_hint_bytes,
+                             now);
+    };
+    to_all(view_.now());
+    if (view_.next() != nullptr) to_all(*view_.next());
+}
+
+}
+
+// <coterie/replication/impl/leaderless/replica_lifecycle.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value, class Mistakes>
+basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity, ring_view view,
+                                                   const replica_options& options,
+                                                   any_wall_clock clock)
+    : identity_(std::move(identity)),
+      options_(coterie::detail::checked(options)),
+      made_at_(clock.now()),
+      clock_(std::make_shared<detail::cluster_clock>(std::move(clock))),
+      view_(std::move(view)),
+      ranges_(identity_.name, options.least_w),
+      items_(identity_.boot, identity_.secret, {.timeout = options.compare_retry}) {
+    COTERIE_ASSERT(identity_.token_of != nullptr);
+
+    options_.compare_retry = std::min(options_.compare_retry, std::chrono::nanoseconds::max() / 64);
+    adopt_view();
+    begin_life({});
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::begin_life(steady_time now) {
+    life_ = detail::life_number(identity_, made_at_, now);
+
+    last_request_ = life_ >> 2;
+    clock_->set_life(life_);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::count(store_errc failure) noexcept {
+    switch (failure) {
+        case store_errc::no_space: ++counts_.no_space; break;
+        case store_errc::too_large: ++counts_.too_large; break;
+        case store_errc::failed: ++counts_.store_failures; break;
+    }
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+replica_status basic_replica<Key, Value, Mistakes>::status() const {
+    replica_status s = counts_;
+    s.ring = view_.number();
+    s.needs_ring = view_.number() < needed_ring_ ? needed_ring_ : 0;
+    s.waiting = waiting_.size();
+    s.unsynced = unsynced_.size();
+    s.hint_bytes = hints_.bytes();
+    s.hint_nodes = hints_.nodes();
+    s.ranges = ranges_.size();
+    s.complete = ranges_.complete();
+    s.keys = items_.status().items;
+    s.to_compare = ranges_.waiting();
+    s.other_cluster = items_.status().refused_other_cluster;
+    s.blocked = blocked_.size();
+    s.clock_error = static_cast<std::uint64_t>(std::chrono::abs(clock_->error()).count());
+    const std::uint64_t passed = page_end_.has_value() && !is_verify_wanted_ ? page_end_->first : 0;
+    if (is_verify_wanted_ || is_verifying_)
+        s.to_verify = 1'000'000 - passed / (last_token / 1'000'000 + 1);
+    return s;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
+    probe_clocks(now, out);
+    while (waiting_.size() < options_.max_waiting) {
+        const auto next = hints_.take(now, saturating_add(now, options_.hint_retry));
+        if (!next.has_value()) break;
+        ask({.action = store_action::read, .token = next->key.first, .key = next->key.second},
+            {.what = purpose::hint,
+             .from = next->node,
+             .key = next->key,
+             .is_likely_there = next->is_likely_there},
+            out);
+    }
+    sent_parts_.tick(now);
+    received_parts_.tick(now);
+    blocked_.tick(now, [&](std::uint64_t token) {
+        ranges_.request_range(token);
+        if (is_indexed_) next_comparison_ = now;
+    });
+    compare_next(now, out);
+    if (next_page_.has_value() && now >= *next_page_) ask_for_page(out);
+    if (next_sync_.has_value() && now >= *next_sync_) begin_sync(out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() const {
+    std::optional<steady_time> first;
+    if (waiting_.size() < options_.max_waiting) first = hints_.next_due();
+    const auto add = [&](const std::optional<steady_time>& t) {
+        if (t.has_value() && (!first.has_value() || *t < *first)) first = t;
+    };
+    add(next_page_);
+    add(deferred_until_);
+    add(blocked_.next_deadline());
+    add(sent_parts_.next_deadline());
+    add(received_parts_.next_deadline());
+    if (!is_syncing_) add(next_sync_);
+    if (!is_copying_paused_) add(next_comparison_);
+    add(items_.next_deadline());
+    for (const comparison& c : comparisons_)
+        if (c.request != 0) add(c.due);
+    return first;
+}
+
+}
+
+// <coterie/replication/impl/leaderless/replica_requests.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value, class Mistakes>
+template <class What>
+void basic_replica<Key, Value, Mistakes>::answer(const std::string& to, std::uint64_t request,
+                                                 What&& what, output& out) {
+    auto& sent = out.messages.emplace_back();
+    sent.via = options_.via;
+    sent.to = to;
+    sent.message.request = request;
+    sent.message.ring = view_.number();
+    sent.message.what = std::forward<What>(what);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::send_in_parts(steady_time now, output& out) {
+    auto& last = out.messages.back();
+    auto part = sent_parts_.offer(last.to, ++last_request_, encode(last.message), limits_, now);
+    if (part.has_value())
+        last.message.what = *std::move(part);
+    else if (std::holds_alternative<write_request<Key, Value>>(last.message.what))
+        out.messages.pop_back();
+    else
+        last.message.what = refusal_answer{refusal::overloaded};
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_part(const message& m, const message_part& part,
+                                                  const address& from, steady_time now,
+                                                  output& out) {
+    if (part.bytes.empty()) {
+        if (auto next = sent_parts_.next(from, part, limits_, now))
+            answer(from, m.request, *std::move(next), out);
+        return;
+    }
+    auto next = received_parts_.take(from, m, limits_, now);
+    if (!next.has_value()) return;
+    if (!std::holds_alternative<message_part>(next->what))
+        return (void)receive(from, *next, now, out);
+    answer(from, m.request, std::move(next->what), out);
+
+    for (comparison& c : comparisons_)
+        if (c.request == m.request)
+            c.due = saturating_add(now, detail::doubled(options_.compare_retry, c.attempts, 5));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::refuse(const std::string& to, std::uint64_t request,
+                                                 refusal why, output& out) {
+    ++counts_.refused;
+    answer(to, request, refusal_answer{why}, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const message& m) const {
+    if (may_have_old_view()) return refusal::wrong_ring;
+    if (waiting_.size() >= options_.max_waiting) return refusal::overloaded;
+    const auto* const write = std::get_if<write_request<Key, Value>>(&m.what);
+    const bool needs_sync = write != nullptr
+                                ? write->answers.durable
+                                : std::holds_alternative<update_request<Key, Value>>(m.what);
+    if (needs_sync && waiting_.size() + unsynced_.size() >= options_.max_waiting)
+        return refusal::overloaded;
+
+    if ((m.request & message::replica_request) != 0) return std::nullopt;
+
+    const std::uint64_t own = view_.number();
+    const bool is_read = std::holds_alternative<read_request<Key>>(m.what);
+    if (m.ring < own || m.ring > own + 1) return refusal::wrong_ring;
+    const auto* const update = std::get_if<update_request<Key, Value>>(&m.what);
+    if ((!is_read && update == nullptr) || !compares()) return std::nullopt;
+    const std::uint64_t token = detail::token_for(
+        identity_, is_read ? std::get<read_request<Key>>(m.what).key : update->key);
+    if ((ranges_.is_complete(token) && !blocked_.is_missing(token, token)) || !is_ours(token))
+        return std::nullopt;
+
+    const bool is_half_of_it = is_read && ranges_.is_new(token) && m.ring <= own;
+    return is_half_of_it ? std::nullopt : std::optional(refusal::incomplete);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) {
+    waiting_.push(std::move(t));
+    o.limits = limits_;
+
+    o.drops_damaged = compares() && ranges_.size() > 0 && !ranges_.all().front().peers.empty();
+    out.events.emplace_back().event = std::move(o);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(
+    const address& from, const message& m, steady_time now, output& out) {
+    if (m.is_about_clocks()) {
+        on_clock_message(from, m, now, out);
+        return {};
+    }
+
+    if (clock_->has_probed()) probe_clocks(now, out);
+    if (!defer(from, m, now)) handle(from, m, now, out);
+    return {};
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::handle(const address& from, const message& m,
+                                                 steady_time now, output& out) {
+    if (const auto* c = std::get_if<range_comparison>(&m.what)) {
+        on_comparison(m, *c, from, now, out);
+        return;
+    }
+    if (const auto* f = std::get_if<fetch_answer<Key, Value>>(&m.what)) {
+        on_fetched(m, *f, from, now, out);
+        return;
+    }
+    if (const auto* part = std::get_if<message_part>(&m.what)) {
+        on_part(m, *part, from, now, out);
+        return;
+    }
+    if (const auto* no = std::get_if<refusal_answer>(&m.what)) {
+        for (comparison& c : comparisons_)
+            if (c.request == m.request && c.what.peer == from)
+                on_fetch_refused(c, no->why, now, out);
+        drop_ended();
+    }
+    if (m.what.index() > 4) {
+        on_handed_over(m, from, now, out);
+        return;
+    }
+    if (const auto why = objection(m)) {
+        refuse(from, m.request, *why, out);
+        return;
+    }
+    newest_ring_ = std::max(newest_ring_, m.ring);
+    if (const auto* fetch = std::get_if<fetch_request>(&m.what)) {
+        on_fetch(m, *fetch, from, out);
+    } else if (const auto* read = std::get_if<read_request<Key>>(&m.what)) {
+        ++counts_.reads;
+        const std::uint64_t token = detail::token_for(identity_, read->key);
+        ask({.action = store_action::read,
+             .token = token,
+             .key = read->key,
+             .forgotten = surely_forgotten_before(now)},
+            {.what = read->only_fingerprint ? purpose::fingerprint : purpose::value,
+             .request = m.request,
+             .from = from,
+             .key = {token, Key()},
+             .age = read->wants_age ? age_of(read->key, now) : std::nullopt},
+            out);
+    } else if (const auto* write = std::get_if<write_request<Key, Value>>(&m.what)) {
+        ++counts_.writes;
+
+        const bool is_only_clock = clock_->is_alone() && from == identity_.name;
+        if (!clock_->observe(write->value.changed(), now) && !is_only_clock) {
+            refuse(from, m.request, refusal::clock_ahead, out);
+            return;
+        }
+        if (!write->hinted_for.empty() && hints_.bytes() >= options_.max_hint_bytes) {
+            refuse(from, m.request, refusal::overloaded, out);
+            return;
+        }
+        const std::uint64_t token = detail::token_for(identity_, write->key);
+        const bool is_handover = (m.request & message::replica_request) != 0;
+        ask({.action = store_action::merge,
+             .token = token,
+             .key = write->key,
+             .value = write->value,
+             .forgotten = forgotten_before(now),
+             .is_held = !write->hinted_for.empty() && !is_ours(token),
+             .may_outgrow = is_handover,
+
+             .future = is_handover || write->answers == wanted_answers()
+                           ? causality::hybrid_timestamp()
+                           : clock_->future(now)},
+            {.what = purpose::write,
+             .request = m.request,
+             .from = from,
+             .answers = write->answers,
+             .key = {token, write->key},
+             .hinted_for = write->hinted_for,
+             .bytes = write->hinted_for.empty()
+                          ? 0
+                          : encode(write->key).size() + encode(write->value).size()},
+            out);
+    } else if (const auto* update = std::get_if<update_request<Key, Value>>(&m.what)) {
+
+        if (!updates_.insert(hash_of(identity_.secret, from, m.request), now)) return;
+        ++counts_.writes;
+        const auto time = clock_->stamp(now);
+
+        if (!time.has_value() || (clock_->awaits_time() && from != identity_.name)) {
+            refuse(from, m.request, refusal::clock_ahead, out);
+            return;
+        }
+
+        constexpr std::uint64_t low = 0xFFFF'FFFF;
+        const std::uint64_t life = (life_ & ~low) | (++lives_ & low);
+        const std::uint64_t token = detail::token_for(identity_, update->key);
+        ask({.action = store_action::update,
+             .token = token,
+             .key = update->key,
+             .update = update->update,
+             .stamp = {.time = *time,
+                       .writer = {.id = number_of(identity_.name), .incarnation = life}},
+             .forgotten = forgotten_before(now),
+             .is_held = !is_ours(token)},
+            {.what = purpose::update,
+             .request = m.request,
+             .from = from,
+             .key = {token, update->key}},
+            out);
+    }
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::age_of(const Key& key,
+                                                                         steady_time now) const {
+
+    if (!compares() || view_.next() != nullptr) return std::nullopt;
+    const std::uint64_t token = detail::token_for(identity_, key);
+    const auto time = ranges_.current_as_of(token, now);
+    if (!time.has_value() || blocked_.contains(token)) return std::nullopt;
+    return static_cast<std::uint64_t>((now - *time).count());
+}
+
+}
+
+// <coterie/replication/impl/leaderless/replica_scans.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::verify_now(steady_time now) noexcept {
+
+    (compares() && !is_indexed_ ? is_verifying_ : is_verify_wanted_) = true;
+    if (!is_page_asked_) next_page_ = now;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::ask_for_page(output& out) {
+    next_page_.reset();
+    is_page_asked_ = true;
+    if (std::exchange(is_verify_wanted_, false)) {
+        is_verifying_ = true;
+        page_end_.reset();
+    }
+    operation o{.action = store_action::scan,
+                .last = last_token,
+                .limit = options_.page,
+                .max_bytes = options_.page_bytes};
+    if (page_end_.has_value()) {
+        std::tie(o.token, o.key) = *page_end_;
+        o.is_after_key = true;
+    }
+    ask(std::move(o), {.what = purpose::page}, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page, steady_time now,
+                                                  output& out) {
+    page_failures_ = 0;
+    is_page_asked_ = false;
+    auto& entries = page.entries;
+    const bool is_last = entries.size() < options_.page && page.bytes < options_.page_bytes;
+    if (is_indexed_) find_vanished(entries, is_last, now, out);
+    const causality::hybrid_timestamp limit = surely_forgotten_before(now);
+    for (const stored_entry<Key, Value>& e : entries) {
+        if (!is_indexed_) note_change(e.token, 0, fingerprint_of(identity_.secret, e.key, e.value));
+        if (detail::is_deleted_before(e.value, limit)) {
+            ++counts_.forgotten;
+            forget(e.token, e.key, e.value, out);
+        } else if (!is_ours(e.token)) {
+            hand_over(e, now);
+        }
+    }
+    counts_.passes += is_last ? 1 : 0;
+    page_end_.reset();
+    if (!is_last) page_end_.emplace(entries.back().token, std::move(entries.back().key));
+    is_verifying_ = is_verifying_ && !is_last;
+    if (is_verify_wanted_ || is_verifying_ || (!is_indexed_ && !is_last)) return ask_for_page(out);
+    is_indexed_ = true;
+    judge_mark(now, out);
+    if (options_.page_interval.count() <= 0) return;
+    const auto pause =
+        counts_.passes < cleanup_passes_
+            ? time_for(page.bytes, options_.hint_rate)
+            : std::max(options_.page_interval, time_for(page.bytes, options_.scan_rate));
+    next_page_ = saturating_add(now, pause);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_page_failed(const store_result<Key, Value>& page,
+                                                         steady_time now) {
+    is_page_asked_ = false;
+    const auto pause = std::max(options_.page_interval, options_.compare_retry);
+    next_page_ = saturating_add(
+        now, page.damaged.empty() ? detail::doubled(pause, page_failures_++, 6) : pause / 16);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::find_vanished(
+    const std::vector<stored_entry<Key, Value>>& page, bool is_last, steady_time now, output& out) {
+    std::vector<std::uint64_t> vanished;
+    auto entry = page.begin();
+    items_.items().for_each({.token = page_end_.has_value() ? page_end_->first : 0, .hash = 0},
+                            {.token = is_last ? last_token : page.back().token, .hash = last_token},
+                            [&](const item_position& at, const auto&  ) {
+                                while (entry != page.end() && entry->token < at.token) ++entry;
+                                const bool is_there =
+                                    (entry != page.end() && entry->token == at.token) ||
+                                    (page_end_.has_value() && page_end_->first == at.token);
+                                if (!is_there && (vanished.empty() || vanished.back() != at.token))
+                                    vanished.push_back(at.token);
+                                return true;
+                            });
+    for (const std::uint64_t token : vanished) on_damaged(token, now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_damaged(std::uint64_t token, steady_time now,
+                                                     output& out) {
+    ++counts_.damaged;
+    reindex(token, {});
+
+    ask({.action = store_action::scan,
+         .token = token,
+         .last = token,
+         .limit = std::numeric_limits<std::size_t>::max()},
+        {.what = purpose::reindex, .key = {token, Key()}}, out);
+    if (!ranges_.has_peers(token)) return;
+    if (!blocked_.block(token, true, options_.compare_retry, now)) {
+        ranges_.distrust(token);
+        if (is_indexed_) next_comparison_ = now;
+    }
+
+    marked_ = detail::incomplete_mark;
+    if (!may_have_old_view()) update_mark(false, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::reindex(
+    std::uint64_t token, const std::vector<stored_entry<Key, Value>>& entries) {
+    std::vector<item_set::item> old;
+    items_.items().for_each({.token = token, .hash = 0}, {.token = token, .hash = last_token},
+                            [&](const item_position&  , const item_set::item& x) {
+                                old.push_back(x);
+                                return true;
+                            });
+    for (const item_set::item& x : old) (void)items_.erase(x);
+    for (const auto& e : entries)
+        note_change(token, 0, fingerprint_of(identity_.secret, e.key, e.value));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::scan(std::uint64_t first,
+                                                                       std::size_t max_keys,
+                                                                       output& out) {
+    if (scans_.size() >= most_scans || waiting_.size() >= options_.max_waiting) return std::nullopt;
+    const std::uint64_t request = message::replica_request | ++last_request_;
+    scans_.push_back({request, {}});
+    ask({.action = store_action::scan,
+         .token = first,
+         .last = last_token,
+         .limit = max_keys,
+         .max_bytes = options_.page_bytes,
+         .keeps_tokens_whole = true},
+        {.what = purpose::scan, .request = request, .key = {first, Key()}}, out);
+    return request;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result<Key, Value>& page,
+                                                     output& out) {
+    const auto at = std::ranges::find(scans_, t.request, &scan_slot::first);
+    if (at == scans_.end()) return;
+    const std::uint64_t last = page.has_more ? page.entries.back().token : last_token;
+    const bool is_whole = page.outcome.has_value() && !may_have_old_view() &&
+                          ranges_.complete() == ranges_.size() &&
+                          !blocked_.is_missing(t.key.first, last);
+    if (is_whole) {
+        std::erase_if(page.entries,
+                      [this](const auto& e) { return !is_replica(identity_.name, e.token); });
+        at->second = {.entries = std::move(page.entries), .last = last, .bytes = page.bytes};
+    } else {
+        scans_.erase(at);
+    }
+    out.events.push_back(
+        {.event = answered<Value>{.request = t.request,
+                                  .result = is_whole ? outcome::ok : outcome::partial}});
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+scanned_page<Key, Value> basic_replica<Key, Value, Mistakes>::take_page(std::uint64_t request) {
+    const auto at = std::ranges::find(scans_, request, &scan_slot::first);
+    if (at == scans_.end()) return {};
+    scanned_page<Key, Value> page = std::move(at->second);
+    scans_.erase(at);
+    return page;
+}
+
+}
+
+// <coterie/replication/impl/leaderless/replica_storage.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result, steady_time now,
+                                               output& out) {
+    COTERIE_ASSERT(!waiting_.empty());
+    const task t = waiting_.pop();
+    if (t.what == purpose::question) return on_question(now, out);
+    for (const std::uint64_t token : result.damaged) on_damaged(token, now, out);
+    if (!result.outcome.has_value()) return on_failure(t, result, now, out);
+    oversize_.insert(result.oversize.begin(), result.oversize.end());
+
+    if (t.what <= purpose::fingerprint && (t.request & message::replica_request) == 0 &&
+        blocked_.is_missing(t.key.first, t.key.first) && !ranges_.is_new(t.key.first))
+        return refuse(t.from, t.request, refusal::incomplete, out);
+    note_change(t.key.first, result.before, result.after);
+
+    if (t.what <= purpose::update && may_have_old_view())
+        return refuse(t.from, t.request, refusal::wrong_ring, out);
+    if (result.before != result.after) {
+        unsynced_keys_.insert(t.key.first);
+        if (options_.sync_interval.count() > 0 && !next_sync_.has_value())
+            next_sync_ = saturating_add(now, options_.sync_interval);
+    }
+    const bool is_durable =
+        !unsynced_keys_.contains(t.key.first) && !syncing_keys_.contains(t.key.first);
+    switch (t.what) {
+        case purpose::value: {
+            std::vector<std::byte> scratch;
+            const bool is_oversize =
+                oversize_.contains(t.key.first) &&
+                !detail::read_back(t.key.second, result.value, limits_, scratch);
+            answer(t.from, t.request,
+                   state_answer<Value>{std::move(result.value), t.age, is_durable}, out);
+            if (is_oversize) send_in_parts(now, out);
+            break;
+        }
+        case purpose::fingerprint:
+
+            if ((t.request & message::replica_request) != 0)
+                hold(t,
+                     {.what = fingerprint_answer{result.value.fingerprint(identity_.secret), true}},
+                     out);
+            else
+                answer(t.from, t.request,
+                       fingerprint_answer{result.value.fingerprint(identity_.secret), is_durable},
+                       out);
+            break;
+        case purpose::write:
+            if (result.is_refused) return refuse(t.from, t.request, refusal::clock_ahead, out);
+            if (!t.hinted_for.empty() && t.hinted_for != identity_.name &&
+                !hints_.add(t.hinted_for, t.key, {.bytes = t.bytes}, options_.max_hint_bytes, now))
+                return refuse(t.from, t.request, refusal::overloaded, out);
+
+            if (const auto window = handovers_.find(t.hinted_for); window != handovers_.end())
+                window->second.cancel(t.key);
+            if (t.answers.applied) answer(t.from, t.request, write_answer{false}, out);
+            if (t.answers.durable) hold(t, {.what = write_answer{true}}, out);
+            break;
+        case purpose::update:
+            if (result.is_refused)
+                refuse(t.from, t.request, refusal::not_possible, out);
+            else
+                hold(t, {.what = state_answer<Value>{std::move(result.value)}}, out);
+            break;
+        case purpose::hint: on_hint_value(t, result.value, result.is_held, now, out); break;
+        case purpose::page: on_page(result, now, out); break;
+        case purpose::forget: break;
+        case purpose::mark: on_mark(result.mark); break;
+        case purpose::copy: on_copied(t, std::nullopt, now, out); break;
+        case purpose::fetch: on_looked_up(t, result, now, out); break;
+        case purpose::reindex: reindex(t.key.first, result.entries); break;
+        case purpose::scan: on_scanned(t, result, out); break;
+        case purpose::question:
+        case purpose::other: break;
+    }
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
+                                                     store_result<Key, Value>& result,
+                                                     steady_time now, output& out) {
+    const store_errc failure = result.outcome.error();
+    if (result.damaged.empty()) count(failure);
+    const refusal why = failure == store_errc::failed      ? refusal::store_failed
+                        : failure == store_errc::too_large ? refusal::not_possible
+                                                           : refusal::overloaded;
+    if (t.what <= purpose::update || t.what == purpose::fetch) refuse(t.from, t.request, why, out);
+    if (t.what == purpose::fetch) --deliveries_;
+    if (t.what == purpose::page) on_page_failed(result, now);
+    if (t.what == purpose::other) marked_ = 0;
+    if (t.what == purpose::mark) on_mark(detail::incomplete_mark);
+    if (t.what == purpose::copy) on_copied(t, failure, now, out);
+    if (t.what == purpose::scan) on_scanned(t, result, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::hold(const task& t, message m, output& out) {
+    m.request = t.request;
+    unsynced_.push_back({.to = t.from, .what = std::move(m)});
+    begin_sync(out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::begin_sync(output& out) {
+
+    if (is_syncing_) return;
+    next_sync_.reset();
+    is_syncing_ = true;
+    covered_ = unsynced_.size();
+    syncing_keys_.insert(unsynced_keys_);
+    unsynced_keys_.clear();
+    out.events.push_back({.event = sync_request()});
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::synced(std::expected<void, store_errc> result,
+                                                 steady_time now, output& out) {
+    COTERIE_ASSERT(is_syncing_);
+    if (!result.has_value()) count(result.error());
+    const auto end = unsynced_.begin() + static_cast<std::ptrdiff_t>(covered_);
+    for (auto a = unsynced_.begin(); a != end; ++a) {
+        if (a->to.empty()) {
+            if (!result.has_value()) {
+                told_ready_ = marked_ = 0;
+            } else if (a->ready_for == view_.number()) {
+                counts_.ready_for = a->ready_for;
+                out.events.push_back({.event = ready_for_change{a->ready_for}});
+            }
+        } else if (result.has_value())
+            answer(a->to, a->what.request, std::move(a->what.what), out);
+        else
+            refuse(a->to, a->what.request, refusal::store_failed, out);
+    }
+    unsynced_.erase(unsynced_.begin(), end);
+    if (result.has_value()) syncing_keys_.clear();
+    is_syncing_ = false;
+    if (!unsynced_.empty())
+        begin_sync(out);
+    else if (!result.has_value() && options_.sync_interval.count() > 0)
+        next_sync_ = saturating_add(now, options_.sync_interval);
+}
+
+}
+
+// <coterie/replication/impl/leaderless/replica_time.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::probe_clocks(steady_time now, output& out) {
+    clock_->probe(message::replica_request, options_.via, now, out);
+    resume_deferred(now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_clock_message(const address& from, const message& m,
+                                                           steady_time now, output& out) {
+    if (std::holds_alternative<fetch_request>(m.what))
+        return answer(from, m.request, clock_->respond(now), out);
+    clock_->take(from, m.request, std::get_if<clock_answer>(&m.what), now);
+    resume_deferred(now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_replica<Key, Value, Mistakes>::defer(const address& from, const message& m,
+                                                steady_time now) {
+    if (!clock_->awaits_time() || deferred_.size() >= options_.max_waiting) return false;
+
+    if (clock_->is_overdue(now) && from == identity_.name) return false;
+    const bool needs_time = std::holds_alternative<read_request<Key>>(m.what) ||
+                            std::holds_alternative<write_request<Key, Value>>(m.what) ||
+                            std::holds_alternative<update_request<Key, Value>>(m.what) ||
+                            std::holds_alternative<fetch_answer<Key, Value>>(m.what);
+    if (!needs_time) return false;
+    deferred_.emplace_back(from, m);
+    if (!deferred_until_.has_value())
+        deferred_until_ = saturating_add(now, detail::cluster_clock::patience);
+    return true;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::resume_deferred(steady_time now, output& out) {
+    if (!deferred_until_.has_value() || (now < *deferred_until_ && clock_->awaits_time())) return;
+    deferred_until_.reset();
+    for (const auto& [from, m] : std::exchange(deferred_, {})) handle(from, m, now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::forgotten_before(steady_time now) {
+    return clock_->before(std::chrono::ceil<std::chrono::milliseconds>(options_.grace), now);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::surely_forgotten_before(
+    steady_time now) {
+    const std::uint64_t limit = forgotten_before(now).word();
+    return causality::hybrid_timestamp::from_word(limit - std::min(limit, tolerance << 16));
+}
+
+}
+
+// <coterie/replication/impl/leaderless/replica_views.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
+    if (view.number() < view_.number() || view == view_) return;
+
+    const bool is_next = view_.next() != nullptr && view.now() == *view_.next();
+    if (!is_next && view.now() != view_.now())
+        ranges_ = held_ranges(identity_.name, options_.least_w);
+    view_ = view;
+
+    for (const comparison& c : comparisons_) items_.cancel(c.search);
+    comparisons_.clear();
+    adopt_view();
+    release_tokens();
+    blocked_.retry_all();
+    if (is_indexed_ && compares()) next_comparison_ = steady_time::min();
+
+    hints_.remove_if(
+        [&](const std::string& node, const auto& key) { return !is_replica(node, key.first); });
+    std::erase_if(handovers_, [&](const auto& window) { return !view_.has_node(window.first); });
+
+    if (view_.next() == nullptr) cleanup_passes_ = counts_.passes + 2;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::adopt_view() {
+    ranges_.set_view(view_);
+    clock_->set_view(identity_.name, view_);
+    if (!compares()) ranges_.trust_store();
+    marks_ = detail::view_marks(identity_.secret, identity_.name, view_);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_mark(std::uint64_t mark) {
+    marked_ = mark;
+
+    if (!options_.is_restored) needed_ring_ = marks_.later_view(mark);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_replica<Key, Value, Mistakes>::judge_mark(steady_time now, output& out) {
+    if (!compares() || !is_indexed_ || may_have_old_view()) return false;
+    if (std::exchange(is_mark_judged_, true)) return true;
+    next_comparison_ = now;
+    const bool is_complete = marked_ == 0 ? options_.is_new_cluster : marks_.is_complete(marked_);
+    if (is_complete && !options_.is_restored) {
+        ranges_.trust_store();
+        rejoin_at_ = steady_time::min();
+
+        if (marked_ != 0) compare_now(now);
+    } else {
+
+        update_mark(false, out);
+    }
+    return true;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::update_mark(bool is_complete, output& out) {
+
+    if (marked_ == 0 && !is_complete && view_.number() <= 1) return;
+    const std::uint64_t mark = marks_.make(is_complete);
+    if (std::exchange(marked_, mark) == mark) return;
+    ask({.action = store_action::set_mark, .token = mark}, {.what = purpose::other}, out);
+    unsynced_.push_back({.to = {}, .what = {}});
+    begin_sync(out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
+    const bool is_ready = ranges_.is_ready() && !blocked_.has_missing();
+    const bool is_changing = view_.next() != nullptr;
+    update_mark(marks_.is_complete(marked_) || (is_ready && !is_changing), out);
+    if (is_ready && is_changing && std::exchange(told_ready_, view_.number()) != view_.number()) {
+        unsynced_.push_back({.to = {}, .what = {}, .ready_for = view_.number()});
+        begin_sync(out);
+    }
+}
+
+}
+
+// <coterie/replication/replica.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Key, replicated_value Value>
+using replica = basic_replica<Key, Value>;
+
+}
+
+// <coterie/replication/replicated_map.hpp>
+namespace coterie::inline v0::replication {
+
+struct replicated_map_options {
+
+    coordinator_options requests{};
+    replica_options copies{};
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (const char* const bad = requests.find_bad()) return bad;
+        return copies.find_bad();
+    }
+};
+
+struct replicated_map_status {
+    coordinator_status requests;
+    replica_status copies;
+
+    void append_to(std::string& out) const {
+        requests.append_to(out);
+        copies.append_to(out);
+    }
+};
+
+template <class Key, replicated_value Value, class Mistakes = no_mistakes>
+class replicated_map {
+public:
+    using address = std::string;
+    using message = store_message<Key, Value>;
+    using event = store_event<Key, Value>;
+    using output = store_output<Key, Value>;
+    using error = store_message_errc;
+
+    template <class Front>
+    using hosted_calls = map_calls<Front, Key, Value>;
+
+    template <class Hosted>
+    using hosted_requests = map_requests<Hosted, Key, Value>;
+
+    explicit replicated_map(const store_identity<Key>& identity, const ring_view& view,
+                            const replicated_map_options& options = {})
+        : replicated_map(identity, view, options, system_clock()) {}
+
+    template <class Clock>
+    replicated_map(const store_identity<Key>& identity, const ring_view& view,
+                   const replicated_map_options& options, Clock&& clock)
+
+        : requests_(identity, view, options.requests, static_cast<Clock>(clock)),
+          copies_(identity, view, options.copies, std::forward<Clock>(clock)) {
+        requests_.clock_ = copies_.clock_;
+    }
+
+    template <class Host>
+        requires requires(const Host& node) { node.wall_clock(); }
+    replicated_map(const Host& node, const ring_view& view,
+                   const replicated_map_options& options = {}, const hash_key& secret = {})
+        : replicated_map({.name = node.name(), .boot = node.boot(), .secret = secret}, view,
+                         options, node.wall_clock()) {}
+
+    std::expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
+                                                steady_time now, output& out) {
+        return requests_.read(key, options, now, out);
+    }
+
+    std::expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
+                                                      const read_options& options, steady_time now,
+                                                      output& out) {
+        return requests_.read_since(key, seen, options, now, out);
+    }
+
+    std::expected<std::uint64_t, not_sent> write(const Key& key,
+                                                 const typename Value::update& update,
+                                                 const write_options& options, steady_time now,
+                                                 output& out) {
+        return requests_.write(key, update, options, now, out);
+    }
+
+    void done(store_result<Key, Value>& result, steady_time now, output& out) {
+        integrity_.guard([&] { copies_.done(result, now, out); });
+    }
+
+    void synced(std::expected<void, store_errc> result, steady_time now, output& out) {
+        integrity_.guard([&] { copies_.synced(result, now, out); });
+    }
+
+    void set_reachable(const std::string& node, bool is_reachable, steady_time now) {
+        requests_.set_reachable(node, is_reachable, now);
+        if (is_reachable) copies_.reach(node, now);
+    }
+
+    void compare_now(steady_time now) { copies_.compare_now(now); }
+
+    void pause_copying(bool is_paused) noexcept { copies_.pause_copying(is_paused); }
+
+    void pause_serving(bool is_paused, steady_time now) noexcept {
+        copies_.pause_serving(is_paused, now);
+    }
+
+    void verify_now(steady_time now) noexcept { copies_.verify_now(now); }
+
+    [[nodiscard]] std::vector<std::string> awaited_peers() const { return copies_.awaited_peers(); }
+
+    void accept_loss(const std::string& node, steady_time now) { copies_.accept_loss(node, now); }
+
+    std::optional<std::uint64_t> scan(std::uint64_t first, std::size_t max_keys, output& out) {
+        return integrity_.guard([&] { return copies_.scan(first, max_keys, out); });
+    }
+
+    scanned_page<Key, Value> take_page(std::uint64_t request) {
+        return integrity_.guard([&] { return copies_.take_page(request); });
+    }
+
+    void set_ring(const ring_view& view) {
+        requests_.set_ring(view);
+        integrity_.guard([&] { copies_.set_ring(view); });
+    }
+
+    auto take_changed_members() { return requests_.take_changed_members(); }
+
+    [[nodiscard]] bool is_intact() const noexcept { return integrity_.is_intact(); }
+
+    [[nodiscard]] const hash_key& secret() const noexcept { return copies_.secret(); }
+
+    void run_on(const host_traits& host) {
+        requests_.run_on(host);
+        copies_.run_on(host);
+    }
+
+    void start(steady_time now, output& out) {
+        requests_.start(now, out);
+        integrity_.guard([&] { copies_.start(now, out); });
+    }
+    std::expected<void, error> receive(const address& from, const message& m, steady_time now,
+                                       output& out) {
+        return integrity_.guard([&] {
+
+            if (m.is_about_clocks()) {
+                const auto taken = copies_.receive(from, m, now, out);
+                requests_.resume_writes(now, out);
+                return taken;
+            }
+            if (m.is_for_replica()) return copies_.receive(from, m, now, out);
+            return requests_.receive(from, m, now, out);
+        });
+    }
+    void tick(steady_time now, output& out) {
+        integrity_.guard([&] { requests_.tick(now, out); });
+        integrity_.guard([&] { copies_.tick(now, out); });
+    }
+    [[nodiscard]] std::optional<steady_time> next_deadline() const {
+        const auto a = requests_.next_deadline(), b = copies_.next_deadline();
+        return a.has_value() && (!b.has_value() || *a < *b) ? a : b;
+    }
+    [[nodiscard]] replicated_map_status status() const {
+        return {requests_.status(), copies_.status()};
+    }
+
+private:
+    basic_coordinator<Key, Value, Mistakes> requests_;
+    basic_replica<Key, Value, Mistakes> copies_;
+    detail::integrity integrity_;
+};
+
+}
+
+// <coterie/replication/impl/ring/paxos.hpp>
+namespace coterie::inline v0::replication {
+
+inline std::optional<std::size_t> ring_manager::rank_of(const std::string& node) const {
+    const auto& nodes = view_.now().nodes();
+    const auto at = std::ranges::lower_bound(nodes, node, {}, &placement::node::name);
+    if (at == nodes.end() || at->name != node) return std::nullopt;
+    return static_cast<std::size_t>(at - nodes.begin());
+}
+
+inline bool ring_manager::follows(const ring_view& next) const {
+    if (next.number() != view_.number() + 1) return false;
+    if (view_.next() == nullptr) return next.next() != nullptr && next.now() == view_.now();
+    return next.next() == nullptr && (next.now() == *view_.next() || next.now() == view_.now());
+}
+
+inline auto ring_manager::on_paxos(const std::string& from, const message& m, steady_time now,
+                                   output& out) -> std::expected<void, error> {
+    if (m.vote.value.has_value() ? !follows(*m.vote.value) : m.kind == kind::accept)
+        return std::unexpected(error::invalid_view);
+    highest_round_ = std::max(highest_round_, m.vote.promised.round);
+    if (m.kind == kind::prepare || m.kind == kind::accept) on_request(from, m, now, out);
+    if (m.kind == kind::promise || m.kind == kind::accepted) on_response(from, m, now, out);
+    if (m.kind == kind::ask_vote) send(from, kind::tell_vote, vote_, out);
+    if (m.kind == kind::tell_vote) on_recovered_vote(from, m.vote, out);
+    return {};
+}
+
+inline auto ring_manager::propose_change(const placement::hash_ring& next, steady_time now)
+    -> std::expected<void, error> {
+    if (durable_view_.next() != nullptr) return std::unexpected(error::change_in_progress);
+    if (proposal_.has_value() && proposal_->next() != nullptr) {
+        if (*proposal_->next() != next) return std::unexpected(error::change_in_progress);
+        return {};
+    }
+    ring_view changing = durable_view_;
+    changing.begin_change(next);
+    propose(std::move(changing), now);
+    return {};
+}
+
+inline void ring_manager::propose_abort(steady_time now) {
+    if (durable_view_.next() == nullptr || proposal_.has_value()) return;
+    ring_view aborted = durable_view_;
+    aborted.abort_change();
+    propose(std::move(aborted), now);
+}
+
+inline void ring_manager::propose(ring_view next, steady_time now) {
+
+    if (!follows(next)) return;
+    proposal_ = std::move(next);
+    failed_rounds_ = 0;
+    next_round_ = now;
+}
+
+inline void ring_manager::plan_round(steady_time at) {
+    if (!next_round_.has_value()) next_round_ = at;
+}
+
+inline detail::optional_view ring_manager::wanted_view() const {
+    if (proposal_.has_value()) return proposal_;
+    const bool is_current = durable_view_.number() == view_.number();
+    if (!is_current || view_.next() == nullptr || count_not_ready() > 0) return vote_.value;
+    ring_view ended = view_;
+    ended.end_change();
+    return ended;
+}
+
+inline void ring_manager::begin_round(steady_time now, output& out) {
+    round_.reset();
+    next_round_.reset();
+    detail::optional_view wanted = wanted_view();
+    if (!wanted.has_value()) return;
+    ++counts_.rounds;
+    highest_round_ = std::max(highest_round_, vote_.promised.round) + 1;
+    const coterie::detail::ballot ballot{highest_round_, hash_of(hash_key(), name_, boot_)};
+    round_.emplace(ballot, std::move(wanted));
+    for (const placement::node& n : view_.now().nodes())
+        send(n.name, kind::prepare, {.promised = ballot}, out);
+
+    const auto least = options_.interval * (1 << std::min(failed_rounds_++, 3U)) / 2;
+    const std::uint64_t draw = coterie::detail::mix64(ballot.proposer + ballot.round);
+    const auto jitter = least / 1024 * static_cast<std::int64_t>(draw % 1024);
+    next_round_ = saturating_add(now, std::max(least + jitter, std::chrono::nanoseconds(1)));
+}
+
+inline void ring_manager::on_response(const std::string& from, const message& m, steady_time now,
+                                      output& out) {
+    if (!round_.has_value() || !rank_of(from).has_value()) return;
+    auto& own = *round_;
+    const bool counts = m.kind == kind::promise ? own.take_promise(from, m.vote)
+                                                : own.take_acceptance(from, m.vote.accepted);
+    if (!counts || own.voters().size() < majority() || !own.value().has_value()) return;
+    if (own.is_phase_2()) return announce(*own.value(), now, out);
+    own.begin_phase_2();
+    for (const placement::node& n : view_.now().nodes())
+        send(n.name, kind::accept, {.promised = own.number(), .value = own.value()}, out);
+}
+
+inline void ring_manager::announce(ring_view chosen, steady_time now, output& out) {
+    for (const std::string& peer : other_nodes())
+        if (!chosen.has_node(peer)) send(peer, kind::view, {.value = chosen}, out);
+    adopt(std::move(chosen), now, out);
+    for (const std::string& peer : other_nodes()) send(peer, kind::view, {.value = view_}, out);
+}
+
+inline void ring_manager::on_request(const std::string& from, const message& m, steady_time now,
+                                     output& out) {
+    if (is_recovering_) return;
+    const detail::ring_vote before = vote_;
+    if (vote_.promise(m.vote.promised) && m.kind == kind::accept)
+        vote_.accept(m.vote.promised, m.vote.value);
+    if (vote_ != before) store(out);
+    if (m.kind == kind::prepare) return send(from, kind::promise, vote_, out);
+    send(from, kind::accepted, {.promised = vote_.promised, .accepted = vote_.accepted}, out);
+
+    plan_round(saturating_add(now, 2 * options_.interval));
+}
+
+inline void ring_manager::ask_for_votes(output& out) {
+    for (const placement::node& n : view_.now().nodes())
+        if (n.name != name_ && !recovered_from_.contains(n.name))
+            send(n.name, kind::ask_vote, {}, out);
+    end_recovery_if_possible(out);
+}
+
+inline void ring_manager::on_recovered_vote(const std::string& from, const detail::ring_vote& vote,
+                                            output& out) {
+    if (!is_recovering_ || from == name_ || !rank_of(from).has_value()) return;
+    vote_.merge(vote);
+    recovered_from_.insert(from);
+    end_recovery_if_possible(out);
+}
+
+inline void ring_manager::accept_loss(const std::string& node, output& out) {
+    on_recovered_vote(node, {}, out);
+}
+
+inline void ring_manager::end_recovery_if_possible(output& out) {
+    const std::size_t acceptors = view_.now().nodes().size();
+    const std::size_t others = acceptors - (rank_of(name_).has_value() ? 1 : 0);
+    if (recovered_from_.size() < std::min(others, acceptors - majority() + 1)) return;
+
+    if (!is_confirmed_ && !has_heard_ && others == 0) return;
+    is_recovering_ = false;
+    store(out);
+}
+
+}
+
+// <coterie/replication/impl/ring/views.hpp>
+namespace coterie::inline v0::replication {
+
+inline ring_manager::ring_manager(std::string name, const ring_view& first,
+                                  const ring_manager_options& options)
+    : name_(std::move(name)),
+      options_(coterie::detail::checked(options)),
+      cluster_(detail::cluster_of(first)),
+      view_(first),
+      durable_view_(first),
+      is_recovering_(options.is_restored || !options.is_new_cluster),
+      is_confirmed_(options.is_new_cluster) {
+    list_progress();
+}
+
+inline auto ring_manager::restore(persist_token token, const snapshot& stored)
+    -> std::expected<void, error> {
+    if (!stored.view.has_value()) return std::unexpected(error::invalid_view);
+    last_token_ = token;
+    cluster_ = stored.cluster;
+    view_ = *stored.view;
+    durable_view_ = view_;
+    is_confirmed_ = true;
+    vote_ = stored.vote;
+    is_recovering_ = stored.is_recovering || options_.is_restored;
+    list_progress();
+    return {};
+}
+
+inline void ring_manager::start(steady_time now, output& out) {
+    next_status_ = now;
+
+    if (is_confirmed_ && last_token_ == 0) store(out);
+
+    if (vote_.value.has_value()) plan_round(saturating_add(now, options_.interval));
+}
+
+inline void ring_manager::store(output& out) {
+    record state{
+        .cluster = cluster_, .view = view_, .is_recovering = is_recovering_, .vote = vote_};
+    if (++last_token_ % records_per_snapshot == 0) out.snapshot = {last_token_, state};
+    out.records.push_back({last_token_, std::move(state)});
+}
+
+inline void ring_manager::persisted(persist_token token, steady_time  , output& out) {
+    if (token < view_token_) return;
+
+    if (std::exchange(is_confirmed_, true) && durable_view_.number() == view_.number()) return;
+    durable_view_ = view_;
+    list_progress();
+    out.events.push_back(durable_view_);
+}
+
+inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) {
+    view_ = std::move(chosen);
+    vote_ = {};
+    recovered_from_.clear();
+    proposal_.reset();
+    round_.reset();
+    next_round_.reset();
+    failed_rounds_ = 0;
+    store(out);
+    view_token_ = last_token_;
+    if (is_recovering_) next_status_ = now;
+}
+
+inline auto ring_manager::receive(const address& from, const message& m, steady_time now,
+                                  output& out) -> std::expected<void, error> {
+    if (m.cluster != cluster_) {
+        ++counts_.other_cluster;
+        note_progress({.node = from, .stage = change_stage::other_cluster}, now);
+        return std::unexpected(error::other_cluster);
+    }
+    if (from != name_ && m.number == view_.number()) has_heard_ = true;
+    if (m.kind == kind::view) {
+        if (!m.vote.value.has_value()) return std::unexpected(error::invalid_view);
+        if (m.vote.value->number() > view_.number()) adopt(*m.vote.value, now, out);
+    } else if (m.number < view_.number()) {
+        send(from, kind::view, {.value = view_}, out);
+    } else if (m.number > view_.number()) {
+        send(from, kind::status, {}, out);
+    } else if (m.kind != kind::status) {
+        return on_paxos(from, m, now, out);
+    } else if (m.ranges > 0 && m.number == durable_view_.number()) {
+        const change_stage stage = m.is_ready ? change_stage::ready : change_stage::copying;
+        note_progress({from, stage, m.complete, m.ranges}, now);
+    }
+    return {};
+}
+
+inline void ring_manager::met(const address& peer, steady_time  , output& out) {
+    if (peer == name_) return;
+    std::erase(met_, peer);
+    met_.push_back(peer);
+    if (met_.size() > max_met) met_.pop_front();
+    send(peer, is_recovering_ && rank_of(peer).has_value() ? kind::ask_vote : kind::status, {},
+         out);
+}
+
+inline void ring_manager::send(const std::string& to, kind what, detail::ring_vote vote,
+                               output& out) const {
+    message m{.kind = what, .cluster = cluster_, .number = view_.number(), .vote = std::move(vote)};
+    const auto own = std::ranges::find(progress_, name_, &node_progress::node);
+    if (what == kind::status && own != progress_.end() && m.number == durable_view_.number()) {
+        m.complete = own->complete;
+        m.ranges = own->ranges;
+        m.is_ready = own->stage == change_stage::ready;
+    }
+
+    const bool is_vote = what == kind::promise || what == kind::accepted || what == kind::tell_vote;
+    out.messages.push_back({.to = to, .message = std::move(m), .after = is_vote ? last_token_ : 0});
+}
+
+inline std::vector<std::string> ring_manager::other_nodes() const {
+    std::vector<std::string> names;
+    for (const placement::node& n : view_.now().nodes()) names.push_back(n.name);
+    if (view_.next() != nullptr)
+        for (const placement::node& n : view_.next()->nodes())
+            if (!rank_of(n.name).has_value()) names.push_back(n.name);
+    std::erase(names, name_);
+    return names;
+}
+
+inline void ring_manager::send_status(output& out) {
+    std::vector<std::string> peers = other_nodes();
+    if (view_.next() != nullptr) {
+        for (const std::string& peer : peers) send(peer, kind::status, {}, out);
+        peers.clear();
+    }
+
+    if (!view_.has_node(name_)) peers.insert(peers.end(), met_.begin(), met_.end());
+    if (!peers.empty()) send(peers[status_turn_++ % peers.size()], kind::status, {}, out);
+}
+
+inline void ring_manager::tick(steady_time now, output& out) {
+    if (now >= next_status_) {
+        next_status_ = saturating_add(now, options_.interval);
+        send_status(out);
+        expire_progress(now);
+        if (is_recovering_) ask_for_votes(out);
+    }
+    if (next_round_.has_value() && now >= *next_round_) begin_round(now, out);
+}
+
+inline std::optional<steady_time> ring_manager::next_deadline() const {
+    return std::min(next_status_, next_round_.value_or(steady_time::max()));
+}
+
+inline void ring_manager::list_progress() {
+    progress_.clear();
+    if (durable_view_.next() == nullptr) return;
+    for (const placement::node& n : durable_view_.next()->nodes())
+        progress_.push_back({.node = n.name});
+    reported_at_.resize(progress_.size());
+}
+
+inline void ring_manager::expire_progress(steady_time now) {
+    for (std::size_t i = 0; i < progress_.size(); ++i) {
+        node_progress& p = progress_[i];
+
+        if (p.node == name_ || p.stage == change_stage::other_cluster) continue;
+        if (now >= saturating_add(reported_at_[i], intervals_until_silent * options_.interval))
+            p.stage = change_stage::no_response;
+    }
+}
+
+inline void ring_manager::report(std::uint64_t number, std::uint64_t complete, std::uint64_t ranges,
+                                 bool is_ready, steady_time now) {
+    const auto own = std::ranges::find(progress_, name_, &node_progress::node);
+    if (number != durable_view_.number() || own == progress_.end()) return;
+    const change_stage stage = is_ready ? change_stage::ready : change_stage::copying;
+    if (stage != own->stage) next_status_ = now;
+    note_progress({name_, stage, complete, ranges}, now);
+}
+
+inline void ring_manager::note_progress(const node_progress& report, steady_time now) {
+    const auto known = std::ranges::find(progress_, report.node, &node_progress::node);
+    if (known == progress_.end()) return;
+    *known = report;
+    reported_at_[static_cast<std::size_t>(known - progress_.begin())] = now;
+    const std::optional<std::size_t> rank = rank_of(name_);
+
+    if (rank.has_value() && count_not_ready() == 0)
+        plan_round(saturating_add(now, options_.interval / 4 * static_cast<std::int64_t>(*rank)));
+}
+
+inline std::size_t ring_manager::count_not_ready() const {
+    const auto ready = std::ranges::count(progress_, change_stage::ready, &node_progress::stage);
+    return progress_.size() - static_cast<std::size_t>(ready);
+}
+
+inline ring_status ring_manager::status() const {
+    ring_status s = counts_;
+    s.ring = durable_view_.number();
+    s.nodes = durable_view_.now().nodes().size();
+    s.is_changing = durable_view_.next() != nullptr;
+    s.not_ready = count_not_ready();
+    s.is_recovering = is_recovering_;
+    return s;
+}
+
+}
+
+// <coterie/replication/clustered_map.hpp>
+namespace coterie::inline v0::replication {
+
+struct clustered_map_options {
+
+    replicated_map_options map{};
+
+    membership::swim_options members{};
+    hash_key secret{};
+
+    bool is_ring_fixed = false;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (map.copies.compare_interval.count() <= 0)
+            return "compare_interval: expected more than 0, or no node could copy its ranges";
+        if (const char* const bad = map.find_bad()) return bad;
+        return members.find_bad();
+    }
+};
+
+template <class Key, replicated_value Value>
+class clustered_map {
+public:
+    using map_type = replicated_map<Key, Value>;
+
+    [[nodiscard]] static std::expected<clustered_map, host_error> add(
+        host& node, std::string_view name, const ring_view& first_ring,
+        const clustered_map_options& options = {});
+
+    [[nodiscard]] hosted<map_type>& map() const noexcept { return *map_; }
+
+    [[nodiscard]] hosted<ring_manager>& ring() const noexcept { return *ring_; }
+
+    [[nodiscard]] hosted<membership::swim>& members() const noexcept { return *members_; }
+
+    [[nodiscard]] const ring_view& view() const noexcept { return ring_->protocol().view(); }
+
+    [[nodiscard]] const auto& progress() const noexcept { return ring_->protocol().progress(); }
+
+    [[nodiscard]] bool is_drained() const {
+        const replica_status store = map_->protocol().status().copies;
+        const bool is_outside = ring_->protocol().is_confirmed() && !view().has_node(node_->name());
+
+        return is_outside && store.passes > 0 && store.keys == 0;
+    }
+
+    void accept_loss(const std::string& node) const {
+        map_->call([&](map_type& m, steady_time now, auto&) { m.accept_loss(node, now); });
+        ring_->call([&](ring_manager& r, steady_time, auto& out) { r.accept_loss(node, out); });
+    }
+
+    [[nodiscard]] std::string protocol_name(std::string_view prefix) const {
+        std::array<char, id_digits> digits{};
+        const std::uint64_t id = ring_->protocol().cluster();
+        const char* const end = std::to_chars(digits.begin(), digits.end(), id, 16).ptr;
+        const std::string_view hex(digits.data(), end);
+        return (std::string(prefix) + ' ').append(id_digits - hex.size(), '0').append(hex);
+    }
+
+private:
+    static constexpr std::size_t id_digits = 16;
+    static constexpr std::chrono::milliseconds report_interval{200};
+
+    explicit clustered_map(host& node) : node_(&node) {}
+    std::expected<void, host_error> find_or_add_members(membership::swim_options options);
+    void on_member(const membership::swim_event& e) const;
+    void on_view() const;
+    void report_progress(std::uint64_t number) const;
+
+    host* node_;
+    hosted<ring_manager>* ring_ = nullptr;
+    hosted<map_type>* map_ = nullptr;
+    hosted<membership::swim>* members_ = nullptr;
+};
+
+template <class Key, replicated_value Value>
+auto clustered_map<Key, Value>::add(host& node, std::string_view name, const ring_view& first_ring,
+                                    const clustered_map_options& options)
+    -> std::expected<clustered_map, host_error> {
+    const replica_options copies = coterie::detail::checked(options).map.copies;
+    if (name.empty() || name.size() > host::max_protocol_name - id_digits - 1)
+        return std::unexpected(host_error{host_errc::bad_name, "that of a clustered map 1 to 47"});
+    clustered_map cluster(node);
+    const ring_manager_options managing{
+        .is_new_cluster = copies.is_new_cluster || options.is_ring_fixed,
+        .is_restored = copies.is_restored};
+    const auto ring =
+        node.add(std::string(name) + " ring", ring_manager(node.name(), first_ring, managing));
+    if (!ring.has_value()) return std::unexpected(ring.error());
+    cluster.ring_ = *ring;
+    map_type unstarted(node, cluster.view(), options.map, options.secret);
+    unstarted.pause_serving(!cluster.ring_->protocol().is_confirmed(), node.now());
+
+    const auto map = node.add(cluster.protocol_name(name), std::move(unstarted));
+    if (!map.has_value()) return std::unexpected(map.error());
+    cluster.map_ = *map;
+    if (auto added = cluster.find_or_add_members(options.members); !added.has_value())
+        return std::unexpected(std::move(added).error());
+    cluster.members_->subscribe(
+        [cluster](const membership::swim_event& e) { cluster.on_member(e); });
+    cluster.ring_->subscribe([cluster](const ring_view&) { cluster.on_view(); });
+
+    node.after(std::chrono::nanoseconds(0), [cluster] { cluster.on_view(); });
+    return cluster;
+}
+
+template <class Key, replicated_value Value>
+std::expected<void, host_error> clustered_map<Key, Value>::find_or_add_members(
+    membership::swim_options options) {
+    members_ = node_->template find<membership::swim>("members");
+    if (members_ != nullptr) return {};
+    for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
+    const auto added = node_->add(
+        "members",
+        membership::swim({.name = node_->name(), .address = node_->address()}, std::move(options)));
+    if (!added.has_value()) return std::unexpected(added.error());
+    members_ = *added;
+    return {};
+}
+
+template <class Key, replicated_value Value>
+void clustered_map<Key, Value>::on_member(const membership::swim_event& e) const {
+    using kind = membership::swim_event_kind;
+    const bool is_back = e.what == kind::joined || e.what == kind::restarted;
+    const bool is_gone = e.what == kind::failed || e.what == kind::left || e.what == kind::removed;
+    if (!is_back && !is_gone) return;
+    map_->call(
+        [&](map_type& m, steady_time now, auto&) { m.set_reachable(e.member, is_back, now); });
+}
+
+template <class Key, replicated_value Value>
+void clustered_map<Key, Value>::on_view() const {
+    map_->call([this](map_type& m, steady_time now, auto&) {
+        m.set_ring(view());
+        m.pause_serving(!ring_->protocol().is_confirmed(), now);
+
+        for (const membership::member member : members_->protocol().members())
+            m.set_reachable(std::string(member.name()), is_up(member.state()), now);
+    });
+    if (view().next() != nullptr) report_progress(view().number());
+}
+
+template <class Key, replicated_value Value>
+void clustered_map<Key, Value>::report_progress(std::uint64_t number) const {
+    if (view().number() != number) return;
+    const replica_status store = map_->protocol().status().copies;
+    ring_->call([&](ring_manager& r, steady_time now, auto&) {
+        r.report(number, store.complete, store.ranges, store.ready_for == number, now);
+    });
+    node_->after(report_interval, [*this, number] { report_progress(number); });
+}
 
 }
 
@@ -59314,6 +64646,15 @@ public:
         return false;
     }();
 
+    [[nodiscard]] static constexpr bool needs_quorum([[maybe_unused]] const update& u) {
+        if constexpr (requires { u.needs_quorum(); })
+            return u.needs_quorum();
+        else if constexpr (requires { u.needs_quorum; })
+            return u.needs_quorum;
+        else
+            return true;
+    }
+
     [[nodiscard]] const State& state() const noexcept { return state_; }
 
     std::optional<lattice_value> apply(const update& u, const write_stamp& s) {
@@ -59380,6 +64721,9 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
     if (epoch == epoch_ && (!leader_.empty() || position().epoch == epoch)) return no(error::taken);
 
     if (is_state_lost_ && !is_unreadable_) return no(error::no_state);
+
+    if (options_.mode != shipping_mode::asynchronous && log_.last() < leader_commit_)
+        return no(error::behind);
     if (is_leader_) step_down(epoch, out);
     if (!arriving_.is_own) arriving_ = {};
     epoch_ = epoch;
@@ -59397,11 +64741,15 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
     write_entries(begin_ - 1, out);
     epoch_token_ = last_token_;
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
-    for (const std::string& member : identity_.members)
+    begin_members(out);
+    for (const std::string& member : members())
         if (member != identity_.name && find(member) == nullptr)
             followers_.push_back(
                 {.name = member, .next = begin_, .progress_at = now, .heard_at = now});
-    for (follower& f : followers_) send_entries(f, now, out);
+    for (follower& f : followers_) {
+        send_members(f, out);
+        send_entries(f, now, out);
+    }
     return {};
 }
 
@@ -59476,13 +64824,13 @@ auto basic_leader_follower<M>::admit(const std::string& node, steady_time now, o
                               .progress_at = now,
                               .heard_at = now});
         f = &followers_.back();
-        has_changed_members_ = true;
     }
     f->is_admitted = true;
     f->is_doubted = false;
 
     f->ignored_until = sequence_;
-    send_heartbeat(*f, out);
+    add_member(node, out);
+    for (follower& each : followers_) send_members(each, out);
     return {};
 }
 
@@ -59533,6 +64881,7 @@ void basic_leader_follower<M>::run_on(const host_traits& host) {
 
 template <class M>
 void basic_leader_follower<M>::start(steady_time  , output& out) {
+    recover_members();
     if (arriving_.is_own) tell({.what = kind::snapshot_ready, .index = saved_}, out);
 }
 
@@ -59584,6 +64933,7 @@ auto basic_leader_follower<M>::check_message(const std::string& from, const mess
     const bool is_second =
         m.epoch == epoch_ && (is_leader_ || (!leader_.empty() && leader_ != from));
     if (has_later || is_second) return no(error::contradiction);
+    if (m.members.epoch != 0 && m.members.epoch != m.epoch) return no(error::contradiction);
     if (m.kind == shipping_kind::append) return {};
     if (m.size > options_.max_snapshot_bytes) return no(error::too_large);
     if (m.offset > m.size || m.part.size() > m.size - m.offset || !m.entries.empty())
@@ -59613,6 +64963,7 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
         leader_ = from;
         tag_ = m.tag;
         sequence_ = m.sequence;
+        take_members(m.members, out);
         return m.kind == shipping_kind::append ? take_append(from, m, out)
                                                : take_state(from, m, out);
     }
@@ -59625,6 +64976,7 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
     if (m.kind != shipping_kind::state_answer) f->is_foreign = false;
     f->answered = m.tag != 0 ? std::max(f->answered, m.sequence) : sequence_;
     resolve_doubts();
+    confirm_members(*f, m, out);
     if (m.kind == shipping_kind::taken) return take_taken(*f, m, now, out);
     if (m.kind == shipping_kind::refused) return take_refused(*f, m, now, out);
     take_state_answer(*f, m, now, out);
@@ -59687,6 +65039,115 @@ leader_follower_status basic_leader_follower<M>::status() const {
 
 }
 
+// <coterie/replication/impl/leader_follower/members.hpp>
+namespace coterie::inline v0::replication {
+
+namespace detail {
+
+inline bool has_name(const std::vector<std::string>& names, const std::string& name) {
+    return std::find(names.begin(), names.end(), name) != names.end();
+}
+
+inline void add_name(std::vector<std::string>& names, const std::string& name) {
+    if (!has_name(names, name)) names.push_back(name);
+}
+
+}
+
+template <class M>
+void basic_leader_follower<M>::recover_members() {
+    if (options_.mode != shipping_mode::synchronous || planned_.has_value()) return;
+    std::vector<std::string> names = current_members();
+    for (const std::string& name : identity_.members) detail::add_name(names, name);
+    if (names != current_members()) set_members(std::move(names));
+}
+
+template <class M>
+void basic_leader_follower<M>::begin_members(output& out) {
+    if (!planned_.has_value() && members_.names.empty()) return;
+    members_ = {.epoch = epoch_, .names = members()};
+    planned_.reset();
+    detail::add_name(members_.names, identity_.name);
+    write_members(out);
+}
+
+template <class M>
+void basic_leader_follower<M>::add_member(const std::string& node, output& out) {
+    if (std::exchange(members_.epoch, epoch_) != epoch_) members_.admissions = 0;
+    ++members_.admissions;
+    if (planned_.has_value()) detail::add_name(planned_->names, node);
+    if (!detail::has_name(current_members(), node)) {
+        members_.names = std::vector(current_members());
+        detail::add_name(members_.names, identity_.name);
+        members_.names.push_back(node);
+    }
+    write_members(out);
+}
+
+template <class M>
+void basic_leader_follower<M>::send_members(follower& f, output& out) {
+    if (members_.epoch != epoch_) return;
+    f.lacks_members = true;
+    f.may_lack_members = false;
+    f.members_at = sequence_;
+    send_heartbeat(f, out);
+}
+
+template <class M>
+void basic_leader_follower<M>::confirm_members(follower& f, const message& m, output& out) {
+    if (m.kind == shipping_kind::state_answer) return;
+    if (m.tag == 0) {
+
+        if (std::exchange(f.lacks_members, false)) f.may_lack_members = true;
+    } else if (f.may_lack_members) {
+        send_members(f, out);
+    } else if (m.sequence > f.members_at) {
+        f.lacks_members = false;
+    }
+}
+
+template <class M>
+bool basic_leader_follower<M>::are_members_known(const follower& admitted) const noexcept {
+    if (admitted.lacks_members) return false;
+    if (options_.mode != shipping_mode::synchronous) return true;
+    return std::none_of(followers_.begin(), followers_.end(),
+                        [](const follower& f) { return f.counts && f.lacks_members; });
+}
+
+template <class M>
+void basic_leader_follower<M>::take_members(const shipping_members& sent, output& out) {
+    if (std::tie(sent.epoch, sent.admissions) <= std::tie(members_.epoch, members_.admissions))
+        return;
+    const bool has_names = !sent.names.empty();
+    if (has_names && planned_.has_value() && planned_->epoch < sent.epoch) planned_.reset();
+    if (planned_.has_value()) {
+
+        const bool keeps_all = options_.mode == shipping_mode::synchronous;
+        for (const std::string& name : has_names ? sent.names : current_members())
+            if (keeps_all || !detail::has_name(current_members(), name))
+                detail::add_name(planned_->names, name);
+    }
+    members_.epoch = sent.epoch;
+    members_.admissions = sent.admissions;
+    if (has_names) members_.names = sent.names;
+    write_members(out);
+}
+
+template <class M>
+void basic_leader_follower<M>::write_members(output& out) {
+    has_changed_members_ = true;
+    if (members_.names.empty()) return;
+    write_entries(log_.last(), out);
+    if (out.snapshot.has_value() && out.snapshot->covers == last_token_)
+        out.snapshot->snapshot.members = members_;
+    else
+        out.records.back().record.members = members_;
+
+    epoch_token_ = last_token_;
+}
+
+}
+
 // <coterie/replication/impl/leader_follower/peers.hpp>
 namespace coterie::inline v0::replication {
 
@@ -59701,6 +65162,7 @@ bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
     if (differs(m.origin) || differs({.epoch = m.epoch, .tag = m.tag})) return true;
     for (const epoch_start& start : m.entries.starts())
         if (differs(start)) return true;
+    if (lacks_committed(m)) return true;
 
     const std::uint64_t first = log_.epoch_at(1);
     return options_.mode != shipping_mode::asynchronous && commit_ > 0 && m.origin.index == 1 &&
@@ -59708,8 +65170,20 @@ bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
 }
 
 template <class M>
+bool basic_leader_follower<M>::lacks_committed(const message& m) const noexcept {
+    if (options_.mode != shipping_mode::synchronous || m.epoch < epoch_) return false;
+    if (m.tag != 0 && m.tag == refused_tag_) return true;
+    for (const epoch_start& start : m.entries.starts()) {
+        const std::uint64_t own = log_.epoch_at(start.index);
+        if (start.index <= commit_ && own != 0 && own != start.epoch) return true;
+    }
+    return false;
+}
+
+template <class M>
 void basic_leader_follower<M>::turn_away(const std::string& from, const message& m, steady_time now,
                                          output& out) {
+    if (m.tag != 0 && lacks_committed(m)) refused_tag_ = m.tag;
 
     if (m.origin.tag != 0)
         send(from, shipping_kind::other_cluster, out).tag = m.tag;
@@ -59719,6 +65193,8 @@ void basic_leader_follower<M>::turn_away(const std::string& from, const message&
     if (f == nullptr) return warn(kind::other_cluster, from, now, out);
     if (m.kind == shipping_kind::other_cluster) {
         if (m.tag != tag_) return;
+
+        if (options_.mode == shipping_mode::synchronous && f->matched < begin_) f->matched = 0;
         if (f->matched > 0) take_reverted(*f, out);
         f->is_probed = f->is_asked = true;
     }
@@ -59746,6 +65222,7 @@ void basic_leader_follower<M>::take_reverted(follower& f, output& out) {
     tell({.what = kind::log_reverted, .node = f.name}, out);
     f.matched = 0;
     f.ignored_until = sequence_;
+    send_members(f, out);
     const bool was_admitted = std::exchange(f.is_admitted, f.is_admitted || f.counts);
     if (was_admitted || !f.counts || options_.mode != shipping_mode::semi_synchronous) return;
     f.counts = f.is_admitted = false;
@@ -59812,6 +65289,7 @@ void basic_leader_follower<M>::restore(persist_token token, const snapshot& s) {
     last_token_ = durable_token_ = token;
     epoch_ = s.epoch;
     log_ = s.log;
+    members_ = s.members;
     saved_ = applied_ = commit_ = s.index;
     arriving_ = {.number = 1, .starts = {}, .bytes = s.state, .is_ready = true, .is_own = true};
 }
@@ -59820,6 +65298,7 @@ template <class M>
 void basic_leader_follower<M>::replay(persist_token token, const record& r) {
     last_token_ = durable_token_ = token;
     epoch_ = r.epoch;
+    if (!r.members.names.empty()) members_ = r.members;
     if (!r.entries.empty()) {
         log_.truncate(r.entries.base());
         log_.add(r.entries, r.entries.base(), r.entries.last());
@@ -59887,6 +65366,7 @@ auto basic_leader_follower<M>::open_message(const follower& f, std::size_t more,
 
 template <class M>
 void basic_leader_follower<M>::send_entries(follower& f, steady_time now, output& out) {
+    if (f.lacks_members) return;
     while (f.next <= log_.last() && !f.is_full && !(f.is_probed && f.is_asked)) {
         const std::uint64_t before = f.next - 1;
         if (before < log_.base()) return want_state(f, log_.base(), now, out);
@@ -59920,6 +65400,8 @@ void basic_leader_follower<M>::send_heartbeat(follower& f, output& out) {
     message& m = send(f.name, shipping_kind::append, out);
     m.index = commit_;
     m.entries = log_.part(before, before);
+
+    if (members_.epoch == epoch_) m.members = members_;
 }
 
 template <class M>
@@ -59978,7 +65460,7 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
 
 template <class M>
 void basic_leader_follower<M>::count_in(follower& f, output& out) {
-    if (!f.is_admitted || f.matched < std::max(commit_, begin_)) return;
+    if (!f.is_admitted || f.matched < std::max(commit_, begin_) || !are_members_known(f)) return;
     f.is_admitted = false;
     f.counts = true;
     tell({.what = kind::in_sync, .node = f.name}, out);
@@ -60016,6 +65498,7 @@ void basic_leader_follower<M>::advance(output& out) {
 template <class M>
 auto basic_leader_follower<M>::take_append(const std::string& from, const message& m, output& out)
     -> result<void> {
+    leader_commit_ = m.index;
     const epoch_log& sent = m.entries;
     std::uint64_t equal = log_.common_with(sent);
     if (equal < sent.base()) {
@@ -60128,7 +65611,8 @@ void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, outpu
                     .snapshot = {.epoch = epoch_,
                                  .index = index,
                                  .log = log_.part(base, log_.last(), true),
-                                 .state = {}}};
+                                 .state = {},
+                                 .members = stored_members()}};
     out.snapshot->snapshot.state = std::move(state);
 }
 
@@ -60253,7 +65737,7 @@ template <class M>
 void basic_leader_follower<M>::send_parts(follower& f, steady_time now, output& out) {
     if (std::exchange(f.part_of, leaving_.number) != leaving_.number) f.transfer = {};
     f.catch_up_from = leaving_.starts.base() + 1;
-    if (f.is_full) return;
+    if (f.is_full || f.lacks_members) return;
     const auto send_part = [&](std::uint64_t offset, std::size_t size) {
         message& m = send(f.name, shipping_kind::state, out);
         out.messages.back().via = channel::stream;
@@ -60356,9 +65840,12 @@ void basic_leader_follower<M>::replace_log(arriving_state a, output& out) {
     is_length_told_ = false;
     ++snapshots_installed_;
     installed_token_ = ++last_token_;
-    out.snapshot = {
-        .covers = last_token_,
-        .snapshot = {.epoch = epoch_, .index = saved_, .log = log_, .state = std::move(a.bytes)}};
+    out.snapshot = {.covers = last_token_,
+                    .snapshot = {.epoch = epoch_,
+                                 .index = saved_,
+                                 .log = log_,
+                                 .state = std::move(a.bytes),
+                                 .members = stored_members()}};
     if (!leader_.empty()) answer(leader_, saved_, out);
 }
 
@@ -60618,214 +66105,6 @@ private:
 
 }
 
-// <coterie/replication/request_error.hpp>
-namespace coterie::inline v0::replication {
-
-struct request_error {
-    explicit request_error(not_sent why) noexcept : refusal(why) {}
-    request_error(outcome how, unsigned responses_needed, unsigned responses) noexcept
-        : result(how), needed(responses_needed), got(responses) {}
-
-    [[nodiscard]] bool is_indeterminate() const noexcept { return result != outcome::refused; }
-
-    void append_to(std::string& text) const {
-        if (is_stopped) return void(text += describe(call_errc::stopped));
-        if (refusal.has_value()) return void(text += describe(*refusal));
-        text.append(describe(result)).append(" (").append(std::to_string(got));
-        text.append(" of ").append(std::to_string(needed)).append(" responses)");
-    }
-
-    std::optional<not_sent> refusal;
-    outcome result = outcome::refused;
-    unsigned needed = 0;
-    unsigned got = 0;
-
-    bool is_stopped = false;
-};
-
-[[nodiscard]] constexpr const char* describe(const request_error& e) noexcept {
-    if (e.is_stopped) return describe(call_errc::stopped);
-    return e.refusal.has_value() ? describe(*e.refusal) : describe(e.result);
-}
-
-}
-
-// <coterie/replication/detail/leaderless/map_call.hpp>
-namespace coterie::inline v0::replication::detail {
-
-template <class Value, coterie::detail::call_effect Effect>
-class map_call : public coterie::detail::call_type<Value, request_error, Effect> {
-public:
-    using begun = std::expected<std::uint64_t, call_error<request_error>>;
-
-    std::optional<call_result<Value, request_error>> take(const auto&  ,
-                                                          const auto& e) const {
-        const auto& response = *std::get_if<answered<Value>>(&e);
-        if (response.result == outcome::ok) return response.value;
-        const request_error cause(response.result, response.needed, response.got);
-        const bool is_late = response.result == outcome::timeout;
-        return std::unexpected(
-            call_error<request_error>{.code = is_late ? call_errc::timed_out : call_errc::failed,
-                                      .is_indeterminate = this->writes && cause.is_indeterminate(),
-                                      .cause = cause});
-    }
-
-protected:
-    [[nodiscard]] static begun begun_as(const std::expected<std::uint64_t, not_sent>& number) {
-        if (number.has_value()) return *number;
-        const bool is_overloaded = number.error() == not_sent::overloaded;
-        return map_call::not_applied(is_overloaded ? call_errc::overloaded : call_errc::failed,
-                                     request_error(number.error()));
-    }
-};
-
-template <class Key, class Value>
-class map_read : public map_call<Value, coterie::detail::call_effect::none> {
-public:
-    map_read(Key key, std::optional<Value> seen, const read_options& options)
-        : key_(std::move(key)), seen_(std::move(seen)), options_(options) {}
-
-    typename map_read::begun begin(auto& map, steady_time now, auto& out) const {
-        return this->begun_as(seen_.has_value() ? map.read_since(key_, *seen_, options_, now, out)
-                                                : map.read(key_, options_, now, out));
-    }
-
-private:
-    Key key_;
-    std::optional<Value> seen_;
-    read_options options_;
-};
-
-template <class Key, class Value>
-class map_write : public map_call<Value, coterie::detail::call_effect::writes> {
-public:
-    map_write(Key key, typename Value::update update, const write_options& options)
-        : key_(std::move(key)), update_(std::move(update)), options_(options) {}
-
-    typename map_write::begun begin(auto& map, steady_time now, auto& out) const {
-        return this->begun_as(map.write(key_, update_, options_, now, out));
-    }
-
-private:
-    Key key_;
-    typename Value::update update_;
-    write_options options_;
-};
-
-}
-
-// <coterie/replication/map_calls.hpp>
-namespace coterie::inline v0::replication {
-
-template <class Front, class Key, class Value>
-class map_calls : public coterie::detail::call_front<Front> {
-public:
-
-    template <class Token>
-    auto read(Key key, saturated_nanoseconds timeout, Token&& token) const {
-        return read(std::move(key), read_options(), timeout, std::forward<Token>(token));
-    }
-
-    template <class Token>
-    auto read(Key key, const read_options& options, saturated_nanoseconds timeout,
-              Token&& token) const {
-        return this->make_call(detail::map_read<Key, Value>(std::move(key), std::nullopt, options),
-                               timeout, std::forward<Token>(token));
-    }
-
-    template <class Token>
-    auto read_since(Key key, Value seen, const read_options& options, saturated_nanoseconds timeout,
-                    Token&& token) const {
-        return this->make_call(
-            detail::map_read<Key, Value>(std::move(key), std::move(seen), options), timeout,
-            std::forward<Token>(token));
-    }
-
-    template <class Token>
-    auto write(Key key, typename Value::update update, saturated_nanoseconds timeout,
-               Token&& token) const {
-        return write(std::move(key), std::move(update), write_options(), timeout,
-                     std::forward<Token>(token));
-    }
-
-    template <class Token>
-    auto write(Key key, typename Value::update update, const write_options& options,
-               saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(
-            detail::map_write<Key, Value>(std::move(key), std::move(update), options), timeout,
-            std::forward<Token>(token));
-    }
-
-protected:
-    [[nodiscard]] static std::optional<coterie::detail::responses> responses_in(
-        const store_event<Key, Value>& e) {
-        const auto* const response = std::get_if<answered<Value>>(&e);
-        if (response == nullptr) return std::nullopt;
-        return {{.first = response->request, .last = response->request}};
-    }
-};
-
-}
-
-// <coterie/replication/map_requests.hpp>
-namespace coterie::inline v0::replication {
-
-template <class Hosted, class Key, class Value>
-class map_requests : public map_calls<Hosted, Key, Value> {
-public:
-    using map_calls<Hosted, Key, Value>::read;
-    using map_calls<Hosted, Key, Value>::read_since;
-    using map_calls<Hosted, Key, Value>::write;
-
-    using request_result = std::expected<Value, request_error>;
-
-    void read(const Key& key, callback<void(request_result)> done) {
-        read(key, {}, std::move(done));
-    }
-
-    void read(const Key& key, const read_options& options, callback<void(request_result)> done) {
-        request(detail::map_read<Key, Value>(key, std::nullopt, options), std::move(done));
-    }
-
-    void read_since(const Key& key, const Value& seen, const read_options& options,
-                    callback<void(request_result)> done) {
-        request(detail::map_read<Key, Value>(key, seen, options), std::move(done));
-    }
-
-    void write(const Key& key, const typename Value::update& update,
-               callback<void(request_result)> done) {
-        write(key, update, {}, std::move(done));
-    }
-
-    void write(const Key& key, const typename Value::update& update, const write_options& options,
-               callback<void(request_result)> done) {
-        request(detail::map_write<Key, Value>(key, update, options), std::move(done));
-    }
-
-private:
-    friend Hosted;
-    map_requests() = default;
-
-    template <class Call>
-    void request(Call call, callback<void(request_result)> done) {
-        auto pass_on = [done = std::move(done)](typename Call::result result) mutable {
-            if (!done) return;
-            if (result.has_value()) return done(*std::move(result));
-            done(std::unexpected(cause_of(result.error())));
-        };
-        static_cast<Hosted&>(*this).call_once(std::move(call), std::nullopt, std::move(pass_on));
-    }
-
-    [[nodiscard]] static request_error cause_of(const call_error<request_error>& error) {
-        if (error.cause.has_value()) return *error.cause;
-        request_error cause(error.is_indeterminate ? outcome::timeout : outcome::refused, 0, 0);
-        cause.is_stopped = error.code == call_errc::stopped;
-        return cause;
-    }
-};
-
-}
-
 // <coterie/replication/merkle_tree.hpp>
 namespace coterie::inline v0::replication {
 
@@ -60894,1329 +66173,6 @@ private:
 
 }
 
-// <coterie/replication/impl/leaderless/replica_anti_entropy.hpp>
-namespace coterie::inline v0::replication {
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
-    begin_life(now);
-    items_ = item_set(life_, identity_.secret, {.timeout = options_.compare_retry});
-    items_.run_on({.limits = limits_});
-    rejoin_at_ = saturating_add(now, options_.rejoin_delay);
-    if (compares())
-        ask_for_page(out);
-    else if (options_.page_interval.count() > 0)
-        next_page_ = now;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
-    if (view.number() < view_.number() || view == view_) return;
-    view_ = view;
-
-    for (const comparison& c : comparisons_) items_.cancel(c.search);
-    comparisons_.clear();
-    adopt_view();
-    release_tokens();
-    blocked_.retry_all();
-    if (is_indexed_ && compares()) next_comparison_ = steady_time::min();
-
-    hints_.remove_if(
-        [&](const std::string& node, const auto& key) { return !is_replica(node, key.first); });
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::adopt_view() {
-    ranges_.set_view(view_);
-    if (!compares()) ranges_.trust_store();
-    std::uint64_t hash = hash_of(identity_.secret, identity_.name, view_.settled());
-    for (std::uint64_t first = 0;;) {
-        const std::uint64_t last = view_.now().same_until(first);
-
-        for (const placement::node_index n : view_.now().replicas(first))
-            hash += hash_of(identity_.secret, last, view_.now().nodes()[n].name);
-        first = last + 1;
-        if (first == 0) break;
-    }
-    full_mark_ = hash >> 2 | hashed_mark;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_mark(std::uint64_t mark, steady_time now,
-                                                  output& out) {
-    marked_ = mark;
-    next_comparison_ = now;
-    const bool is_full =
-        mark == 0 ? options_.is_new_cluster : mark == full_mark_ || mark == view_.settled();
-    if (is_full && !options_.is_restored) {
-        ranges_.trust_store();
-        rejoin_at_ = steady_time::min();
-
-        if (mark != 0) compare_now(now);
-    } else if (mark != 0 && mark != hashed_mark) {
-
-        write_mark(hashed_mark, out);
-    }
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::write_mark(std::uint64_t mark, output& out) {
-    marked_ = mark;
-    ask({.action = store_action::set_mark, .token = mark}, {.what = purpose::other}, out);
-    unsynced_.push_back({.to = {}, .what = {}});
-    begin_sync(out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-auto basic_replica<Key, Value, Mistakes>::item_of(std::uint64_t token, std::uint64_t print) noexcept
-    -> item_set::item {
-    typename item_set::item x{.token = token};
-    coterie::detail::store<std::endian::little>(print, x.id.data());
-    return x;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::note_change(std::uint64_t token, std::uint64_t before,
-                                                      std::uint64_t after) {
-    if (before == after || !compares()) return;
-    if (before != 0) (void)items_.erase(item_of(token, before));
-    if (after != 0) (void)items_.insert(item_of(token, after));
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& out) {
-    if (!compares() || !is_indexed_) return;
-    tell_ready(out);
-    items_.tick(now, found_);
-    pass_on(now, out);
-    for (comparison& c : comparisons_) {
-        if (c.request != 0 && now < c.due) continue;
-        if (c.request != 0 && c.attempts >= 5) {
-            ranges_.postpone(c.what.peer);
-            end(c, false, now, out);
-        } else {
-            c.request = 0;
-            go_on(c, now, out);
-        }
-    }
-    drop_ended();
-    if (is_copying_paused_ || !next_comparison_.has_value() || now < *next_comparison_) return;
-
-    const bool is_turn = !ranges_.has_requests() || !ranges_.is_ready() || now >= next_turn_;
-    while (comparisons_.size() < options_.max_comparisons) {
-
-        const auto next = ranges_.take(now, !comparisons_.empty() || !is_turn);
-        if (!next.has_value()) break;
-        const auto search = items_.reconcile(next->peer, next->first, next->last, now, found_);
-        if (!search.has_value()) {
-            ranges_.failed(*next, saturating_add(now, options_.compare_retry));
-            break;
-        }
-        comparisons_.push_back({.what = *next, .search = *search, .began = now});
-        pass_on(now, out);
-    }
-    const auto after = [now](std::chrono::nanoseconds pause) {
-        return saturating_add(now, std::max(pause, std::chrono::nanoseconds(1)));
-    };
-    if (is_turn)
-        next_turn_ =
-            after(options_.compare_interval / static_cast<std::int64_t>(1 + ranges_.pairs()));
-    next_comparison_ = next_turn_;
-    if (!ranges_.is_ready() || ranges_.has_requests())
-        next_comparison_ = std::min(next_turn_, after(options_.compare_retry / 8));
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::compare_now(steady_time now) {
-    if (!compares()) return;
-    ranges_.request_all();
-    blocked_.retry_all();
-    if (is_indexed_) next_comparison_ = now;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::accept_loss(const std::string& node, steady_time now) {
-    if (!compares()) return;
-    ranges_.accept_loss(node);
-    release_tokens();
-    compare_now(now);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, bool is_complete) {
-    for (auto& m : found_.messages) {
-        for (comparison& c : comparisons_)
-            if (!m.message.is_answer && c.what.peer == m.to && c.what.first == m.message.first)
-                c.asked = m.message.number;
-        const bool claim = m.message.is_answer ? is_complete
-                                               : ranges_.is_complete(m.message.first) ||
-                                                     ranges_.is_new(m.message.first);
-        answer(m.to, message::replica_request, range_comparison{std::move(m.message), claim}, out);
-    }
-    const auto events = std::exchange(found_.events, {});
-    found_.clear();
-    for (const auto& [e, after] : events) {
-        const auto c = std::ranges::find(comparisons_, e.reconciliation, &comparison::search);
-        if (c == comparisons_.end()) continue;
-        switch (e.what) {
-            case reconcile_news::missing_here:
-                for (const auto& x : e.items)
-                    if ((c->tokens.empty() || c->tokens.back() != x.token) &&
-                        !blocked_.skip(x.token, may_lack_writes(x.token), now))
-                        c->tokens.push_back(x.token);
-                break;
-            case reconcile_news::missing_there: break;
-            case reconcile_news::finished:
-                c->is_found = true;
-                go_on(*c, now, out);
-                break;
-            case reconcile_news::failed:
-                ranges_.postpone(c->what.peer);
-                end(*c, false, now, out);
-
-                ranges_.avoid(c->what.peer, saturating_add(now, 2 * (now - c->began)));
-                break;
-        }
-    }
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const range_comparison& c,
-                                                        const address& from, steady_time now,
-                                                        output& out) {
-
-    if (!compares() || !is_indexed_) return;
-    if (!c.part.is_answer) {
-
-        if (!c.is_complete) rejoin_at_ = steady_time::min();
-        if (questions_.size() >= 64) return;
-        questions_.push_back({from, view_.number(), c.part});
-        if (waiting_.empty()) return on_question(now, out);
-        return ask({.action = store_action::read_mark}, {.what = purpose::question}, out);
-    }
-    for (comparison& own : comparisons_)
-        if (own.what.peer == from && own.asked == c.part.number) {
-            own.was_complete = own.was_complete && c.is_complete;
-
-            if (c.is_complete && own.what.is_urgent && own.began < rejoin_at_) own.is_void = true;
-
-            if (m.ring != view_.number()) own.is_void = true;
-        }
-    [[maybe_unused]] const auto taken = items_.receive(from, c.part, now, found_);
-    pass_on(now, out);
-    drop_ended();
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_question(steady_time now, output& out) {
-    const question q = std::move(questions_.front());
-    questions_.erase(questions_.begin());
-    if (q.ring != view_.number()) return;
-    [[maybe_unused]] const auto taken = items_.receive(q.from, q.part, now, found_);
-    pass_on(now, out,
-            ranges_.is_complete(q.part.first, q.part.last) &&
-                !blocked_.is_missing(q.part.first, q.part.last));
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::go_on(comparison& c, steady_time now, output& out) {
-
-    if (c.search == 0 || !c.is_found || c.request != 0 || c.in_store > 0) return;
-    if (c.tokens.empty()) return end(c, !c.is_void, now, out);
-    if (is_copying_paused_) return;
-    c.request = message::replica_request | ++last_request_;
-    c.due = saturating_add(now, options_.compare_retry * (1 << c.attempts++));
-    const std::size_t size = std::min(c.tokens.size(), most_tokens);
-    answer(c.what.peer, c.request,
-           fetch_request{{c.tokens.end() - static_cast<std::ptrdiff_t>(size), c.tokens.end()}},
-           out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
-                                                     const fetch_answer<Key, Value>& f,
-                                                     const address& from, steady_time now,
-                                                     output& out) {
-    const auto c = std::ranges::find_if(comparisons_, [&](const comparison& x) {
-        return x.request == m.request && x.what.peer == from;
-    });
-    if (c == comparisons_.end()) return;
-    c->request = 0;
-    c->attempts = 0;
-    if (f.done == 0) return end(*c, false, now, out);
-
-    const std::size_t sent = std::min(c->tokens.size(), most_tokens);
-    const auto begin = c->tokens.end() - static_cast<std::ptrdiff_t>(sent);
-    const auto end_of_done =
-        begin + static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(f.done, sent));
-
-    auto entry = f.entries.begin();
-    for (auto t = begin; t != end_of_done; ++t) {
-        const auto first = entry;
-        while (entry != f.entries.end() && detail::token_for(identity_, entry->first) == *t)
-            ++entry;
-        c->is_void = c->is_void || entry == first;
-    }
-    c->tokens.erase(begin, end_of_done);
-    for (const auto& [key, value] : f.entries) {
-        const std::uint64_t token = detail::token_for(identity_, key);
-
-        if (!clock_.receive(value.changed()).has_value()) {
-            block(*c, token, now);
-            continue;
-        }
-        ++c->in_store;
-        ask({.action = store_action::merge,
-             .token = token,
-             .key = key,
-             .value = value,
-             .forgotten = forgotten_before(now),
-             .may_outgrow = true},
-            {.what = purpose::copy, .request = c->search, .key = {token, key}}, out);
-    }
-    go_on(*c, now, out);
-    drop_ended();
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_fetch_refused(comparison& c, refusal why,
-                                                           steady_time now, output& out) {
-    if (c.request == 0 || why == refusal::overloaded)
-        return;
-    c.request = 0;
-    c.attempts = 0;
-    const auto first =
-        c.tokens.end() - static_cast<std::ptrdiff_t>(std::min(c.tokens.size(), most_tokens));
-    block(c, *first, now);
-    c.tokens.erase(first);
-    go_on(c, now, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::block(comparison& c, std::uint64_t token,
-                                                steady_time now) {
-    if (!blocked_.block(token, may_lack_writes(token), options_.compare_retry, now))
-        c.is_void = c.needs_pause = true;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::release_tokens() {
-    blocked_.release(
-        [this](std::uint64_t token, steady_time t) {
-            return ranges_.has_compared_enough(token, t);
-        },
-        [this](std::uint64_t token, steady_time t) { return ranges_.has_compared_all(token, t); });
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_copied(const task& t,
-                                                    std::optional<store_errc> failure,
-                                                    steady_time now, output& out) {
-    if (!failure.has_value()) {
-        ++counts_.copied;
-        copy_failures_ = 0;
-    }
-    const auto c = std::ranges::find(comparisons_, t.request, &comparison::search);
-    if (c == comparisons_.end()) return;
-    --c->in_store;
-    if (failure.value_or(store_errc::too_large) == store_errc::too_large) {
-        if (failure.has_value()) block(*c, t.key.first, now);
-        go_on(*c, now, out);
-    } else {
-        c->needs_pause = true;
-        end(*c, false, now, out);
-    }
-    drop_ended();
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_fetch(const message& m, const fetch_request& f,
-                                                   const address& from, output& out) {
-    if (f.tokens.empty() || f.tokens.size() > most_tokens || deliveries_ >= 64) return;
-    ++deliveries_;
-
-    ask({.action = store_action::scan,
-         .token = f.tokens.front(),
-         .last = f.tokens.front(),
-         .limit = std::numeric_limits<std::size_t>::max(),
-         .max_bytes = options_.page_bytes,
-         .tokens = f.tokens},
-        {.what = purpose::fetch, .request = m.request, .from = from}, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_looked_up(const task& t,
-                                                       store_result<Key, Value>& found,
-                                                       steady_time now, output& out) {
-    --deliveries_;
-    if (found.bytes > detail::limits_in_parts(limits_).max_bytes)
-        return refuse(t.from, t.request, refusal::not_possible, out);
-    fetch_answer<Key, Value> keys{.done = std::max<std::size_t>(found.tokens_done, 1)};
-    for (auto& e : found.entries) keys.entries.emplace_back(std::move(e.key), std::move(e.value));
-    answer(t.from, t.request, std::move(keys), out);
-    if (!found.oversize.empty()) send_in_parts(now, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, steady_time now,
-                                              output& out) {
-    items_.cancel(c.search);
-    c.search = 0;
-    c.request = 0;
-    if (!is_good) {
-        ranges_.failed(c.what, saturating_add(now, options_.compare_retry));
-        if (!c.needs_pause) return;
-        if (copy_pause_end_ <= now)
-            copy_pause_end_ =
-                saturating_add(now, detail::doubled(options_.compare_retry, copy_failures_++, 6));
-        return ranges_.avoid(c.what.peer, copy_pause_end_);
-    }
-    ++counts_.compared;
-    ranges_.succeeded(c.what, c.began, c.was_complete, saturating_add(now, options_.compare_retry));
-    release_tokens();
-    if (ranges_.complete() < ranges_.size() || ranges_.has_requests())
-        next_comparison_ = now;
-    tell_ready(out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
-    if (!ranges_.is_ready() || blocked_.has_missing()) return;
-    if (view_.next() == nullptr) {
-        if (marked_ != full_mark_) write_mark(full_mark_, out);
-    } else if (std::exchange(told_ready_, view_.number()) != view_.number()) {
-        unsynced_.push_back({.to = {}, .what = {}, .ready_for = view_.number()});
-        begin_sync(out);
-    }
-}
-
-}
-
-// <coterie/replication/impl/leaderless/replica_handoff.hpp>
-namespace coterie::inline v0::replication {
-
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_replica<Key, Value, Mistakes>::is_ours(std::uint64_t token) const {
-
-    return newest_ring_ > view_.number() || is_replica(identity_.name, token);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_replica<Key, Value, Mistakes>::is_replica(const std::string& node,
-                                                     std::uint64_t token) const {
-    const auto has = [&](const placement::hash_ring& ring) {
-        return std::ranges::any_of(ring.replicas(token), [&](placement::node_index n) {
-            return ring.nodes()[n].name == node;
-        });
-    };
-    return has(view_.now()) || (view_.next() != nullptr && has(*view_.next()));
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::forget(std::uint64_t token, const Key& key,
-                                                 const Value& value, output& out) {
-    ask({.action = store_action::forget, .token = token, .key = key, .value = value},
-        {.what = purpose::forget, .key = {token, key}}, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Value& value,
-                                                        bool is_held, steady_time now,
-                                                        output& out) {
-
-    const bool is_too_old = value.changed() < forgotten_before(now) && is_held;
-    if (is_too_old || value == Value()) {
-        ++counts_.expired;
-        hints_.call_again(t.from, now);
-        if (hints_.remove(t.from, t.key) && !is_ours(t.key.first))
-            forget(t.key.first, t.key.second, value, out);
-        return;
-    }
-    unsigned failures = 0;
-    if (const auto last = std::ranges::find(handovers_, t.from, &handover::to);
-        last != handovers_.end()) {
-        failures = last->failures + 1;
-        handovers_.erase(last);
-    }
-
-    const auto pause =
-        detail::doubled(time_for(encode(value).size(), options_.hint_rate), failures, 8);
-    hints_.call_again(t.from, saturating_add(now, std::max(options_.hint_retry, pause)));
-    handovers_.push_back({.request = message::replica_request | ++last_request_,
-                          .to = t.from,
-                          .key = t.key,
-                          .value = value,
-                          .failures = failures});
-    send_or_compare(handovers_.back(), t.is_likely_there, now, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::send_or_compare(const handover& h, bool is_likely_there,
-                                                          steady_time now, output& out) {
-    if (is_likely_there)
-        return answer(h.to, h.request,
-                      read_request<Key>{.key = h.key.second, .only_fingerprint = true}, out);
-    answer(h.to, h.request, write_request<Key, Value>{h.key.second, h.value, {.durable = true}, {}},
-           out);
-    if (std::vector<std::byte> scratch; oversize_.contains(h.key.first) &&
-                                        !detail::read_back(h.key.second, h.value, limits_, scratch))
-        send_in_parts(now, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_handed_over(const message& m, const address& from,
-                                                         steady_time now, output& out) {
-    const auto at = std::ranges::find(handovers_, m.request, &handover::request);
-    if (at == handovers_.end() || at->to != from) return;
-    const auto* const theirs = std::get_if<fingerprint_answer>(&m.what);
-    const bool is_there =
-        theirs != nullptr && theirs->fingerprint == at->value.fingerprint(identity_.secret);
-    if (theirs != nullptr && !is_there) {
-        at->request = message::replica_request | ++last_request_;
-        return send_or_compare(*at, false, now, out);
-    }
-    if (!is_there && !std::holds_alternative<write_answer>(m.what)) {
-
-        at->request = 0;
-        at->value = Value();
-        return;
-    }
-    const handover h = std::move(*at);
-    handovers_.erase(at);
-    ++counts_.handed_over;
-    const std::uint64_t bytes = is_there ? 0 : encode(h.value).size();
-    hints_.call_again(from, saturating_add(now, time_for(bytes, options_.hint_rate)));
-    if (hints_.remove(from, h.key) && !is_ours(h.key.first))
-        forget(h.key.first, h.key.second, h.value, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::hand_over(const stored_entry<Key, Value>& e,
-                                                    steady_time now) {
-    const std::pair key(e.token, e.key);
-    if (hints_.is_wanted(key)) return;
-    const std::size_t bytes = encode(e.key).size() + encode(e.value).size();
-
-    std::size_t nodes = view_.now().replicas(e.token).size();
-    if (view_.next() != nullptr) nodes += view_.next()->replicas(e.token).size();
-    if (hints_.bytes() + nodes * bytes > options_.max_hint_bytes) return;
-    const auto to_all = [&](const placement::hash_ring& ring) {
-        for (const placement::node_index n : ring.replicas(e.token))
-            (void)hints_.add(ring.nodes()[n].name, key, {bytes, true}, options_.max_hint_bytes,
-                             now);
-    };
-    to_all(view_.now());
-    if (view_.next() != nullptr) to_all(*view_.next());
-}
-
-}
-
-// <coterie/replication/impl/leaderless/replica_lifecycle.hpp>
-namespace coterie::inline v0::replication {
-
-template <class Key, replicated_value Value, class Mistakes>
-basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity, ring_view view,
-                                                   const replica_options& options,
-                                                   any_wall_clock clock)
-    : identity_(std::move(identity)),
-      options_(coterie::detail::checked(options)),
-      made_at_(clock.now()),
-      clock_({}, std::move(clock)),
-      view_(std::move(view)),
-      ranges_(identity_.name, options.least_w),
-      items_(identity_.boot, identity_.secret, {.timeout = options.compare_retry}) {
-    COTERIE_ASSERT(identity_.token_of != nullptr);
-
-    options_.compare_retry = std::min(options_.compare_retry, std::chrono::nanoseconds::max() / 64);
-    adopt_view();
-    begin_life({});
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::begin_life(steady_time now) {
-    life_ = detail::life_number(identity_, made_at_, now);
-
-    last_request_ = life_ >> 2;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::count(store_errc failure) noexcept {
-    switch (failure) {
-        case store_errc::no_space: ++counts_.no_space; break;
-        case store_errc::too_large: ++counts_.too_large; break;
-        case store_errc::failed: ++counts_.store_failures; break;
-    }
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-replica_status basic_replica<Key, Value, Mistakes>::status() const {
-    replica_status s = counts_;
-    s.ring = view_.number();
-    s.waiting = waiting_.size();
-    s.unsynced = unsynced_.size();
-    s.hint_bytes = hints_.bytes();
-    s.hint_nodes = hints_.nodes();
-    s.ranges = ranges_.size();
-    s.complete = ranges_.complete();
-    s.keys = items_.status().items;
-    s.to_compare = ranges_.waiting();
-    s.other_cluster = items_.status().refused_other_cluster;
-    s.blocked = blocked_.size();
-    const std::uint64_t passed = page_end_.has_value() && !is_verify_wanted_ ? page_end_->first : 0;
-    if (is_verify_wanted_ || is_verifying_)
-        s.to_verify = 1'000'000 - passed / (last_token / 1'000'000 + 1);
-    return s;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
-    while (waiting_.size() < options_.max_waiting) {
-        const auto next = hints_.take(now, saturating_add(now, options_.hint_retry));
-        if (!next.has_value()) break;
-        ask({.action = store_action::read, .token = next->key.first, .key = next->key.second},
-            {.what = purpose::hint,
-             .from = next->node,
-             .key = next->key,
-             .is_likely_there = next->is_likely_there},
-            out);
-    }
-    sent_parts_.tick(now);
-    received_parts_.tick(now);
-    blocked_.tick(now, [&](std::uint64_t token) {
-        ranges_.request_range(token);
-        if (is_indexed_) next_comparison_ = now;
-    });
-    compare_next(now, out);
-    if (next_page_.has_value() && now >= *next_page_) ask_for_page(out);
-    if (next_sync_.has_value() && now >= *next_sync_) begin_sync(out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() const {
-    std::optional<steady_time> first;
-    if (waiting_.size() < options_.max_waiting) first = hints_.next_due();
-    const auto add = [&](const std::optional<steady_time>& t) {
-        if (t.has_value() && (!first.has_value() || *t < *first)) first = t;
-    };
-    add(next_page_);
-    add(blocked_.next_deadline());
-    add(sent_parts_.next_deadline());
-    add(received_parts_.next_deadline());
-    if (!is_syncing_) add(next_sync_);
-    if (!is_copying_paused_) add(next_comparison_);
-    add(items_.next_deadline());
-    for (const comparison& c : comparisons_)
-        if (c.request != 0) add(c.due);
-    return first;
-}
-
-}
-
-// <coterie/replication/impl/leaderless/replica_requests.hpp>
-namespace coterie::inline v0::replication {
-
-template <class Key, replicated_value Value, class Mistakes>
-template <class What>
-void basic_replica<Key, Value, Mistakes>::answer(const std::string& to, std::uint64_t request,
-                                                 What&& what, output& out) {
-    auto& sent = out.messages.emplace_back();
-    sent.via = options_.via;
-    sent.to = to;
-    sent.message.request = request;
-    sent.message.ring = view_.number();
-    sent.message.what = std::forward<What>(what);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::send_in_parts(steady_time now, output& out) {
-    auto& last = out.messages.back();
-    auto part = sent_parts_.offer(last.to, ++last_request_, encode(last.message), limits_, now);
-    if (part.has_value())
-        last.message.what = *std::move(part);
-    else if (std::holds_alternative<write_request<Key, Value>>(last.message.what))
-        out.messages.pop_back();
-    else
-        last.message.what = refusal_answer{refusal::overloaded};
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_part(const message& m, const message_part& part,
-                                                  const address& from, steady_time now,
-                                                  output& out) {
-    if (part.bytes.empty()) {
-        if (auto next = sent_parts_.next(from, part, limits_, now))
-            answer(from, m.request, *std::move(next), out);
-        return;
-    }
-    auto next = received_parts_.take(from, m, limits_, now);
-    if (!next.has_value()) return;
-    if (!std::holds_alternative<message_part>(next->what))
-        return (void)receive(from, *next, now, out);
-    answer(from, m.request, std::move(next->what), out);
-
-    for (comparison& c : comparisons_)
-        if (c.request == m.request)
-            c.due = saturating_add(now, detail::doubled(options_.compare_retry, c.attempts, 5));
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::refuse(const std::string& to, std::uint64_t request,
-                                                 refusal why, output& out) {
-    ++counts_.refused;
-    answer(to, request, refusal_answer{why}, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const message& m) const {
-    if (waiting_.size() >= options_.max_waiting) return refusal::overloaded;
-    const auto* const write = std::get_if<write_request<Key, Value>>(&m.what);
-    const bool needs_sync = write != nullptr
-                                ? write->answers.durable
-                                : std::holds_alternative<update_request<Key, Value>>(m.what);
-    if (needs_sync && waiting_.size() + unsynced_.size() >= options_.max_waiting)
-        return refusal::overloaded;
-
-    if ((m.request & message::replica_request) != 0) return std::nullopt;
-
-    const std::uint64_t own = view_.number();
-    const bool is_read = std::holds_alternative<read_request<Key>>(m.what);
-    if (m.ring < own || m.ring > own + 1) return refusal::wrong_ring;
-    const auto* const update = std::get_if<update_request<Key, Value>>(&m.what);
-    if ((!is_read && update == nullptr) || !compares()) return std::nullopt;
-    const std::uint64_t token = detail::token_for(
-        identity_, is_read ? std::get<read_request<Key>>(m.what).key : update->key);
-    if ((ranges_.is_complete(token) && !blocked_.is_missing(token, token)) || !is_ours(token))
-        return std::nullopt;
-
-    const bool is_half_of_it = is_read && ranges_.is_new(token) && m.ring <= own;
-    return is_half_of_it ? std::nullopt : std::optional(refusal::incomplete);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) {
-    waiting_.push(std::move(t));
-    o.limits = limits_;
-
-    o.drops_damaged = compares() && ranges_.size() > 0 && !ranges_.all().front().peers.empty();
-    out.events.emplace_back().event = std::move(o);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(
-    const address& from, const message& m, steady_time now, output& out) {
-    if (const auto* c = std::get_if<range_comparison>(&m.what)) {
-        on_comparison(m, *c, from, now, out);
-        return {};
-    }
-    if (const auto* f = std::get_if<fetch_answer<Key, Value>>(&m.what)) {
-        on_fetched(m, *f, from, now, out);
-        return {};
-    }
-    if (const auto* part = std::get_if<message_part>(&m.what)) {
-        on_part(m, *part, from, now, out);
-        return {};
-    }
-    if (const auto* no = std::get_if<refusal_answer>(&m.what)) {
-        for (comparison& c : comparisons_)
-            if (c.request == m.request && c.what.peer == from)
-                on_fetch_refused(c, no->why, now, out);
-        drop_ended();
-    }
-    if (m.what.index() > 4) {
-        on_handed_over(m, from, now, out);
-        return {};
-    }
-    if (const auto why = objection(m)) {
-        refuse(from, m.request, *why, out);
-        return {};
-    }
-    if ((m.request & message::replica_request) == 0) newest_ring_ = std::max(newest_ring_, m.ring);
-    if (const auto* fetch = std::get_if<fetch_request>(&m.what)) {
-        on_fetch(m, *fetch, from, out);
-    } else if (const auto* read = std::get_if<read_request<Key>>(&m.what)) {
-        ++counts_.reads;
-        const std::uint64_t token = detail::token_for(identity_, read->key);
-        ask({.action = store_action::read,
-             .token = token,
-             .key = read->key,
-             .forgotten = surely_forgotten_before(now)},
-            {.what = read->only_fingerprint ? purpose::fingerprint : purpose::value,
-             .request = m.request,
-             .from = from,
-             .key = {token, Key()},
-             .age = read->wants_age ? age_of(read->key, now) : std::nullopt},
-            out);
-    } else if (const auto* write = std::get_if<write_request<Key, Value>>(&m.what)) {
-        ++counts_.writes;
-
-        if (!clock_.receive(write->value.changed()).has_value()) {
-            refuse(from, m.request, refusal::clock_ahead, out);
-            return {};
-        }
-        if (!write->hinted_for.empty() && hints_.bytes() >= options_.max_hint_bytes) {
-            refuse(from, m.request, refusal::overloaded, out);
-            return {};
-        }
-        const std::uint64_t token = detail::token_for(identity_, write->key);
-        ask({.action = store_action::merge,
-             .token = token,
-             .key = write->key,
-             .value = write->value,
-             .forgotten = forgotten_before(now),
-             .is_held = !write->hinted_for.empty() && !is_ours(token),
-             .may_outgrow = (m.request & message::replica_request) != 0},
-            {.what = purpose::write,
-             .request = m.request,
-             .from = from,
-             .answers = write->answers,
-             .key = {token, write->key},
-             .hinted_for = write->hinted_for,
-             .bytes = write->hinted_for.empty()
-                          ? 0
-                          : encode(write->key).size() + encode(write->value).size()},
-            out);
-    } else if (const auto* update = std::get_if<update_request<Key, Value>>(&m.what)) {
-
-        if (!updates_.insert(hash_of(identity_.secret, from, m.request), now)) return {};
-        ++counts_.writes;
-        const auto time = clock_.now();
-        if (!time.has_value()) {
-            refuse(from, m.request, refusal::clock_ahead, out);
-            return {};
-        }
-
-        constexpr std::uint64_t low = 0xFFFF'FFFF;
-        const std::uint64_t life = (life_ & ~low) | (++lives_ & low);
-        const std::uint64_t token = detail::token_for(identity_, update->key);
-        ask({.action = store_action::update,
-             .token = token,
-             .key = update->key,
-             .update = update->update,
-             .stamp = {.time = *time,
-                       .writer = {.id = number_of(identity_.name), .incarnation = life}},
-             .forgotten = forgotten_before(now),
-             .is_held = !is_ours(token)},
-            {.what = purpose::update,
-             .request = m.request,
-             .from = from,
-             .key = {token, update->key}},
-            out);
-    }
-    return {};
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::age_of(const Key& key,
-                                                                         steady_time now) const {
-
-    if (!compares() || view_.next() != nullptr) return std::nullopt;
-    const std::uint64_t token = detail::token_for(identity_, key);
-    const auto time = ranges_.current_as_of(token, now);
-    if (!time.has_value() || blocked_.contains(token)) return std::nullopt;
-    return static_cast<std::uint64_t>((now - *time).count());
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::forgotten_before(steady_time now) {
-    const auto wall = clock_.now();
-    if (!wall.has_value()) return {};
-    if (!first_wall_.has_value()) first_wall_.emplace(now, wall->word() >> 16);
-
-    const auto ms = std::chrono::ceil<std::chrono::milliseconds>(options_.grace).count();
-
-    const auto passed = std::chrono::floor<std::chrono::milliseconds>(now - first_wall_->first);
-
-    const std::uint64_t physical =
-        std::min(wall->word() >> 16,
-                 first_wall_->second + static_cast<std::uint64_t>(passed.count()) + tolerance);
-    if (ms < 0 || physical <= static_cast<std::uint64_t>(ms)) return {};
-    return causality::hybrid_timestamp::from_word((physical - static_cast<std::uint64_t>(ms))
-                                                  << 16);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::surely_forgotten_before(
-    steady_time now) {
-    const std::uint64_t limit = forgotten_before(now).word();
-    return causality::hybrid_timestamp::from_word(limit - std::min(limit, tolerance << 16));
-}
-
-}
-
-// <coterie/replication/impl/leaderless/replica_scans.hpp>
-namespace coterie::inline v0::replication {
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::verify_now(steady_time now) noexcept {
-
-    (compares() && !is_indexed_ ? is_verifying_ : is_verify_wanted_) = true;
-    if (!is_page_asked_) next_page_ = now;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::ask_for_page(output& out) {
-    next_page_.reset();
-    is_page_asked_ = true;
-    if (std::exchange(is_verify_wanted_, false)) {
-        is_verifying_ = true;
-        page_end_.reset();
-    }
-    operation o{.action = store_action::scan,
-                .last = last_token,
-                .limit = options_.page,
-                .max_bytes = options_.page_bytes};
-    if (page_end_.has_value()) {
-        std::tie(o.token, o.key) = *page_end_;
-        o.is_after_key = true;
-    }
-    ask(std::move(o), {.what = purpose::page}, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page, steady_time now,
-                                                  output& out) {
-    page_failures_ = 0;
-    is_page_asked_ = false;
-    auto& entries = page.entries;
-    const bool is_last = entries.size() < options_.page && page.bytes < options_.page_bytes;
-    if (is_indexed_) find_vanished(entries, is_last, now, out);
-    const causality::hybrid_timestamp limit = surely_forgotten_before(now);
-    for (const stored_entry<Key, Value>& e : entries) {
-        if (!is_indexed_) note_change(e.token, 0, fingerprint_of(identity_.secret, e.key, e.value));
-        if (detail::is_deleted_before(e.value, limit)) {
-            ++counts_.forgotten;
-            forget(e.token, e.key, e.value, out);
-        } else if (!is_ours(e.token)) {
-            hand_over(e, now);
-        }
-    }
-    counts_.passes += is_last ? 1 : 0;
-    page_end_.reset();
-    if (!is_last) page_end_.emplace(entries.back().token, std::move(entries.back().key));
-    is_verifying_ = is_verifying_ && !is_last;
-    if (is_verify_wanted_ || is_verifying_ || (!is_indexed_ && !is_last)) return ask_for_page(out);
-    if (!std::exchange(is_indexed_, true) && compares())
-        ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
-    if (options_.page_interval.count() > 0)
-        next_page_ = saturating_add(
-            now, std::max(options_.page_interval, time_for(page.bytes, options_.scan_rate)));
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_page_failed(const store_result<Key, Value>& page,
-                                                         steady_time now) {
-    is_page_asked_ = false;
-    const auto pause = std::max(options_.page_interval, options_.compare_retry);
-    next_page_ = saturating_add(
-        now, page.damaged.empty() ? detail::doubled(pause, page_failures_++, 6) : pause / 16);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::find_vanished(
-    const std::vector<stored_entry<Key, Value>>& page, bool is_last, steady_time now, output& out) {
-    std::vector<std::uint64_t> vanished;
-    auto entry = page.begin();
-    items_.items().for_each({.token = page_end_.has_value() ? page_end_->first : 0, .hash = 0},
-                            {.token = is_last ? last_token : page.back().token, .hash = last_token},
-                            [&](const item_position& at, const auto&  ) {
-                                while (entry != page.end() && entry->token < at.token) ++entry;
-                                const bool is_there =
-                                    (entry != page.end() && entry->token == at.token) ||
-                                    (page_end_.has_value() && page_end_->first == at.token);
-                                if (!is_there && (vanished.empty() || vanished.back() != at.token))
-                                    vanished.push_back(at.token);
-                                return true;
-                            });
-    for (const std::uint64_t token : vanished) on_damaged(token, now, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_damaged(std::uint64_t token, steady_time now,
-                                                     output& out) {
-    ++counts_.damaged;
-    reindex(token, {});
-
-    ask({.action = store_action::scan,
-         .token = token,
-         .last = token,
-         .limit = std::numeric_limits<std::size_t>::max()},
-        {.what = purpose::reindex, .key = {token, Key()}}, out);
-    if (!ranges_.has_peers(token)) return;
-    if (!blocked_.block(token, true, options_.compare_retry, now)) {
-        ranges_.distrust(token);
-        if (is_indexed_) next_comparison_ = now;
-    }
-
-    if (marked_ != hashed_mark) write_mark(hashed_mark, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::reindex(
-    std::uint64_t token, const std::vector<stored_entry<Key, Value>>& entries) {
-    std::vector<item_set::item> old;
-    items_.items().for_each({.token = token, .hash = 0}, {.token = token, .hash = last_token},
-                            [&](const item_position&  , const item_set::item& x) {
-                                old.push_back(x);
-                                return true;
-                            });
-    for (const item_set::item& x : old) (void)items_.erase(x);
-    for (const auto& e : entries)
-        note_change(token, 0, fingerprint_of(identity_.secret, e.key, e.value));
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::scan(std::uint64_t first,
-                                                                       std::size_t max_keys,
-                                                                       output& out) {
-    if (scans_.size() >= most_scans || waiting_.size() >= options_.max_waiting) return std::nullopt;
-    const std::uint64_t request = message::replica_request | ++last_request_;
-    scans_.push_back({request, {}});
-    ask({.action = store_action::scan,
-         .token = first,
-         .last = last_token,
-         .limit = max_keys,
-         .max_bytes = options_.page_bytes,
-         .keeps_tokens_whole = true},
-        {.what = purpose::scan, .request = request, .key = {first, Key()}}, out);
-    return request;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result<Key, Value>& page,
-                                                     output& out) {
-    const auto at = std::ranges::find(scans_, t.request, &scan_slot::first);
-    if (at == scans_.end()) return;
-    const std::uint64_t last = page.has_more ? page.entries.back().token : last_token;
-    const bool is_whole = page.outcome.has_value() && ranges_.complete() == ranges_.size() &&
-                          !blocked_.is_missing(t.key.first, last);
-    if (is_whole) {
-        std::erase_if(page.entries,
-                      [this](const auto& e) { return !is_replica(identity_.name, e.token); });
-        at->second = {.entries = std::move(page.entries), .last = last, .bytes = page.bytes};
-    } else {
-        scans_.erase(at);
-    }
-    out.events.push_back(
-        {.event = answered<Value>{.request = t.request,
-                                  .result = is_whole ? outcome::ok : outcome::partial}});
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-scanned_page<Key, Value> basic_replica<Key, Value, Mistakes>::take_page(std::uint64_t request) {
-    const auto at = std::ranges::find(scans_, request, &scan_slot::first);
-    if (at == scans_.end()) return {};
-    scanned_page<Key, Value> page = std::move(at->second);
-    scans_.erase(at);
-    return page;
-}
-
-}
-
-// <coterie/replication/impl/leaderless/replica_storage.hpp>
-namespace coterie::inline v0::replication {
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result, steady_time now,
-                                               output& out) {
-    COTERIE_ASSERT(!waiting_.empty());
-    const task t = waiting_.pop();
-    if (t.what == purpose::question) return on_question(now, out);
-    for (const std::uint64_t token : result.damaged) on_damaged(token, now, out);
-    if (!result.outcome.has_value()) return on_failure(t, result, now, out);
-    oversize_.insert(result.oversize.begin(), result.oversize.end());
-
-    if (t.what <= purpose::fingerprint && (t.request & message::replica_request) == 0 &&
-        blocked_.is_missing(t.key.first, t.key.first) && !ranges_.is_new(t.key.first))
-        return refuse(t.from, t.request, refusal::incomplete, out);
-    note_change(t.key.first, result.before, result.after);
-    if (result.before != result.after) {
-        unsynced_keys_.insert(t.key.first);
-        if (options_.sync_interval.count() > 0 && !next_sync_.has_value())
-            next_sync_ = saturating_add(now, options_.sync_interval);
-    }
-    const bool is_durable =
-        !unsynced_keys_.contains(t.key.first) && !syncing_keys_.contains(t.key.first);
-    switch (t.what) {
-        case purpose::value: {
-            std::vector<std::byte> scratch;
-            const bool is_oversize =
-                oversize_.contains(t.key.first) &&
-                !detail::read_back(t.key.second, result.value, limits_, scratch);
-            answer(t.from, t.request,
-                   state_answer<Value>{std::move(result.value), t.age, is_durable}, out);
-            if (is_oversize) send_in_parts(now, out);
-            break;
-        }
-        case purpose::fingerprint:
-
-            if ((t.request & message::replica_request) != 0)
-                hold(t,
-                     {.what = fingerprint_answer{result.value.fingerprint(identity_.secret), true}},
-                     out);
-            else
-                answer(t.from, t.request,
-                       fingerprint_answer{result.value.fingerprint(identity_.secret), is_durable},
-                       out);
-            break;
-        case purpose::write:
-            if (!t.hinted_for.empty() && t.hinted_for != identity_.name &&
-                !hints_.add(t.hinted_for, t.key, {.bytes = t.bytes}, options_.max_hint_bytes, now))
-                return refuse(t.from, t.request, refusal::overloaded, out);
-
-            std::erase_if(handovers_, [&](const handover& h) {
-                return h.to == t.hinted_for && coterie::detail::is_same_value(h.key, t.key);
-            });
-            if (t.answers.applied) answer(t.from, t.request, write_answer{false}, out);
-            if (t.answers.durable) hold(t, {.what = write_answer{true}}, out);
-            break;
-        case purpose::update:
-            if (result.is_refused)
-                refuse(t.from, t.request, refusal::not_possible, out);
-            else
-                hold(t, {.what = state_answer<Value>{std::move(result.value)}}, out);
-            break;
-        case purpose::hint: on_hint_value(t, result.value, result.is_held, now, out); break;
-        case purpose::page: on_page(result, now, out); break;
-        case purpose::forget: break;
-        case purpose::mark: on_mark(result.mark, now, out); break;
-        case purpose::copy: on_copied(t, std::nullopt, now, out); break;
-        case purpose::fetch: on_looked_up(t, result, now, out); break;
-        case purpose::reindex: reindex(t.key.first, result.entries); break;
-        case purpose::scan: on_scanned(t, result, out); break;
-        case purpose::question:
-        case purpose::other: break;
-    }
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
-                                                     store_result<Key, Value>& result,
-                                                     steady_time now, output& out) {
-    const store_errc failure = result.outcome.error();
-    if (result.damaged.empty()) count(failure);
-    const refusal why = failure == store_errc::failed      ? refusal::store_failed
-                        : failure == store_errc::too_large ? refusal::not_possible
-                                                           : refusal::overloaded;
-    if (t.what <= purpose::update || t.what == purpose::fetch) refuse(t.from, t.request, why, out);
-    if (t.what == purpose::fetch) --deliveries_;
-    if (t.what == purpose::page) on_page_failed(result, now);
-    if (t.what == purpose::other) marked_ = 0;
-    if (t.what == purpose::mark) next_comparison_ = now;
-    if (t.what == purpose::copy) on_copied(t, failure, now, out);
-    if (t.what == purpose::scan) on_scanned(t, result, out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::hold(const task& t, message m, output& out) {
-    m.request = t.request;
-    unsynced_.push_back({.to = t.from, .what = std::move(m)});
-    begin_sync(out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::begin_sync(output& out) {
-
-    if (is_syncing_) return;
-    next_sync_.reset();
-    is_syncing_ = true;
-    covered_ = unsynced_.size();
-    syncing_keys_.insert(unsynced_keys_);
-    unsynced_keys_.clear();
-    out.events.push_back({.event = sync_request()});
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::synced(std::expected<void, store_errc> result,
-                                                 steady_time now, output& out) {
-    COTERIE_ASSERT(is_syncing_);
-    if (!result.has_value()) count(result.error());
-    const auto end = unsynced_.begin() + static_cast<std::ptrdiff_t>(covered_);
-    for (auto a = unsynced_.begin(); a != end; ++a) {
-        if (a->to.empty()) {
-            if (!result.has_value())
-                told_ready_ = marked_ = 0;
-            else if (a->ready_for == view_.number())
-                out.events.push_back({.event = ready_for_change{a->ready_for}});
-        } else if (result.has_value())
-            answer(a->to, a->what.request, std::move(a->what.what), out);
-        else
-            refuse(a->to, a->what.request, refusal::store_failed, out);
-    }
-    unsynced_.erase(unsynced_.begin(), end);
-    if (result.has_value()) syncing_keys_.clear();
-    is_syncing_ = false;
-    if (!unsynced_.empty())
-        begin_sync(out);
-    else if (!result.has_value() && options_.sync_interval.count() > 0)
-        next_sync_ = saturating_add(now, options_.sync_interval);
-}
-
-}
-
-// <coterie/replication/replica.hpp>
-namespace coterie::inline v0::replication {
-
-template <class Key, replicated_value Value>
-using replica = basic_replica<Key, Value>;
-
-}
-
-// <coterie/replication/replicated_map.hpp>
-namespace coterie::inline v0::replication {
-
-struct replicated_map_options {
-
-    coordinator_options requests{};
-    replica_options copies{};
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (const char* const bad = requests.find_bad()) return bad;
-        return copies.find_bad();
-    }
-};
-
-struct replicated_map_status {
-    coordinator_status requests;
-    replica_status copies;
-
-    void append_to(std::string& out) const {
-        requests.append_to(out);
-        copies.append_to(out);
-    }
-};
-
-template <class Key, replicated_value Value, class Mistakes = no_mistakes>
-class replicated_map {
-public:
-    using address = std::string;
-    using message = store_message<Key, Value>;
-    using event = store_event<Key, Value>;
-    using output = store_output<Key, Value>;
-    using error = store_message_errc;
-
-    template <class Front>
-    using hosted_calls = map_calls<Front, Key, Value>;
-
-    template <class Hosted>
-    using hosted_requests = map_requests<Hosted, Key, Value>;
-
-    explicit replicated_map(const store_identity<Key>& identity, const ring_view& view,
-                            const replicated_map_options& options = {})
-        : replicated_map(identity, view, options, system_clock()) {}
-
-    template <class Clock>
-    replicated_map(const store_identity<Key>& identity, const ring_view& view,
-                   const replicated_map_options& options, Clock&& clock)
-
-        : requests_(identity, view, options.requests, static_cast<Clock>(clock)),
-          copies_(identity, view, options.copies, std::forward<Clock>(clock)) {}
-
-    template <class Host>
-        requires requires(const Host& node) { node.wall_clock(); }
-    replicated_map(const Host& node, const ring_view& view,
-                   const replicated_map_options& options = {}, const hash_key& secret = {})
-        : replicated_map({.name = node.name(), .boot = node.boot(), .secret = secret}, view,
-                         options, node.wall_clock()) {}
-
-    std::expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
-                                                steady_time now, output& out) {
-        return requests_.read(key, options, now, out);
-    }
-
-    std::expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
-                                                      const read_options& options, steady_time now,
-                                                      output& out) {
-        return requests_.read_since(key, seen, options, now, out);
-    }
-
-    std::expected<std::uint64_t, not_sent> write(const Key& key,
-                                                 const typename Value::update& update,
-                                                 const write_options& options, steady_time now,
-                                                 output& out) {
-        return requests_.write(key, update, options, now, out);
-    }
-
-    void done(store_result<Key, Value>& result, steady_time now, output& out) {
-        integrity_.guard([&] { copies_.done(result, now, out); });
-    }
-
-    void synced(std::expected<void, store_errc> result, steady_time now, output& out) {
-        integrity_.guard([&] { copies_.synced(result, now, out); });
-    }
-
-    void set_reachable(const std::string& node, bool is_reachable, steady_time now) {
-        requests_.set_reachable(node, is_reachable, now);
-        if (is_reachable) copies_.reach(node, now);
-    }
-
-    void compare_now(steady_time now) { copies_.compare_now(now); }
-
-    void pause_copying(bool is_paused) noexcept { copies_.pause_copying(is_paused); }
-
-    void verify_now(steady_time now) noexcept { copies_.verify_now(now); }
-
-    [[nodiscard]] std::vector<std::string> awaited_peers() const { return copies_.awaited_peers(); }
-
-    void accept_loss(const std::string& node, steady_time now) { copies_.accept_loss(node, now); }
-
-    std::optional<std::uint64_t> scan(std::uint64_t first, std::size_t max_keys, output& out) {
-        return integrity_.guard([&] { return copies_.scan(first, max_keys, out); });
-    }
-
-    scanned_page<Key, Value> take_page(std::uint64_t request) {
-        return integrity_.guard([&] { return copies_.take_page(request); });
-    }
-
-    void set_ring(const ring_view& view) {
-        requests_.set_ring(view);
-        integrity_.guard([&] { copies_.set_ring(view); });
-    }
-
-    auto take_changed_members() { return requests_.take_changed_members(); }
-
-    [[nodiscard]] bool is_intact() const noexcept { return integrity_.is_intact(); }
-
-    [[nodiscard]] const hash_key& secret() const noexcept { return copies_.secret(); }
-
-    void run_on(const host_traits& host) {
-        requests_.run_on(host);
-        copies_.run_on(host);
-    }
-
-    void start(steady_time now, output& out) {
-        requests_.start(now, out);
-        integrity_.guard([&] { copies_.start(now, out); });
-    }
-    std::expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                       output& out) {
-
-        if (const auto* w = std::get_if<write_request<Key, Value>>(&m.what))
-            requests_.observe(w->value.changed());
-        return integrity_.guard([&] {
-            if (m.is_for_replica()) return copies_.receive(from, m, now, out);
-            return requests_.receive(from, m, now, out);
-        });
-    }
-    void tick(steady_time now, output& out) {
-        integrity_.guard([&] { requests_.tick(now, out); });
-        integrity_.guard([&] { copies_.tick(now, out); });
-    }
-    [[nodiscard]] std::optional<steady_time> next_deadline() const {
-        const auto a = requests_.next_deadline(), b = copies_.next_deadline();
-        return a.has_value() && (!b.has_value() || *a < *b) ? a : b;
-    }
-    [[nodiscard]] replicated_map_status status() const {
-        return {requests_.status(), copies_.status()};
-    }
-
-private:
-    basic_coordinator<Key, Value, Mistakes> requests_;
-    basic_replica<Key, Value, Mistakes> copies_;
-    detail::integrity integrity_;
-};
-
-}
-
 // <coterie/replication/siblings.hpp>
 namespace coterie::inline v0::replication {
 
@@ -62235,6 +66191,7 @@ public:
     using update = sibling_update<T>;
     static constexpr bool needs_state = true;
     static constexpr bool is_repeatable = true;
+    static constexpr bool needs_quorum = false;
 
     [[nodiscard]] std::vector<T> values() const {
         std::vector<T> once;
@@ -62412,6 +66369,117 @@ private:
 
 #if defined(COTERIE_WITH_SIM)
 
+// <coterie/sim/duration_text.hpp>
+namespace coterie::inline v0::sim {
+
+inline constexpr std::chrono::nanoseconds max_text_duration = std::chrono::hours(100);
+
+[[nodiscard]] constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
+    std::string_view text) noexcept;
+
+template <class Out>
+constexpr void append_duration(Out& out, std::chrono::nanoseconds d);
+
+namespace detail {
+
+struct duration_unit {
+    std::string_view name;
+    std::int64_t nanoseconds;
+};
+
+inline constexpr duration_unit duration_units[] = {
+    {"h", 3'600'000'000'000}, {"min", 60'000'000'000}, {"s", 1'000'000'000},
+    {"ms", 1'000'000},        {"us", 1'000},           {"ns", 1}};
+
+[[nodiscard]] constexpr std::size_t count_digits(std::string_view text) noexcept {
+    std::size_t n = 0;
+    while (n < text.size() && text[n] >= '0' && text[n] <= '9') ++n;
+    return n;
+}
+
+[[nodiscard]] constexpr std::expected<std::uint64_t, parse_error> read_number(
+    std::string_view text, std::size_t digits, std::uint64_t most) noexcept {
+    if (digits == 0)
+        return std::unexpected(parse_error{
+            text.empty() ? parse_errc::wrong_length : parse_errc::invalid_character, 0});
+    if (digits > 1 && text[0] == '0')
+        return std::unexpected(parse_error{parse_errc::not_canonical, 0});
+    std::uint64_t number = 0;
+    for (std::size_t i = 0; i < digits; ++i) {
+        const auto digit = static_cast<std::uint64_t>(text[i] - '0');
+        if (number > most / 10 || number * 10 > most - digit)
+            return std::unexpected(parse_error{parse_errc::out_of_range, i});
+        number = number * 10 + digit;
+    }
+    return number;
+}
+
+[[nodiscard]] constexpr std::size_t count_decimal(std::string_view text) noexcept {
+    const std::size_t digits = count_digits(text);
+    if (digits == 0 || !text.substr(digits).starts_with('.')) return digits;
+    const std::size_t decimals = count_digits(text.substr(digits + 1));
+    return decimals == 0 ? digits : digits + 1 + decimals;
+}
+
+[[nodiscard]] constexpr std::expected<std::uint64_t, parse_error> read_decimal(
+    std::string_view text, std::uint64_t factor, std::uint64_t most) noexcept {
+    const std::size_t digits = count_digits(text);
+    const auto whole = read_number(text, digits, most / factor);
+    if (!whole.has_value()) return whole;
+    if (const std::size_t size = count_decimal(text); size != text.size())
+        return std::unexpected(parse_error{parse_errc::invalid_character, size});
+
+    std::uint64_t fraction = 0;
+    for (std::size_t i = text.size() - 1; i > digits; --i) {
+        fraction += static_cast<std::uint64_t>(text[i] - '0') * factor;
+        if (fraction % 10 != 0) return std::unexpected(parse_error{parse_errc::out_of_range, i});
+        fraction /= 10;
+    }
+    if (*whole * factor + fraction > most)
+        return std::unexpected(parse_error{parse_errc::out_of_range, digits});
+    return *whole * factor + fraction;
+}
+
+}
+
+constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
+    std::string_view text) noexcept {
+    const std::size_t sign = text.starts_with('-') ? 1 : 0;
+    const std::string_view magnitude = text.substr(sign);
+    const std::size_t digits = detail::count_decimal(magnitude);
+    for (const detail::duration_unit& unit : detail::duration_units) {
+        if (magnitude.substr(digits) != unit.name) continue;
+        const auto number = detail::read_decimal(
+            magnitude.substr(0, digits), static_cast<std::uint64_t>(unit.nanoseconds),
+            static_cast<std::uint64_t>(max_text_duration.count()));
+        if (!number.has_value())
+            return std::unexpected(
+                parse_error{digits == 0 ? parse_errc::invalid_character : number.error().code,
+                            number.error().position + sign});
+        const auto count = static_cast<std::int64_t>(*number);
+        return std::chrono::nanoseconds(sign != 0 ? -count : count);
+    }
+    return std::unexpected(
+        parse_error{text.empty() ? parse_errc::wrong_length : parse_errc::invalid_character,
+                    digits == 0 ? sign : digits + sign});
+}
+
+template <class Out>
+constexpr void append_duration(Out& out, std::chrono::nanoseconds d) {
+    if (d.count() < 0) out.push_back('-');
+    const std::uint64_t magnitude = d.count() < 0 ? 0 - static_cast<std::uint64_t>(d.count())
+                                                  : static_cast<std::uint64_t>(d.count());
+    if (magnitude == 0) return void(out.append("0s"));
+    for (const detail::duration_unit& unit : detail::duration_units) {
+        const auto size = static_cast<std::uint64_t>(unit.nanoseconds);
+        if (magnitude % size != 0) continue;
+        coterie::detail::append_decimal(out, magnitude / size);
+        return void(out.append(unit.name));
+    }
+}
+
+}
+
 // <coterie/sim/latency.hpp>
 namespace coterie::inline v0::sim {
 
@@ -62490,6 +66558,1352 @@ private:
     double tail_chance_ = 0;
     std::chrono::nanoseconds tail_mean_{0};
 };
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
+
+// <coterie/trace/node_id.hpp>
+namespace coterie::inline v0::trace {
+
+using node_id = std::uint32_t;
+
+inline constexpr node_id no_node = ~node_id{0};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM)
+
+// <coterie/sim/links.hpp>
+namespace coterie::inline v0::sim {
+
+using trace::node_id;
+
+struct link_profile {
+    latency delay =
+        latency::uniform(std::chrono::microseconds(200), std::chrono::microseconds(800));
+
+    double loss = 0;
+
+    double duplication = 0;
+
+    double corruption = 0;
+
+    std::uint64_t bytes_per_second = 0;
+
+    bool in_order = false;
+
+    friend constexpr bool operator==(const link_profile&, const link_profile&) = default;
+};
+
+class links {
+public:
+
+    enum class state : std::uint8_t {
+        open,
+        held,
+        cut
+    };
+
+    void set_profile(const link_profile& profile) {
+        profiles_.assign(1, profile);
+        for (link& l : table_) l.profile = 0;
+    }
+
+    void set_profile(trace::node_id from, trace::node_id to, const link_profile& profile) {
+        link& l = at(from, to);
+        if (l.profile != 0) return void(profiles_[l.profile] = profile);
+        l.profile = static_cast<std::uint32_t>(profiles_.size());
+        profiles_.push_back(profile);
+    }
+
+    [[nodiscard]] const link_profile& profile(trace::node_id from,
+                                              trace::node_id to) const noexcept {
+        return profiles_[find(from, to).profile];
+    }
+
+    [[nodiscard]] state state_of(trace::node_id from, trace::node_id to) const noexcept {
+        return find(from, to).is;
+    }
+
+    void set_state(trace::node_id from, trace::node_id to, state s) { at(from, to).is = s; }
+
+    std::vector<std::uint32_t> partition(std::span<const std::vector<trace::node_id>> groups);
+    std::vector<std::uint32_t> partition(
+        std::initializer_list<std::vector<trace::node_id>> groups) {
+        return partition(std::span(groups.begin(), groups.size()));
+    }
+
+    void heal() noexcept {
+        for (link& l : table_) l.is = state::open;
+    }
+
+    void set_node_count(trace::node_id count);
+
+private:
+    struct link {
+        std::uint32_t profile = 0;
+        state is = state::open;
+    };
+
+    [[nodiscard]] link find(trace::node_id from, trace::node_id to) const noexcept {
+        return table_.empty() ? link{} : table_[std::size_t{from} * nodes_ + to];
+    }
+
+    link& at(trace::node_id from, trace::node_id to) {
+        COTERIE_ASSERT(from < nodes_ && to < nodes_);
+        if (table_.empty()) table_.resize(std::size_t{nodes_} * nodes_);
+        return table_[std::size_t{from} * nodes_ + to];
+    }
+
+    trace::node_id nodes_ = 0;
+
+    std::vector<link_profile> profiles_{link_profile{}};
+
+    std::vector<link> table_;
+};
+
+namespace detail {
+
+template <class T>
+void widen(std::vector<T>& table, trace::node_id nodes, trace::node_id wanted) {
+    std::vector<T> wider(std::size_t{wanted} * wanted);
+    for (trace::node_id from = 0; from < nodes; ++from)
+        for (trace::node_id to = 0; to < nodes; ++to)
+            wider[std::size_t{from} * wanted + to] = table[std::size_t{from} * nodes + to];
+    table = std::move(wider);
+}
+
+}
+
+inline std::vector<std::uint32_t> links::partition(
+    std::span<const std::vector<trace::node_id>> groups) {
+    std::vector<std::uint32_t> group_of(nodes_, static_cast<std::uint32_t>(groups.size()));
+    for (std::uint32_t g = 0; g < groups.size(); ++g)
+        for (const trace::node_id node : groups[g]) {
+            COTERIE_ASSERT(node < nodes_);
+            group_of[node] = g;
+        }
+    for (trace::node_id from = 0; from < nodes_; ++from)
+        for (trace::node_id to = 0; to < nodes_; ++to)
+            at(from, to).is = group_of[from] == group_of[to] ? state::open : state::cut;
+    return group_of;
+}
+
+inline void links::set_node_count(trace::node_id count) {
+    COTERIE_ASSERT(count >= nodes_);
+    if (!table_.empty()) detail::widen(table_, nodes_, count);
+    nodes_ = count;
+}
+
+}
+
+// <coterie/sim/link_change.hpp>
+namespace coterie::inline v0::sim {
+
+struct probability {
+    std::uint32_t per_million = 0;
+
+    [[nodiscard]] constexpr double value() const noexcept { return per_million / 1e6; }
+
+    friend constexpr auto operator<=>(const probability&, const probability&) = default;
+};
+
+[[nodiscard]] constexpr probability percent(std::uint32_t p) noexcept { return {p * 10'000}; }
+
+struct delay_range {
+    std::chrono::nanoseconds low{};
+    std::chrono::nanoseconds high{};
+
+    friend constexpr bool operator==(const delay_range&, const delay_range&) = default;
+};
+
+struct link_change {
+    std::optional<probability> loss = std::nullopt;
+    std::optional<delay_range> delay = std::nullopt;
+    std::optional<probability> duplicate = std::nullopt;
+    std::optional<probability> corrupt = std::nullopt;
+    std::optional<std::uint64_t> bytes_per_second = std::nullopt;
+
+    [[nodiscard]] constexpr link_profile applied_to(link_profile p) const {
+        if (loss) p.loss = loss->value();
+        if (delay) p.delay = latency::uniform(delay->low, delay->high);
+        if (duplicate) p.duplication = duplicate->value();
+        if (corrupt) p.corruption = corrupt->value();
+        if (bytes_per_second) p.bytes_per_second = *bytes_per_second;
+        return p;
+    }
+
+    friend constexpr bool operator==(const link_change&, const link_change&) = default;
+};
+
+}
+
+// <coterie/sim/node_clock.hpp>
+namespace coterie::inline v0::sim {
+
+struct drift {
+    std::int64_t parts_per_billion = 0;
+
+    friend constexpr auto operator<=>(const drift&, const drift&) = default;
+};
+
+[[nodiscard]] constexpr drift ppm(std::int64_t parts) noexcept { return {parts * 1000}; }
+
+struct ntp_discipline {
+
+    std::chrono::nanoseconds interval = std::chrono::seconds(64);
+
+    std::chrono::nanoseconds precision = std::chrono::milliseconds(5);
+
+    std::chrono::nanoseconds step_above = std::chrono::milliseconds(128);
+
+    drift max_slew = ppm(500);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (interval < std::chrono::milliseconds(1)) return "interval: expected 1 ms or more";
+        if (precision.count() < 0) return "precision: expected 0 or more";
+        if (max_slew.parts_per_billion < 0) return "max_slew: expected 0 or more";
+        return nullptr;
+    }
+};
+
+namespace detail {
+
+[[nodiscard]] constexpr std::chrono::nanoseconds clamped_sum(std::chrono::nanoseconds a,
+                                                             std::chrono::nanoseconds b) noexcept {
+    constexpr std::chrono::nanoseconds most = std::chrono::nanoseconds::max();
+    if (b.count() >= 0) return a > most - b ? most : std::max(a + b, -most);
+    return a < -most - b ? -most : a + b;
+}
+
+}
+
+class node_clock {
+public:
+
+    constexpr node_clock(wall_time wall, steady_time steady) noexcept
+        : steady_(steady), wall_offset_(wall.time_since_epoch() - steady.time_since_epoch()) {}
+
+    [[nodiscard]] constexpr steady_time steady(steady_time now) const noexcept {
+        return steady_ + elapsed(now - since_);
+    }
+
+    [[nodiscard]] constexpr wall_time wall(steady_time now) const noexcept {
+        return wall_time(detail::clamped_sum(steady(now).time_since_epoch(), wall_offset_));
+    }
+
+    [[nodiscard]] constexpr steady_time true_time(steady_time local) const noexcept {
+        if (local <= steady_) return since_;
+        if (frozen_) return steady_time::max();
+        const std::int64_t wanted = (local - steady_).count();
+        const std::int64_t rate = billion + rate_.parts_per_billion;
+        if (wanted / rate > (steady_time::max() - since_).count() / billion - 1)
+            return steady_time::max();
+        std::int64_t d = wanted / rate * billion + wanted % rate * billion / rate;
+        while (elapsed(std::chrono::nanoseconds(d)).count() < wanted) ++d;
+        while (d > 0 && elapsed(std::chrono::nanoseconds(d - 1)).count() >= wanted) --d;
+        return since_ + std::chrono::nanoseconds(d);
+    }
+
+    constexpr void set_drift(steady_time now, drift error) {
+        hardware_ = error;
+        set_rate(now, {hardware_.parts_per_billion + slew_.parts_per_billion});
+    }
+
+    constexpr void freeze(steady_time now) {
+        rebase(now);
+        frozen_ = true;
+    }
+
+    constexpr void unfreeze(steady_time now) {
+        rebase(now);
+        frozen_ = false;
+    }
+
+    constexpr void step(std::chrono::nanoseconds by) noexcept {
+        wall_offset_ = detail::clamped_sum(wall_offset_, by);
+    }
+
+    constexpr void set_wall(steady_time now, wall_time to) noexcept {
+        wall_offset_ = detail::clamped_sum(to.time_since_epoch(), -steady(now).time_since_epoch());
+    }
+
+    constexpr void correct(steady_time now, std::chrono::nanoseconds error,
+                           const ntp_discipline& how) {
+        if (error > how.step_above || -error > how.step_above) {
+            step(-error);
+            slew_ = {};
+        } else {
+
+            constexpr std::int64_t most = std::chrono::nanoseconds::max().count() / 1000;
+            const std::int64_t wanted =
+                std::clamp(-error.count(), -most, most) * 1000 / (how.interval.count() / 1'000'000);
+            slew_ = {std::clamp(wanted, -how.max_slew.parts_per_billion,
+                                how.max_slew.parts_per_billion)};
+        }
+        set_rate(now, {hardware_.parts_per_billion + slew_.parts_per_billion});
+    }
+
+    [[nodiscard]] constexpr bool frozen() const noexcept { return frozen_; }
+
+private:
+    static constexpr std::int64_t billion = 1'000'000'000;
+
+    constexpr void rebase(steady_time now) {
+        steady_ = steady(now);
+        since_ = now;
+    }
+
+    constexpr void set_rate(steady_time now, drift rate) {
+        COTERIE_ASSERT(rate.parts_per_billion > -billion / 2 &&
+                       rate.parts_per_billion < billion / 2);
+        rebase(now);
+        rate_ = rate;
+    }
+
+    [[nodiscard]] constexpr std::chrono::nanoseconds elapsed(
+        std::chrono::nanoseconds d) const noexcept {
+        if (frozen_) return std::chrono::nanoseconds(0);
+        const std::int64_t seconds = d.count() / billion;
+        const std::int64_t rest = d.count() % billion;
+        const std::int64_t error =
+            seconds * rate_.parts_per_billion + rest * rate_.parts_per_billion / billion;
+        return d + std::chrono::nanoseconds(error);
+    }
+
+    steady_time since_;
+    steady_time steady_;
+    std::chrono::nanoseconds wall_offset_;
+    drift hardware_;
+    drift slew_;
+    drift rate_;
+    bool frozen_ = false;
+};
+
+}
+
+// <coterie/sim/detail/fault_operand_text.hpp>
+namespace coterie::inline v0::sim::detail {
+
+[[nodiscard]] constexpr bool strip_end(std::string_view& text, std::string_view end) noexcept {
+    if (!text.ends_with(end)) return false;
+    text.remove_suffix(end.size());
+    return true;
+}
+
+struct scaled_unit {
+    std::string_view name;
+    std::uint64_t factor;
+};
+
+inline constexpr scaled_unit rate_units[] = {
+    {"GB/s", 1'000'000'000}, {"MB/s", 1'000'000}, {"kB/s", 1'000}, {"B/s", 1}};
+inline constexpr scaled_unit drift_units[] = {{"ppm", 1'000}, {"ppb", 1}};
+
+inline constexpr scaled_unit calendar_units[] = {{"y", 31'536'000'000'000'000},
+                                                 {"d", 86'400'000'000'000}};
+
+inline constexpr std::chrono::nanoseconds max_clock_offset = std::chrono::hours(100 * 365 * 24);
+inline constexpr std::uint64_t max_rate = 1'000'000'000'000;
+inline constexpr std::uint64_t max_drift = 400'000'000;
+
+[[nodiscard]] constexpr std::optional<std::uint64_t> read_scaled(std::string_view text,
+                                                                 std::span<const scaled_unit> units,
+                                                                 std::uint64_t most) noexcept {
+    for (const scaled_unit& unit : units) {
+        if (!strip_end(text, unit.name)) continue;
+        const auto number = read_decimal(text, unit.factor, most);
+        return number.has_value() ? std::optional(*number) : std::nullopt;
+    }
+    return {};
+}
+
+template <class Out>
+constexpr void append_scaled(Out& out, std::uint64_t number, std::span<const scaled_unit> units) {
+    for (const scaled_unit& unit : units) {
+        if (number % unit.factor != 0) continue;
+        coterie::detail::append_decimal(out, number / unit.factor);
+        return void(out.append(unit.name));
+    }
+}
+
+[[nodiscard]] constexpr std::optional<probability> read_probability(
+    std::string_view text) noexcept {
+    if (!strip_end(text, "%")) return {};
+    const auto millionths = read_decimal(text, 10'000, 1'000'000);
+    if (!millionths.has_value()) return {};
+    return probability{static_cast<std::uint32_t>(*millionths)};
+}
+
+template <class Out>
+constexpr void append_probability(Out& out, probability p) {
+    coterie::detail::append_decimal(out, p.per_million / 10'000);
+    std::uint32_t rest = p.per_million % 10'000;
+    if (rest != 0) out.push_back('.');
+    for (std::uint32_t unit = 1'000; rest != 0; unit /= 10) {
+        out.push_back(static_cast<char>('0' + rest / unit));
+        rest %= unit;
+    }
+    out.push_back('%');
+}
+
+[[nodiscard]] constexpr std::optional<std::chrono::nanoseconds> read_positive(
+    std::string_view text) noexcept {
+    const auto d = parse_duration(text);
+    return d.has_value() && d->count() > 0 ? std::optional(*d) : std::nullopt;
+}
+
+[[nodiscard]] constexpr std::optional<std::chrono::nanoseconds> read_offset(
+    std::string_view text) noexcept {
+    const bool is_behind = text.starts_with('-');
+    text.remove_prefix(is_behind ? 1 : 0);
+    constexpr auto most = static_cast<std::uint64_t>(max_clock_offset.count());
+    std::optional<std::uint64_t> size = read_scaled(text, calendar_units, most);
+    const std::size_t digits = count_decimal(text);
+    for (const duration_unit& unit : duration_units) {
+        if (text.substr(digits) != unit.name) continue;
+        const auto number = read_decimal(text.substr(0, digits),
+                                         static_cast<std::uint64_t>(unit.nanoseconds), most);
+        if (number.has_value()) size = *number;
+    }
+    if (!size) return {};
+    const std::chrono::nanoseconds ahead(static_cast<std::int64_t>(*size));
+    return is_behind ? -ahead : ahead;
+}
+
+template <class Out>
+constexpr void append_offset(Out& out, std::chrono::nanoseconds d) {
+
+    const bool is_long = d > max_text_duration || d < -max_text_duration;
+    if (!is_long || (d % std::chrono::hours(24)).count() != 0) return append_duration(out, d);
+    if (d.count() < 0) out.push_back('-');
+    append_scaled(out, static_cast<std::uint64_t>(d.count() < 0 ? -d.count() : d.count()),
+                  calendar_units);
+}
+
+[[nodiscard]] constexpr std::optional<delay_range> read_range(std::string_view text) noexcept {
+    const std::size_t dots = text.find("..");
+    const auto low = parse_duration(text.substr(0, dots));
+    if (!low.has_value() || low->count() < 0) return {};
+    if (dots == std::string_view::npos) return delay_range{*low, *low};
+    const auto high = parse_duration(text.substr(dots + 2));
+    if (!high.has_value() || *high < *low) return {};
+    return delay_range{*low, *high};
+}
+
+template <class Out>
+constexpr void append_range(Out& out, delay_range r) {
+    append_duration(out, r.low);
+    if (r.low == r.high) return;
+    out.append("..");
+    append_duration(out, r.high);
+}
+
+[[nodiscard]] constexpr std::optional<drift> read_drift(std::string_view text) noexcept {
+    const bool slow = text.starts_with('-');
+    text.remove_prefix(slow ? 1 : 0);
+    const auto magnitude = read_scaled(text, drift_units, max_drift);
+    if (!magnitude) return {};
+    const auto error = static_cast<std::int64_t>(*magnitude);
+    return drift{slow ? -error : error};
+}
+
+template <class Out>
+constexpr void append_drift(Out& out, drift d) {
+    if (d.parts_per_billion < 0) out.push_back('-');
+    const auto magnitude = static_cast<std::uint64_t>(d.parts_per_billion);
+    append_scaled(out, d.parts_per_billion < 0 ? 0 - magnitude : magnitude, drift_units);
+}
+
+template <class Out>
+constexpr void append_change(Out& out, const link_change& change) {
+    const auto add = [&](std::string_view key, const auto& value, auto append) {
+        if (!value) return;
+        out.push_back(' ');
+        out.append(key);
+        out.push_back(' ');
+        append(*value);
+    };
+    const auto share = [&](probability p) { append_probability(out, p); };
+    add("loss", change.loss, share);
+    add("delay", change.delay, [&](delay_range r) { append_range(out, r); });
+    add("duplicate", change.duplicate, share);
+    add("corrupt", change.corrupt, share);
+    add("bandwidth", change.bytes_per_second,
+        [&](std::uint64_t rate) { append_scaled(out, rate, rate_units); });
+}
+
+template <class Out>
+constexpr void append_groups(Out& out, const std::vector<std::vector<std::string>>& groups) {
+    for (const auto& group : groups) {
+        if (&group != groups.data()) out.append(" |");
+        for (const std::string& name : group) {
+            out.push_back(' ');
+            out.append(name);
+        }
+    }
+}
+
+}
+
+// <coterie/sim/event_queue.hpp>
+namespace coterie::inline v0::sim {
+
+template <class Event>
+class event_queue {
+public:
+
+    struct entry {
+        steady_time at;
+        Event what;
+    };
+
+    [[nodiscard]] bool empty() const noexcept { return heap_.empty(); }
+    [[nodiscard]] std::size_t size() const noexcept { return heap_.size(); }
+
+    [[nodiscard]] steady_time next_time() const {
+        COTERIE_ASSERT(!empty());
+        return heap_.front().at;
+    }
+
+    [[nodiscard]] const Event& next() const {
+        COTERIE_ASSERT(!empty());
+        return heap_.front().what;
+    }
+
+    void push(steady_time at, Event what) {
+        heap_.push_back({at, next_sequence_++, std::move(what)});
+        sift_up(heap_.size() - 1);
+    }
+
+    entry pop() {
+        COTERIE_ASSERT(!empty());
+        entry next{heap_.front().at, std::move(heap_.front().what)};
+        if (heap_.size() > 1) {
+            heap_.front() = std::move(heap_.back());
+            heap_.pop_back();
+            sift_down(0);
+        } else {
+            heap_.pop_back();
+        }
+        return next;
+    }
+
+    template <std::predicate<const Event&> P>
+    void erase_if(P is_unwanted) {
+        std::erase_if(heap_, [&](const item& i) { return is_unwanted(i.what); });
+        for (std::size_t i = heap_.size() / fan_out + 1; i-- > 0;)
+            if (i < heap_.size()) sift_down(i);
+    }
+
+    void clear() noexcept { heap_.clear(); }
+
+private:
+    struct item {
+        steady_time at;
+        std::uint64_t sequence;
+        Event what;
+
+        [[nodiscard]] bool before(const item& other) const noexcept {
+            return at != other.at ? at < other.at : sequence < other.sequence;
+        }
+    };
+
+    static constexpr std::size_t fan_out = 4;
+
+    void sift_up(std::size_t i) {
+        item moving = std::move(heap_[i]);
+        while (i > 0) {
+            const std::size_t parent = (i - 1) / fan_out;
+            if (!moving.before(heap_[parent])) break;
+            heap_[i] = std::move(heap_[parent]);
+            i = parent;
+        }
+        heap_[i] = std::move(moving);
+    }
+
+    void sift_down(std::size_t i) {
+        item moving = std::move(heap_[i]);
+        const std::size_t size = heap_.size();
+        for (std::size_t first = i * fan_out + 1; first < size; first = i * fan_out + 1) {
+            const std::size_t end = first + fan_out < size ? first + fan_out : size;
+            std::size_t least = first;
+            for (std::size_t child = first + 1; child < end; ++child)
+                if (heap_[child].before(heap_[least])) least = child;
+            if (!heap_[least].before(moving)) break;
+            heap_[i] = std::move(heap_[least]);
+            i = least;
+        }
+        heap_[i] = std::move(moving);
+    }
+
+    std::vector<item> heap_;
+    std::uint64_t next_sequence_ = 0;
+};
+
+}
+
+// <coterie/sim/fault_kind.hpp>
+namespace coterie::inline v0::sim {
+
+enum class fault_kind : std::uint8_t {
+    partition,
+    heal,
+    cut,
+    hold,
+    release,
+    link,
+    link_well,
+    links,
+    links_well,
+    crash,
+    restart,
+    pause,
+    suspend,
+    resume,
+    step,
+    drift,
+    freeze,
+    thaw,
+    disk_full,
+    disk_slow,
+    disk_failing,
+    disk_corrupt,
+    disk_misdirect,
+    disk_wipe,
+    disk_well,
+    calm,
+    clock_offset,
+    clock_reset,
+};
+
+namespace detail {
+
+enum class operand : std::uint8_t {
+    none,
+    word,
+    node,
+    peer,
+    groups,
+    lasting,
+    step,
+    drift,
+    range,
+    share,
+    file,
+    changes,
+    offset,
+};
+
+struct syntax_part {
+    operand what = operand::none;
+    std::string_view word;
+
+    constexpr syntax_part() = default;
+
+    constexpr syntax_part(operand o) noexcept : what(o) {}
+    constexpr syntax_part(const char* text) noexcept : what(operand::word), word(text) {}
+
+};
+
+struct fault_syntax {
+    fault_kind kind;
+    std::string_view keyword;
+    syntax_part parts[4] = {};
+
+    [[nodiscard]] constexpr std::span<const syntax_part> operands() const noexcept {
+        std::size_t n = 0;
+        while (n < std::size(parts) && parts[n].what != operand::none) ++n;
+        return {parts, n};
+    }
+};
+
+inline constexpr fault_syntax fault_table[] = {
+    {fault_kind::partition, "partition", {operand::groups}},
+    {fault_kind::heal, "heal"},
+    {fault_kind::cut, "cut", {operand::node, "->", operand::peer}},
+    {fault_kind::hold, "hold", {operand::node, "->", operand::peer}},
+    {fault_kind::release, "release", {operand::node, "->", operand::peer}},
+    {fault_kind::link, "link", {operand::node, "->", operand::peer, operand::changes}},
+    {fault_kind::link_well, "link", {operand::node, "->", operand::peer, "well"}},
+    {fault_kind::links, "links", {operand::changes}},
+    {fault_kind::links_well, "links", {"well"}},
+    {fault_kind::crash, "crash", {operand::node}},
+    {fault_kind::restart, "restart", {operand::node}},
+    {fault_kind::pause, "pause", {operand::node, operand::lasting}},
+    {fault_kind::suspend, "suspend", {operand::node, operand::lasting}},
+    {fault_kind::resume, "resume", {operand::node}},
+    {fault_kind::step, "clock", {operand::node, "step", operand::step}},
+    {fault_kind::drift, "clock", {operand::node, "drift", operand::drift}},
+    {fault_kind::freeze, "clock", {operand::node, "freeze", operand::lasting}},
+    {fault_kind::thaw, "clock", {operand::node, "thaw"}},
+    {fault_kind::disk_full, "disk", {operand::node, "full"}},
+    {fault_kind::disk_slow, "disk", {operand::node, "slow", operand::range}},
+    {fault_kind::disk_failing, "disk", {operand::node, "failing", operand::share}},
+    {fault_kind::disk_corrupt, "disk", {operand::node, "corrupt", operand::file}},
+    {fault_kind::disk_misdirect, "disk", {operand::node, "misdirect", operand::file}},
+    {fault_kind::disk_wipe, "disk", {operand::node, "wipe"}},
+    {fault_kind::disk_well, "disk", {operand::node, "well"}},
+    {fault_kind::calm, "calm"},
+    {fault_kind::clock_offset,
+     "clock",
+     {operand::node, "offset", operand::offset, operand::lasting}},
+    {fault_kind::clock_reset, "clock", {operand::node, "reset", operand::lasting}},
+};
+
+[[nodiscard]] constexpr bool is_complete(std::span<const fault_syntax> table) noexcept {
+    constexpr std::size_t kinds = static_cast<std::size_t>(fault_kind::clock_reset) + 1;
+    for (std::size_t kind = 0; kind < kinds; ++kind)
+        if (std::count_if(table.begin(), table.end(), [kind](const fault_syntax& row) {
+                return static_cast<std::size_t>(row.kind) == kind;
+            }) != 1)
+            return false;
+    return table.size() == kinds;
+}
+
+static_assert(is_complete(fault_table), "each kind of fault has exactly one row");
+
+[[nodiscard]] constexpr const fault_syntax& syntax_of(fault_kind kind) noexcept {
+    const auto* const row =
+        std::find_if(std::begin(fault_table), std::end(fault_table),
+                     [kind](const fault_syntax& candidate) { return candidate.kind == kind; });
+    COTERIE_ASSERT(row != std::end(fault_table));
+    return *row;
+}
+
+}
+
+}
+
+// <coterie/sim/fault.hpp>
+namespace coterie::inline v0::sim {
+
+struct fault {
+
+    std::chrono::nanoseconds at{};
+    fault_kind kind = fault_kind::heal;
+    std::string node{};
+    std::string to{};
+    std::vector<std::vector<std::string>> groups{};
+
+    std::chrono::nanoseconds amount{};
+    sim::drift rate = {};
+    delay_range sync = {};
+    probability failing = {};
+    std::string file{};
+    link_change change = {};
+    std::chrono::nanoseconds offset{};
+
+    template <class Out>
+    constexpr void append_to(Out& out) const;
+
+    template <class Out>
+    constexpr void append_what(Out& out) const;
+
+    friend constexpr bool operator==(const fault&, const fault&) = default;
+};
+
+struct fault_script {
+    std::vector<fault> faults;
+
+    template <class Out>
+    constexpr void append_to(Out& out) const {
+        for (const fault& f : faults) {
+            f.append_to(out);
+            out.push_back('\n');
+        }
+    }
+
+    friend constexpr bool operator==(const fault_script&, const fault_script&) = default;
+};
+
+template <class Use>
+constexpr void for_each_node(const fault& f, Use use) {
+    if (!f.node.empty()) use(std::string_view(f.node));
+    if (!f.to.empty()) use(std::string_view(f.to));
+    for (const auto& group : f.groups)
+        for (const std::string& name : group) use(std::string_view(name));
+}
+
+[[nodiscard]] constexpr std::optional<std::size_t> find_unknown_node(
+    const fault_script& script, std::span<const std::string> nodes) {
+    for (std::size_t i = 0; i < script.faults.size(); ++i) {
+        bool known = true;
+        for_each_node(script.faults[i], [&](std::string_view name) {
+            known = known && std::find(nodes.begin(), nodes.end(), name) != nodes.end();
+        });
+        if (!known) return i;
+    }
+    return {};
+}
+
+template <class Out>
+constexpr void fault::append_to(Out& out) const {
+    std::string when = kind == fault_kind::calm ? "from " : "at ";
+    append_duration(when, at);
+    when.resize(std::max<std::size_t>(when.size() + 1, 10), ' ');
+    out.append(when);
+    append_what(out);
+}
+
+template <class Out>
+constexpr void fault::append_what(Out& out) const {
+    const auto after_blank = [&out]() -> Out& {
+        out.push_back(' ');
+        return out;
+    };
+    const detail::fault_syntax& syntax = detail::syntax_of(kind);
+    out.append(syntax.keyword);
+    for (const detail::syntax_part& part : syntax.operands()) {
+        switch (part.what) {
+            case detail::operand::none: break;
+            case detail::operand::word: after_blank().append(part.word); break;
+            case detail::operand::node: after_blank().append(node); break;
+            case detail::operand::peer: after_blank().append(to); break;
+            case detail::operand::groups: detail::append_groups(out, groups); break;
+            case detail::operand::lasting:
+                if (amount.count() != 0) {
+                    out.append(" for ");
+                    append_duration(out, amount);
+                }
+                break;
+            case detail::operand::step: detail::append_offset(after_blank(), amount); break;
+            case detail::operand::offset: detail::append_offset(after_blank(), offset); break;
+            case detail::operand::drift: detail::append_drift(after_blank(), rate); break;
+            case detail::operand::range: detail::append_range(after_blank(), sync); break;
+            case detail::operand::share: detail::append_probability(after_blank(), failing); break;
+            case detail::operand::file: after_blank().append(file); break;
+            case detail::operand::changes: detail::append_change(out, change); break;
+        }
+    }
+}
+
+}
+
+// <coterie/sim/script_error.hpp>
+namespace coterie::inline v0::sim {
+
+enum class script_errc : std::uint8_t {
+
+    expected_at,
+
+    expected_time,
+
+    expected_fault,
+
+    expected_node,
+
+    unknown_node,
+
+    same_node,
+
+    whole_cluster,
+
+    expected_duration,
+
+    expected_step,
+
+    expected_range,
+
+    expected_drift,
+
+    expected_share,
+
+    expected_rate,
+
+    expected_change,
+
+    expected_file,
+
+    expected_end,
+
+    expected_number,
+
+    too_long,
+};
+
+[[nodiscard]] constexpr const char* describe(script_errc code) noexcept {
+    switch (code) {
+        case script_errc::expected_at: return "expected 'at' or 'from' and a time";
+        case script_errc::expected_time: return "expected a time such as 2s";
+        case script_errc::expected_fault: return "no such fault";
+        case script_errc::expected_node: return "expected the name of a node";
+        case script_errc::unknown_node: return "unknown node";
+        case script_errc::same_node: return "the same node twice";
+        case script_errc::whole_cluster:
+            return "all nodes in one group; expected | between groups, or fewer nodes";
+        case script_errc::expected_duration: return "expected a duration such as 200ms";
+        case script_errc::expected_step: return "expected a duration such as -2s";
+        case script_errc::expected_range: return "expected a range such as 50ms..200ms";
+        case script_errc::expected_drift: return "expected a drift such as 200ppm";
+        case script_errc::expected_share: return "expected a share such as 5%";
+        case script_errc::expected_rate: return "expected a rate such as 10kB/s";
+        case script_errc::expected_change:
+            return "expected loss, delay, duplicate, corrupt or bandwidth, each once";
+        case script_errc::expected_file: return "expected the name of a file";
+        case script_errc::expected_end: return "expected the end of the line";
+        case script_errc::expected_number: return "expected a number";
+        case script_errc::too_long: return "script too long";
+    }
+    return "unknown script error";
+}
+
+struct script_error {
+    script_errc code;
+    std::size_t line;
+    std::size_t column;
+
+    template <class Out>
+    constexpr void append_to(Out& out) const {
+        out.append("line ");
+        coterie::detail::append_decimal(out, line);
+        out.append(", column ");
+        coterie::detail::append_decimal(out, column);
+        out.append(": ");
+        out.append(describe(code));
+    }
+
+    friend constexpr bool operator==(const script_error&, const script_error&) = default;
+};
+
+}
+
+// <coterie/sim/parse_fault_script.hpp>
+namespace coterie::inline v0::sim {
+
+inline constexpr std::size_t max_script_text = std::size_t{1} << 20;
+inline constexpr std::size_t max_script_faults = 10'000;
+
+[[nodiscard]] constexpr std::expected<fault_script, script_error> parse_fault_script(
+    std::string_view text);
+
+[[nodiscard]] constexpr std::expected<fault_script, script_error> parse_fault_script(
+    std::string_view text, std::span<const std::string> nodes);
+
+namespace detail {
+
+struct script_word {
+    std::string_view text;
+    std::size_t column;
+};
+
+[[nodiscard]] constexpr std::size_t blank_size(std::string_view text) noexcept {
+    if (text.starts_with(' ') || text.starts_with('\t')) return 1;
+    return text.starts_with("\xC2\xA0") ? 2 : text.starts_with("\xEF\xBB\xBF") ? 3 : 0;
+}
+
+[[nodiscard]] constexpr std::vector<script_word> words_of(std::string_view line) {
+    line = line.substr(0, line.find('#'));
+    std::vector<script_word> words;
+    for (std::size_t at = 0; at < line.size();) {
+        std::size_t end = at;
+        while (end < line.size() && blank_size(line.substr(end)) == 0) ++end;
+        if (end != at) words.push_back({line.substr(at, end - at), at + 1});
+        at = end + blank_size(line.substr(end));
+    }
+    return words;
+}
+
+[[nodiscard]] constexpr bool is_name(std::string_view text, std::string_view also) noexcept {
+    const auto is_letter = [](char c) {
+        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+               c == '_';
+    };
+    return !text.empty() && is_letter(text.front()) &&
+           std::all_of(text.begin(), text.end(), [&](char c) {
+               return is_letter(c) || also.find(c) != std::string_view::npos;
+           });
+}
+
+class fault_reader {
+public:
+    constexpr fault_reader(std::span<const script_word> words,
+                           const std::vector<std::string>* nodes)
+        : words_(words), nodes_(nodes) {}
+
+    fault result;
+    script_errc code{};
+    std::size_t column = 0;
+
+    constexpr bool read(const fault_syntax& syntax) {
+        result.kind = syntax.kind;
+        if (!read_word(syntax.keyword)) return false;
+        for (const syntax_part& part : syntax.operands())
+            if (!read_part(part)) return false;
+        return at_ == words_.size() || fail(script_errc::expected_end);
+    }
+
+private:
+    constexpr bool fail(script_errc why) { return fail(why, at_); }
+    constexpr bool fail(script_errc why, std::size_t word) {
+        code = why;
+        column = word < words_.size() ? words_[word].column
+                                      : words_.back().column + words_.back().text.size();
+        return false;
+    }
+
+    [[nodiscard]] constexpr std::string_view next() const {
+        return at_ < words_.size() ? words_[at_].text : std::string_view{};
+    }
+
+    template <class T>
+    constexpr bool take(const std::optional<T>& value, T& out, script_errc why) {
+        if (!value) return fail(why);
+        out = *value;
+        ++at_;
+        return true;
+    }
+
+    constexpr bool read_part(const syntax_part& part) {
+        switch (part.what) {
+            case operand::none: break;
+            case operand::word: return read_word(part.word);
+            case operand::node: return read_node(result.node);
+            case operand::peer:
+                if (next() == result.node) return fail(script_errc::same_node);
+                return read_node(result.to);
+            case operand::groups: return read_groups();
+            case operand::lasting: return read_for();
+            case operand::step:
+                return take(read_offset(next()), result.amount, script_errc::expected_step);
+            case operand::offset:
+                return take(read_offset(next()), result.offset, script_errc::expected_step);
+            case operand::drift:
+                return take(read_drift(next()), result.rate, script_errc::expected_drift);
+            case operand::range:
+                return take(read_range(next()), result.sync, script_errc::expected_range);
+            case operand::share:
+                return take(read_probability(next()), result.failing, script_errc::expected_share);
+            case operand::file: return read_file();
+            case operand::changes: return read_changes();
+        }
+        return true;
+    }
+
+    constexpr bool read_word(std::string_view word) {
+        if (next() != word) return fail(script_errc::expected_fault);
+        ++at_;
+        return true;
+    }
+
+    constexpr bool read_node(std::string& out) {
+        if (!is_name(next(), "-.")) return fail(script_errc::expected_node);
+        if (nodes_ != nullptr && !std::binary_search(nodes_->begin(), nodes_->end(), next()))
+            return fail(script_errc::unknown_node);
+        out = next();
+        ++at_;
+        return true;
+    }
+
+    [[nodiscard]] constexpr std::size_t repeated_name() const {
+        std::vector<std::size_t> order;
+        for (std::size_t i = at_; i < words_.size(); ++i)
+            if (words_[i].text != "|") order.push_back(i);
+        std::sort(order.begin(), order.end(), [&](std::size_t a, std::size_t b) {
+            return std::pair(words_[a].text, a) < std::pair(words_[b].text, b);
+        });
+        std::size_t first = words_.size();
+        for (std::size_t i = 1; i < order.size(); ++i)
+            if (words_[order[i - 1]].text == words_[order[i]].text)
+                first = std::min(first, order[i]);
+        return first;
+    }
+
+    constexpr bool read_groups() {
+        const std::size_t repeated = repeated_name(), first = at_;
+        for (;;) {
+            result.groups.emplace_back();
+            do {
+                if (at_ == repeated && at_ < words_.size()) return fail(script_errc::same_node);
+                std::string name;
+                if (!read_node(name)) return false;
+                result.groups.back().push_back(std::move(name));
+            } while (at_ < words_.size() && next() != "|");
+            if (at_ == words_.size()) break;
+            ++at_;
+        }
+
+        const bool cuts = nodes_ == nullptr || result.groups.size() > 1 ||
+                          result.groups.front().size() < nodes_->size();
+        return cuts || fail(script_errc::whole_cluster, first);
+    }
+
+    constexpr bool read_for() {
+        if (at_ == words_.size()) return true;
+        if (next() != "for") return fail(script_errc::expected_end);
+        ++at_;
+        return take(read_positive(next()), result.amount, script_errc::expected_duration);
+    }
+
+    constexpr bool read_file() {
+        if (!is_name(next(), "-./")) return fail(script_errc::expected_file);
+        result.file = next();
+        ++at_;
+        return true;
+    }
+
+    constexpr bool read_changes() {
+        do {
+            if (!read_change()) return false;
+        } while (at_ < words_.size());
+        return true;
+    }
+
+    constexpr bool read_change() {
+        link_change& c = result.change;
+        const std::string_view key = next();
+        const auto read_share = [&](std::optional<probability>& out) {
+            if (out) return fail(script_errc::expected_change);
+            ++at_;
+            return take(read_probability(next()), out.emplace(), script_errc::expected_share);
+        };
+        if (key == "loss") return read_share(c.loss);
+        if (key == "duplicate") return read_share(c.duplicate);
+        if (key == "corrupt") return read_share(c.corrupt);
+        if (key == "delay" && !c.delay) {
+            ++at_;
+            return take(read_range(next()), c.delay.emplace(), script_errc::expected_range);
+        }
+        if (key == "bandwidth" && !c.bytes_per_second) {
+            ++at_;
+            const auto rate = read_scaled(next(), rate_units, max_rate);
+            if (rate == std::uint64_t{0}) return fail(script_errc::expected_rate);
+            return take(rate, c.bytes_per_second.emplace(), script_errc::expected_rate);
+        }
+        return fail(script_errc::expected_change);
+    }
+
+    std::span<const script_word> words_;
+    const std::vector<std::string>* nodes_;
+    std::size_t at_ = 0;
+};
+
+[[nodiscard]] constexpr std::expected<fault, script_error> read_fault(
+    std::span<const script_word> words, std::size_t line, const std::vector<std::string>* nodes) {
+    if (words[0].text != "at" && words[0].text != "from")
+        return std::unexpected(script_error{script_errc::expected_at, line, words[0].column});
+    const std::size_t end = words.back().column + words.back().text.size();
+    const auto at =
+        words.size() > 1 ? parse_duration(words[1].text) : parse_duration(std::string_view{});
+    if (!at.has_value() || at->count() < 0)
+        return std::unexpected(script_error{script_errc::expected_time, line,
+                                            words.size() > 1 ? words[1].column : end});
+    if (words.size() == 2)
+        return std::unexpected(script_error{script_errc::expected_fault, line, end});
+    script_error furthest{script_errc::expected_fault, line, 0};
+    for (const fault_syntax& syntax : fault_table) {
+        fault_reader reader(words.subspan(2), nodes);
+        if (reader.read(syntax)) {
+            reader.result.at = *at;
+            return std::move(reader.result);
+        }
+        if (reader.column > furthest.column) furthest = {reader.code, line, reader.column};
+    }
+    return std::unexpected(furthest);
+}
+
+template <class Use>
+constexpr std::optional<script_error> for_each_line(std::string_view text, Use use) {
+    if (text.size() > max_script_text) return script_error{script_errc::too_long, 1, 1};
+    for (std::size_t line = 1;; ++line) {
+        const std::size_t end = text.find_first_of("\r\n");
+        const std::vector<script_word> words = words_of(text.substr(0, end));
+        if (!words.empty())
+            if (const std::optional<script_error> error = use(words, line)) return error;
+        if (end == std::string_view::npos) return {};
+        text.remove_prefix(end + (text.substr(end).starts_with("\r\n") ? 2 : 1));
+    }
+}
+
+[[nodiscard]] constexpr std::optional<script_error> add_fault(
+    fault_script& script, std::span<const script_word> words, std::size_t line,
+    const std::vector<std::string>* nodes) {
+    if (script.faults.size() == max_script_faults)
+        return script_error{script_errc::too_long, line, words[0].column};
+    auto read = read_fault(words, line, nodes);
+    if (!read.has_value()) return read.error();
+    script.faults.push_back(*std::move(read));
+    return {};
+}
+
+[[nodiscard]] constexpr std::expected<fault_script, script_error> read_fault_script(
+    std::string_view text, const std::vector<std::string>* nodes) {
+    fault_script script;
+    const auto error =
+        for_each_line(text, [&](std::span<const script_word> words, std::size_t line) {
+            return add_fault(script, words, line, nodes);
+        });
+    if (error) return std::unexpected(*error);
+    return script;
+}
+
+}
+
+constexpr std::expected<fault_script, script_error> parse_fault_script(std::string_view text) {
+    return detail::read_fault_script(text, nullptr);
+}
+
+constexpr std::expected<fault_script, script_error> parse_fault_script(
+    std::string_view text, std::span<const std::string> nodes) {
+    std::vector<std::string> names(nodes.begin(), nodes.end());
+    std::sort(names.begin(), names.end());
+    return detail::read_fault_script(text, &names);
+}
+
+}
+
+// <coterie/sim/detail/sort_by_time.hpp>
+namespace coterie::inline v0::sim::detail {
+
+inline void sort_by_time(std::vector<fault>& faults) {
+    event_queue<fault> queue;
+    for (fault& f : faults) {
+        const steady_time at(f.at);
+        queue.push(at, std::move(f));
+    }
+    for (fault& f : faults) f = queue.pop().what;
+}
+
+}
+
+// <coterie/sim/clock_faults.hpp>
+namespace coterie::inline v0::sim {
+
+struct clock_fault_profile {
+
+    std::chrono::nanoseconds duration = std::chrono::seconds(30);
+
+    std::chrono::nanoseconds between = duration / 10;
+
+    std::chrono::nanoseconds lasting = duration / 10;
+
+    std::chrono::nanoseconds min_offset = std::chrono::seconds(1);
+
+    std::chrono::nanoseconds max_offset = std::chrono::hours(50 * 365 * 24);
+
+    probability at_restart = percent(50);
+
+    std::size_t max_wrong = 1;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (duration > max_text_duration) return "duration: expected at most 100 hours";
+        if (between.count() < 0 || between > max_text_duration)
+            return "between: expected 0 to 100 hours";
+        if (lasting.count() < 0 || lasting > max_text_duration)
+            return "lasting: expected 0 to 100 hours";
+        if (min_offset.count() <= 0) return "min_offset: expected more than 0";
+        if (max_offset < min_offset || max_offset > detail::max_clock_offset)
+            return "max_offset: expected min_offset to 100 years";
+        return nullptr;
+    }
+};
+
+template <random_bit_generator G>
+void add_clock_faults(fault_script& script, const clock_fault_profile& profile,
+                      std::span<const std::string> nodes, G&& random);
+
+namespace detail {
+
+template <class G>
+class clock_fault_drawer {
+    using nanoseconds = std::chrono::nanoseconds;
+
+public:
+    clock_fault_drawer(const clock_fault_profile& profile, std::span<const std::string> nodes,
+                       G& random)
+        : profile_(profile),
+          nodes_(nodes),
+          random_(random),
+          wrong_until_(nodes.size(), nanoseconds::min()),
+          next_(draw_time(profile.between)) {}
+
+    std::vector<fault> add_to(std::vector<fault> others) && {
+        for (fault& other : others) {
+            draw_before(other.at);
+            if (other.kind == fault_kind::restart) draw_for_restart(other);
+            faults_.push_back(std::move(other));
+        }
+        draw_before(profile_.duration);
+        return std::move(faults_);
+    }
+
+private:
+    void draw_before(nanoseconds end) {
+        for (; next_ < std::min(end, profile_.duration); next_ += draw_time(profile_.between))
+            draw_fault(next_, coterie::detail::index_below(random_, nodes_.size()));
+    }
+
+    void draw_for_restart(const fault& restart) {
+        const auto node = std::ranges::find(nodes_, restart.node);
+        if (node == nodes_.end() || restart.at >= profile_.duration) return;
+        if (uniform_below(random_, 1'000'000) < profile_.at_restart.per_million)
+            draw_fault(restart.at, static_cast<std::size_t>(node - nodes_.begin()));
+    }
+
+    void draw_fault(nanoseconds at, std::size_t node) {
+        const auto is_wrong = [at](nanoseconds until) { return until >= at; };
+        const auto wrong_clocks = std::ranges::count_if(wrong_until_, is_wrong);
+        if (is_wrong(wrong_until_[node]) ||
+            std::cmp_greater_equal(wrong_clocks, profile_.max_wrong))
+            return;
+        const bool is_glitch = uniform_below(random_, 3) == 0;
+        const nanoseconds lasting = draw_time(is_glitch ? profile_.lasting / 20 : profile_.lasting);
+        fault wrong{.at = at,
+                    .kind = fault_kind::clock_reset,
+                    .node = nodes_[node],
+                    .amount = std::min(lasting, profile_.duration - at)};
+        if (uniform_below(random_, 5) != 0) {
+            wrong.kind = fault_kind::clock_offset;
+            const nanoseconds size = draw_offset();
+            wrong.offset = uniform_below(random_, 2) == 0 ? size : -size;
+        }
+        wrong_until_[node] = at + wrong.amount;
+        faults_.push_back(std::move(wrong));
+    }
+
+    nanoseconds draw_time(nanoseconds mean) {
+        using std::chrono::milliseconds;
+        const auto drawn =
+            std::chrono::duration_cast<milliseconds>(draw_exponential(random_, mean));
+        return std::max(drawn, milliseconds(1));
+    }
+
+    nanoseconds draw_offset() {
+        const std::int64_t least = profile_.min_offset.count();
+        const std::int64_t most = profile_.max_offset.count();
+        std::uint64_t doublings = 0;
+        while (least << doublings <= most / 2) ++doublings;
+        const std::int64_t low = least << uniform_below(random_, doublings + 1);
+        const nanoseconds size(uniform_between(random_, low, std::min(2 * low, most)));
+        const nanoseconds unit = size > max_text_duration ? nanoseconds(std::chrono::hours(24))
+                                                          : std::chrono::milliseconds(1);
+        return std::max(size - size % unit, profile_.min_offset);
+    }
+
+    const clock_fault_profile& profile_;
+    std::span<const std::string> nodes_;
+    G& random_;
+    std::vector<nanoseconds> wrong_until_;
+    nanoseconds next_;
+    std::vector<fault> faults_;
+};
+
+}
+
+template <random_bit_generator G>
+void add_clock_faults(fault_script& script, const clock_fault_profile& profile,
+                      std::span<const std::string> nodes, G&& random) {
+    COTERIE_DETAIL_REQUIRE_VALID(profile);
+    detail::sort_by_time(script.faults);
+    if (nodes.empty()) return;
+    script.faults =
+        detail::clock_fault_drawer(profile, nodes, random).add_to(std::move(script.faults));
+}
 
 }
 
@@ -62901,1270 +68315,6 @@ inline std::vector<std::string> disk::files() const {
     names.reserve(names_.size());
     for (const auto& [name, id] : names_) names.push_back(name);
     return names;
-}
-
-}
-
-// <coterie/sim/event_queue.hpp>
-namespace coterie::inline v0::sim {
-
-template <class Event>
-class event_queue {
-public:
-
-    struct entry {
-        steady_time at;
-        Event what;
-    };
-
-    [[nodiscard]] bool empty() const noexcept { return heap_.empty(); }
-    [[nodiscard]] std::size_t size() const noexcept { return heap_.size(); }
-
-    [[nodiscard]] steady_time next_time() const {
-        COTERIE_ASSERT(!empty());
-        return heap_.front().at;
-    }
-
-    [[nodiscard]] const Event& next() const {
-        COTERIE_ASSERT(!empty());
-        return heap_.front().what;
-    }
-
-    void push(steady_time at, Event what) {
-        heap_.push_back({at, next_sequence_++, std::move(what)});
-        sift_up(heap_.size() - 1);
-    }
-
-    entry pop() {
-        COTERIE_ASSERT(!empty());
-        entry next{heap_.front().at, std::move(heap_.front().what)};
-        if (heap_.size() > 1) {
-            heap_.front() = std::move(heap_.back());
-            heap_.pop_back();
-            sift_down(0);
-        } else {
-            heap_.pop_back();
-        }
-        return next;
-    }
-
-    template <std::predicate<const Event&> P>
-    void erase_if(P is_unwanted) {
-        std::erase_if(heap_, [&](const item& i) { return is_unwanted(i.what); });
-        for (std::size_t i = heap_.size() / fan_out + 1; i-- > 0;)
-            if (i < heap_.size()) sift_down(i);
-    }
-
-    void clear() noexcept { heap_.clear(); }
-
-private:
-    struct item {
-        steady_time at;
-        std::uint64_t sequence;
-        Event what;
-
-        [[nodiscard]] bool before(const item& other) const noexcept {
-            return at != other.at ? at < other.at : sequence < other.sequence;
-        }
-    };
-
-    static constexpr std::size_t fan_out = 4;
-
-    void sift_up(std::size_t i) {
-        item moving = std::move(heap_[i]);
-        while (i > 0) {
-            const std::size_t parent = (i - 1) / fan_out;
-            if (!moving.before(heap_[parent])) break;
-            heap_[i] = std::move(heap_[parent]);
-            i = parent;
-        }
-        heap_[i] = std::move(moving);
-    }
-
-    void sift_down(std::size_t i) {
-        item moving = std::move(heap_[i]);
-        const std::size_t size = heap_.size();
-        for (std::size_t first = i * fan_out + 1; first < size; first = i * fan_out + 1) {
-            const std::size_t end = first + fan_out < size ? first + fan_out : size;
-            std::size_t least = first;
-            for (std::size_t child = first + 1; child < end; ++child)
-                if (heap_[child].before(heap_[least])) least = child;
-            if (!heap_[least].before(moving)) break;
-            heap_[i] = std::move(heap_[least]);
-            i = least;
-        }
-        heap_[i] = std::move(moving);
-    }
-
-    std::vector<item> heap_;
-    std::uint64_t next_sequence_ = 0;
-};
-
-}
-
-// <coterie/sim/duration_text.hpp>
-namespace coterie::inline v0::sim {
-
-inline constexpr std::chrono::nanoseconds max_text_duration = std::chrono::hours(100);
-
-[[nodiscard]] constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
-    std::string_view text) noexcept;
-
-template <class Out>
-constexpr void append_duration(Out& out, std::chrono::nanoseconds d);
-
-namespace detail {
-
-struct duration_unit {
-    std::string_view name;
-    std::int64_t nanoseconds;
-};
-
-inline constexpr duration_unit duration_units[] = {
-    {"h", 3'600'000'000'000}, {"min", 60'000'000'000}, {"s", 1'000'000'000},
-    {"ms", 1'000'000},        {"us", 1'000},           {"ns", 1}};
-
-[[nodiscard]] constexpr std::size_t count_digits(std::string_view text) noexcept {
-    std::size_t n = 0;
-    while (n < text.size() && text[n] >= '0' && text[n] <= '9') ++n;
-    return n;
-}
-
-[[nodiscard]] constexpr std::expected<std::uint64_t, parse_error> read_number(
-    std::string_view text, std::size_t digits, std::uint64_t most) noexcept {
-    if (digits == 0)
-        return std::unexpected(parse_error{
-            text.empty() ? parse_errc::wrong_length : parse_errc::invalid_character, 0});
-    if (digits > 1 && text[0] == '0')
-        return std::unexpected(parse_error{parse_errc::not_canonical, 0});
-    std::uint64_t number = 0;
-    for (std::size_t i = 0; i < digits; ++i) {
-        const auto digit = static_cast<std::uint64_t>(text[i] - '0');
-        if (number > most / 10 || number * 10 > most - digit)
-            return std::unexpected(parse_error{parse_errc::out_of_range, i});
-        number = number * 10 + digit;
-    }
-    return number;
-}
-
-[[nodiscard]] constexpr std::size_t count_decimal(std::string_view text) noexcept {
-    const std::size_t digits = count_digits(text);
-    if (digits == 0 || !text.substr(digits).starts_with('.')) return digits;
-    const std::size_t decimals = count_digits(text.substr(digits + 1));
-    return decimals == 0 ? digits : digits + 1 + decimals;
-}
-
-[[nodiscard]] constexpr std::expected<std::uint64_t, parse_error> read_decimal(
-    std::string_view text, std::uint64_t factor, std::uint64_t most) noexcept {
-    const std::size_t digits = count_digits(text);
-    const auto whole = read_number(text, digits, most / factor);
-    if (!whole.has_value()) return whole;
-    if (const std::size_t size = count_decimal(text); size != text.size())
-        return std::unexpected(parse_error{parse_errc::invalid_character, size});
-
-    std::uint64_t fraction = 0;
-    for (std::size_t i = text.size() - 1; i > digits; --i) {
-        fraction += static_cast<std::uint64_t>(text[i] - '0') * factor;
-        if (fraction % 10 != 0) return std::unexpected(parse_error{parse_errc::out_of_range, i});
-        fraction /= 10;
-    }
-    if (*whole * factor + fraction > most)
-        return std::unexpected(parse_error{parse_errc::out_of_range, digits});
-    return *whole * factor + fraction;
-}
-
-}
-
-constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
-    std::string_view text) noexcept {
-    const std::size_t sign = text.starts_with('-') ? 1 : 0;
-    const std::string_view magnitude = text.substr(sign);
-    const std::size_t digits = detail::count_decimal(magnitude);
-    for (const detail::duration_unit& unit : detail::duration_units) {
-        if (magnitude.substr(digits) != unit.name) continue;
-        const auto number = detail::read_decimal(
-            magnitude.substr(0, digits), static_cast<std::uint64_t>(unit.nanoseconds),
-            static_cast<std::uint64_t>(max_text_duration.count()));
-        if (!number.has_value())
-            return std::unexpected(
-                parse_error{digits == 0 ? parse_errc::invalid_character : number.error().code,
-                            number.error().position + sign});
-        const auto count = static_cast<std::int64_t>(*number);
-        return std::chrono::nanoseconds(sign != 0 ? -count : count);
-    }
-    return std::unexpected(
-        parse_error{text.empty() ? parse_errc::wrong_length : parse_errc::invalid_character,
-                    digits == 0 ? sign : digits + sign});
-}
-
-template <class Out>
-constexpr void append_duration(Out& out, std::chrono::nanoseconds d) {
-    if (d.count() < 0) out.push_back('-');
-    const std::uint64_t magnitude = d.count() < 0 ? 0 - static_cast<std::uint64_t>(d.count())
-                                                  : static_cast<std::uint64_t>(d.count());
-    if (magnitude == 0) return void(out.append("0s"));
-    for (const detail::duration_unit& unit : detail::duration_units) {
-        const auto size = static_cast<std::uint64_t>(unit.nanoseconds);
-        if (magnitude % size != 0) continue;
-        coterie::detail::append_decimal(out, magnitude / size);
-        return void(out.append(unit.name));
-    }
-}
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
-
-// <coterie/trace/node_id.hpp>
-namespace coterie::inline v0::trace {
-
-using node_id = std::uint32_t;
-
-inline constexpr node_id no_node = ~node_id{0};
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_SIM)
-
-// <coterie/sim/links.hpp>
-namespace coterie::inline v0::sim {
-
-using trace::node_id;
-
-struct link_profile {
-    latency delay =
-        latency::uniform(std::chrono::microseconds(200), std::chrono::microseconds(800));
-
-    double loss = 0;
-
-    double duplication = 0;
-
-    double corruption = 0;
-
-    std::uint64_t bytes_per_second = 0;
-
-    bool in_order = false;
-
-    friend constexpr bool operator==(const link_profile&, const link_profile&) = default;
-};
-
-class links {
-public:
-
-    enum class state : std::uint8_t {
-        open,
-        held,
-        cut
-    };
-
-    void set_profile(const link_profile& profile) {
-        profiles_.assign(1, profile);
-        for (link& l : table_) l.profile = 0;
-    }
-
-    void set_profile(trace::node_id from, trace::node_id to, const link_profile& profile) {
-        link& l = at(from, to);
-        if (l.profile != 0) return void(profiles_[l.profile] = profile);
-        l.profile = static_cast<std::uint32_t>(profiles_.size());
-        profiles_.push_back(profile);
-    }
-
-    [[nodiscard]] const link_profile& profile(trace::node_id from,
-                                              trace::node_id to) const noexcept {
-        return profiles_[find(from, to).profile];
-    }
-
-    [[nodiscard]] state state_of(trace::node_id from, trace::node_id to) const noexcept {
-        return find(from, to).is;
-    }
-
-    void set_state(trace::node_id from, trace::node_id to, state s) { at(from, to).is = s; }
-
-    std::vector<std::uint32_t> partition(std::span<const std::vector<trace::node_id>> groups);
-    std::vector<std::uint32_t> partition(
-        std::initializer_list<std::vector<trace::node_id>> groups) {
-        return partition(std::span(groups.begin(), groups.size()));
-    }
-
-    void heal() noexcept {
-        for (link& l : table_) l.is = state::open;
-    }
-
-    void set_node_count(trace::node_id count);
-
-private:
-    struct link {
-        std::uint32_t profile = 0;
-        state is = state::open;
-    };
-
-    [[nodiscard]] link find(trace::node_id from, trace::node_id to) const noexcept {
-        return table_.empty() ? link{} : table_[std::size_t{from} * nodes_ + to];
-    }
-
-    link& at(trace::node_id from, trace::node_id to) {
-        COTERIE_ASSERT(from < nodes_ && to < nodes_);
-        if (table_.empty()) table_.resize(std::size_t{nodes_} * nodes_);
-        return table_[std::size_t{from} * nodes_ + to];
-    }
-
-    trace::node_id nodes_ = 0;
-
-    std::vector<link_profile> profiles_{link_profile{}};
-
-    std::vector<link> table_;
-};
-
-namespace detail {
-
-template <class T>
-void widen(std::vector<T>& table, trace::node_id nodes, trace::node_id wanted) {
-    std::vector<T> wider(std::size_t{wanted} * wanted);
-    for (trace::node_id from = 0; from < nodes; ++from)
-        for (trace::node_id to = 0; to < nodes; ++to)
-            wider[std::size_t{from} * wanted + to] = table[std::size_t{from} * nodes + to];
-    table = std::move(wider);
-}
-
-}
-
-inline std::vector<std::uint32_t> links::partition(
-    std::span<const std::vector<trace::node_id>> groups) {
-    std::vector<std::uint32_t> group_of(nodes_, static_cast<std::uint32_t>(groups.size()));
-    for (std::uint32_t g = 0; g < groups.size(); ++g)
-        for (const trace::node_id node : groups[g]) {
-            COTERIE_ASSERT(node < nodes_);
-            group_of[node] = g;
-        }
-    for (trace::node_id from = 0; from < nodes_; ++from)
-        for (trace::node_id to = 0; to < nodes_; ++to)
-            at(from, to).is = group_of[from] == group_of[to] ? state::open : state::cut;
-    return group_of;
-}
-
-inline void links::set_node_count(trace::node_id count) {
-    COTERIE_ASSERT(count >= nodes_);
-    if (!table_.empty()) detail::widen(table_, nodes_, count);
-    nodes_ = count;
-}
-
-}
-
-// <coterie/sim/link_change.hpp>
-namespace coterie::inline v0::sim {
-
-struct probability {
-    std::uint32_t per_million = 0;
-
-    [[nodiscard]] constexpr double value() const noexcept { return per_million / 1e6; }
-
-    friend constexpr auto operator<=>(const probability&, const probability&) = default;
-};
-
-[[nodiscard]] constexpr probability percent(std::uint32_t p) noexcept { return {p * 10'000}; }
-
-struct delay_range {
-    std::chrono::nanoseconds low{};
-    std::chrono::nanoseconds high{};
-
-    friend constexpr bool operator==(const delay_range&, const delay_range&) = default;
-};
-
-struct link_change {
-    std::optional<probability> loss = std::nullopt;
-    std::optional<delay_range> delay = std::nullopt;
-    std::optional<probability> duplicate = std::nullopt;
-    std::optional<probability> corrupt = std::nullopt;
-    std::optional<std::uint64_t> bytes_per_second = std::nullopt;
-
-    [[nodiscard]] constexpr link_profile applied_to(link_profile p) const {
-        if (loss) p.loss = loss->value();
-        if (delay) p.delay = latency::uniform(delay->low, delay->high);
-        if (duplicate) p.duplication = duplicate->value();
-        if (corrupt) p.corruption = corrupt->value();
-        if (bytes_per_second) p.bytes_per_second = *bytes_per_second;
-        return p;
-    }
-
-    friend constexpr bool operator==(const link_change&, const link_change&) = default;
-};
-
-}
-
-// <coterie/sim/node_clock.hpp>
-namespace coterie::inline v0::sim {
-
-struct drift {
-    std::int64_t parts_per_billion = 0;
-
-    friend constexpr auto operator<=>(const drift&, const drift&) = default;
-};
-
-[[nodiscard]] constexpr drift ppm(std::int64_t parts) noexcept { return {parts * 1000}; }
-
-struct ntp_discipline {
-
-    std::chrono::nanoseconds interval = std::chrono::seconds(64);
-
-    std::chrono::nanoseconds precision = std::chrono::milliseconds(5);
-
-    std::chrono::nanoseconds step_above = std::chrono::milliseconds(128);
-
-    drift max_slew = ppm(500);
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (interval < std::chrono::milliseconds(1)) return "interval: expected 1 ms or more";
-        if (precision.count() < 0) return "precision: expected 0 or more";
-        if (max_slew.parts_per_billion < 0) return "max_slew: expected 0 or more";
-        return nullptr;
-    }
-};
-
-class node_clock {
-public:
-
-    constexpr node_clock(wall_time wall, steady_time steady) noexcept
-        : steady_(steady), wall_offset_(wall.time_since_epoch() - steady.time_since_epoch()) {}
-
-    [[nodiscard]] constexpr steady_time steady(steady_time now) const noexcept {
-        return steady_ + elapsed(now - since_);
-    }
-
-    [[nodiscard]] constexpr wall_time wall(steady_time now) const noexcept {
-        return wall_time(steady(now).time_since_epoch() + wall_offset_);
-    }
-
-    [[nodiscard]] constexpr steady_time true_time(steady_time local) const noexcept {
-        if (local <= steady_) return since_;
-        if (frozen_) return steady_time::max();
-        const std::int64_t wanted = (local - steady_).count();
-        const std::int64_t rate = billion + rate_.parts_per_billion;
-        if (wanted / rate > (steady_time::max() - since_).count() / billion - 1)
-            return steady_time::max();
-        std::int64_t d = wanted / rate * billion + wanted % rate * billion / rate;
-        while (elapsed(std::chrono::nanoseconds(d)).count() < wanted) ++d;
-        while (d > 0 && elapsed(std::chrono::nanoseconds(d - 1)).count() >= wanted) --d;
-        return since_ + std::chrono::nanoseconds(d);
-    }
-
-    constexpr void set_drift(steady_time now, drift error) {
-        hardware_ = error;
-        set_rate(now, {hardware_.parts_per_billion + slew_.parts_per_billion});
-    }
-
-    constexpr void freeze(steady_time now) {
-        rebase(now);
-        frozen_ = true;
-    }
-
-    constexpr void unfreeze(steady_time now) {
-        rebase(now);
-        frozen_ = false;
-    }
-
-    constexpr void step(std::chrono::nanoseconds by) noexcept { wall_offset_ += by; }
-
-    constexpr void correct(steady_time now, std::chrono::nanoseconds error,
-                           const ntp_discipline& how) {
-        if (error > how.step_above || -error > how.step_above) {
-            step(-error);
-            slew_ = {};
-        } else {
-            const std::int64_t wanted = -error.count() * 1000 / (how.interval.count() / 1'000'000);
-            slew_ = {std::clamp(wanted, -how.max_slew.parts_per_billion,
-                                how.max_slew.parts_per_billion)};
-        }
-        set_rate(now, {hardware_.parts_per_billion + slew_.parts_per_billion});
-    }
-
-    [[nodiscard]] constexpr bool frozen() const noexcept { return frozen_; }
-
-private:
-    static constexpr std::int64_t billion = 1'000'000'000;
-
-    constexpr void rebase(steady_time now) {
-        steady_ = steady(now);
-        since_ = now;
-    }
-
-    constexpr void set_rate(steady_time now, drift rate) {
-        COTERIE_ASSERT(rate.parts_per_billion > -billion / 2 &&
-                       rate.parts_per_billion < billion / 2);
-        rebase(now);
-        rate_ = rate;
-    }
-
-    [[nodiscard]] constexpr std::chrono::nanoseconds elapsed(
-        std::chrono::nanoseconds d) const noexcept {
-        if (frozen_) return std::chrono::nanoseconds(0);
-        const std::int64_t seconds = d.count() / billion;
-        const std::int64_t rest = d.count() % billion;
-        const std::int64_t error =
-            seconds * rate_.parts_per_billion + rest * rate_.parts_per_billion / billion;
-        return d + std::chrono::nanoseconds(error);
-    }
-
-    steady_time since_;
-    steady_time steady_;
-    std::chrono::nanoseconds wall_offset_;
-    drift hardware_;
-    drift slew_;
-    drift rate_;
-    bool frozen_ = false;
-};
-
-}
-
-// <coterie/sim/detail/fault_operand_text.hpp>
-namespace coterie::inline v0::sim::detail {
-
-[[nodiscard]] constexpr bool strip_end(std::string_view& text, std::string_view end) noexcept {
-    if (!text.ends_with(end)) return false;
-    text.remove_suffix(end.size());
-    return true;
-}
-
-struct scaled_unit {
-    std::string_view name;
-    std::uint64_t factor;
-};
-
-inline constexpr scaled_unit rate_units[] = {
-    {"GB/s", 1'000'000'000}, {"MB/s", 1'000'000}, {"kB/s", 1'000}, {"B/s", 1}};
-inline constexpr scaled_unit drift_units[] = {{"ppm", 1'000}, {"ppb", 1}};
-
-inline constexpr std::uint64_t max_rate = 1'000'000'000'000;
-inline constexpr std::uint64_t max_drift = 400'000'000;
-
-[[nodiscard]] constexpr std::optional<std::uint64_t> read_scaled(std::string_view text,
-                                                                 std::span<const scaled_unit> units,
-                                                                 std::uint64_t most) noexcept {
-    for (const scaled_unit& unit : units) {
-        if (!strip_end(text, unit.name)) continue;
-        const auto number = read_decimal(text, unit.factor, most);
-        return number.has_value() ? std::optional(*number) : std::nullopt;
-    }
-    return {};
-}
-
-template <class Out>
-constexpr void append_scaled(Out& out, std::uint64_t number, std::span<const scaled_unit> units) {
-    for (const scaled_unit& unit : units) {
-        if (number % unit.factor != 0) continue;
-        coterie::detail::append_decimal(out, number / unit.factor);
-        return void(out.append(unit.name));
-    }
-}
-
-[[nodiscard]] constexpr std::optional<probability> read_probability(
-    std::string_view text) noexcept {
-    if (!strip_end(text, "%")) return {};
-    const auto millionths = read_decimal(text, 10'000, 1'000'000);
-    if (!millionths.has_value()) return {};
-    return probability{static_cast<std::uint32_t>(*millionths)};
-}
-
-template <class Out>
-constexpr void append_probability(Out& out, probability p) {
-    coterie::detail::append_decimal(out, p.per_million / 10'000);
-    std::uint32_t rest = p.per_million % 10'000;
-    if (rest != 0) out.push_back('.');
-    for (std::uint32_t unit = 1'000; rest != 0; unit /= 10) {
-        out.push_back(static_cast<char>('0' + rest / unit));
-        rest %= unit;
-    }
-    out.push_back('%');
-}
-
-[[nodiscard]] constexpr std::optional<std::chrono::nanoseconds> read_positive(
-    std::string_view text) noexcept {
-    const auto d = parse_duration(text);
-    return d.has_value() && d->count() > 0 ? std::optional(*d) : std::nullopt;
-}
-
-[[nodiscard]] constexpr std::optional<delay_range> read_range(std::string_view text) noexcept {
-    const std::size_t dots = text.find("..");
-    const auto low = parse_duration(text.substr(0, dots));
-    if (!low.has_value() || low->count() < 0) return {};
-    if (dots == std::string_view::npos) return delay_range{*low, *low};
-    const auto high = parse_duration(text.substr(dots + 2));
-    if (!high.has_value() || *high < *low) return {};
-    return delay_range{*low, *high};
-}
-
-template <class Out>
-constexpr void append_range(Out& out, delay_range r) {
-    append_duration(out, r.low);
-    if (r.low == r.high) return;
-    out.append("..");
-    append_duration(out, r.high);
-}
-
-[[nodiscard]] constexpr std::optional<drift> read_drift(std::string_view text) noexcept {
-    const bool slow = text.starts_with('-');
-    text.remove_prefix(slow ? 1 : 0);
-    const auto magnitude = read_scaled(text, drift_units, max_drift);
-    if (!magnitude) return {};
-    const auto error = static_cast<std::int64_t>(*magnitude);
-    return drift{slow ? -error : error};
-}
-
-template <class Out>
-constexpr void append_drift(Out& out, drift d) {
-    if (d.parts_per_billion < 0) out.push_back('-');
-    const auto magnitude = static_cast<std::uint64_t>(d.parts_per_billion);
-    append_scaled(out, d.parts_per_billion < 0 ? 0 - magnitude : magnitude, drift_units);
-}
-
-template <class Out>
-constexpr void append_change(Out& out, const link_change& change) {
-    const auto add = [&](std::string_view key, const auto& value, auto append) {
-        if (!value) return;
-        out.push_back(' ');
-        out.append(key);
-        out.push_back(' ');
-        append(*value);
-    };
-    const auto share = [&](probability p) { append_probability(out, p); };
-    add("loss", change.loss, share);
-    add("delay", change.delay, [&](delay_range r) { append_range(out, r); });
-    add("duplicate", change.duplicate, share);
-    add("corrupt", change.corrupt, share);
-    add("bandwidth", change.bytes_per_second,
-        [&](std::uint64_t rate) { append_scaled(out, rate, rate_units); });
-}
-
-template <class Out>
-constexpr void append_groups(Out& out, const std::vector<std::vector<std::string>>& groups) {
-    for (const auto& group : groups) {
-        if (&group != groups.data()) out.append(" |");
-        for (const std::string& name : group) {
-            out.push_back(' ');
-            out.append(name);
-        }
-    }
-}
-
-}
-
-// <coterie/sim/fault_kind.hpp>
-namespace coterie::inline v0::sim {
-
-enum class fault_kind : std::uint8_t {
-    partition,
-    heal,
-    cut,
-    hold,
-    release,
-    link,
-    link_well,
-    links,
-    links_well,
-    crash,
-    restart,
-    pause,
-    suspend,
-    resume,
-    step,
-    drift,
-    freeze,
-    thaw,
-    disk_full,
-    disk_slow,
-    disk_failing,
-    disk_corrupt,
-    disk_misdirect,
-    disk_wipe,
-    disk_well,
-    calm,
-};
-
-namespace detail {
-
-enum class operand : std::uint8_t {
-    none,
-    word,
-    node,
-    peer,
-    groups,
-    lasting,
-    step,
-    drift,
-    range,
-    share,
-    file,
-    changes,
-};
-
-struct syntax_part {
-    operand what = operand::none;
-    std::string_view word;
-
-    constexpr syntax_part() = default;
-
-    constexpr syntax_part(operand o) noexcept : what(o) {}
-    constexpr syntax_part(const char* text) noexcept : what(operand::word), word(text) {}
-
-};
-
-struct fault_syntax {
-    fault_kind kind;
-    std::string_view keyword;
-    syntax_part parts[4] = {};
-
-    [[nodiscard]] constexpr std::span<const syntax_part> operands() const noexcept {
-        std::size_t n = 0;
-        while (n < std::size(parts) && parts[n].what != operand::none) ++n;
-        return {parts, n};
-    }
-};
-
-inline constexpr fault_syntax fault_table[] = {
-    {fault_kind::partition, "partition", {operand::groups}},
-    {fault_kind::heal, "heal"},
-    {fault_kind::cut, "cut", {operand::node, "->", operand::peer}},
-    {fault_kind::hold, "hold", {operand::node, "->", operand::peer}},
-    {fault_kind::release, "release", {operand::node, "->", operand::peer}},
-    {fault_kind::link, "link", {operand::node, "->", operand::peer, operand::changes}},
-    {fault_kind::link_well, "link", {operand::node, "->", operand::peer, "well"}},
-    {fault_kind::links, "links", {operand::changes}},
-    {fault_kind::links_well, "links", {"well"}},
-    {fault_kind::crash, "crash", {operand::node}},
-    {fault_kind::restart, "restart", {operand::node}},
-    {fault_kind::pause, "pause", {operand::node, operand::lasting}},
-    {fault_kind::suspend, "suspend", {operand::node, operand::lasting}},
-    {fault_kind::resume, "resume", {operand::node}},
-    {fault_kind::step, "clock", {operand::node, "step", operand::step}},
-    {fault_kind::drift, "clock", {operand::node, "drift", operand::drift}},
-    {fault_kind::freeze, "clock", {operand::node, "freeze", operand::lasting}},
-    {fault_kind::thaw, "clock", {operand::node, "thaw"}},
-    {fault_kind::disk_full, "disk", {operand::node, "full"}},
-    {fault_kind::disk_slow, "disk", {operand::node, "slow", operand::range}},
-    {fault_kind::disk_failing, "disk", {operand::node, "failing", operand::share}},
-    {fault_kind::disk_corrupt, "disk", {operand::node, "corrupt", operand::file}},
-    {fault_kind::disk_misdirect, "disk", {operand::node, "misdirect", operand::file}},
-    {fault_kind::disk_wipe, "disk", {operand::node, "wipe"}},
-    {fault_kind::disk_well, "disk", {operand::node, "well"}},
-    {fault_kind::calm, "calm"},
-};
-
-[[nodiscard]] constexpr bool is_complete(std::span<const fault_syntax> table) noexcept {
-    for (std::size_t kind = 0; kind <= static_cast<std::size_t>(fault_kind::calm); ++kind)
-        if (std::count_if(table.begin(), table.end(), [kind](const fault_syntax& row) {
-                return static_cast<std::size_t>(row.kind) == kind;
-            }) != 1)
-            return false;
-    return table.size() == static_cast<std::size_t>(fault_kind::calm) + 1;
-}
-
-static_assert(is_complete(fault_table), "each kind of fault has exactly one row");
-
-[[nodiscard]] constexpr const fault_syntax& syntax_of(fault_kind kind) noexcept {
-    const auto* const row =
-        std::find_if(std::begin(fault_table), std::end(fault_table),
-                     [kind](const fault_syntax& candidate) { return candidate.kind == kind; });
-    COTERIE_ASSERT(row != std::end(fault_table));
-    return *row;
-}
-
-}
-
-}
-
-// <coterie/sim/fault.hpp>
-namespace coterie::inline v0::sim {
-
-struct fault {
-
-    std::chrono::nanoseconds at{};
-    fault_kind kind = fault_kind::heal;
-    std::string node{};
-    std::string to{};
-    std::vector<std::vector<std::string>> groups{};
-
-    std::chrono::nanoseconds amount{};
-    sim::drift rate = {};
-    delay_range sync = {};
-    probability failing = {};
-    std::string file{};
-    link_change change = {};
-
-    template <class Out>
-    constexpr void append_to(Out& out) const;
-
-    template <class Out>
-    constexpr void append_what(Out& out) const;
-
-    friend constexpr bool operator==(const fault&, const fault&) = default;
-};
-
-struct fault_script {
-    std::vector<fault> faults;
-
-    template <class Out>
-    constexpr void append_to(Out& out) const {
-        for (const fault& f : faults) {
-            f.append_to(out);
-            out.push_back('\n');
-        }
-    }
-
-    friend constexpr bool operator==(const fault_script&, const fault_script&) = default;
-};
-
-template <class Use>
-constexpr void for_each_node(const fault& f, Use use) {
-    if (!f.node.empty()) use(std::string_view(f.node));
-    if (!f.to.empty()) use(std::string_view(f.to));
-    for (const auto& group : f.groups)
-        for (const std::string& name : group) use(std::string_view(name));
-}
-
-[[nodiscard]] constexpr std::optional<std::size_t> find_unknown_node(
-    const fault_script& script, std::span<const std::string> nodes) {
-    for (std::size_t i = 0; i < script.faults.size(); ++i) {
-        bool known = true;
-        for_each_node(script.faults[i], [&](std::string_view name) {
-            known = known && std::find(nodes.begin(), nodes.end(), name) != nodes.end();
-        });
-        if (!known) return i;
-    }
-    return {};
-}
-
-template <class Out>
-constexpr void fault::append_to(Out& out) const {
-    std::string when = kind == fault_kind::calm ? "from " : "at ";
-    append_duration(when, at);
-    when.resize(std::max<std::size_t>(when.size() + 1, 10), ' ');
-    out.append(when);
-    append_what(out);
-}
-
-template <class Out>
-constexpr void fault::append_what(Out& out) const {
-    const auto after_blank = [&out]() -> Out& {
-        out.push_back(' ');
-        return out;
-    };
-    const detail::fault_syntax& syntax = detail::syntax_of(kind);
-    out.append(syntax.keyword);
-    for (const detail::syntax_part& part : syntax.operands()) {
-        switch (part.what) {
-            case detail::operand::none: break;
-            case detail::operand::word: after_blank().append(part.word); break;
-            case detail::operand::node: after_blank().append(node); break;
-            case detail::operand::peer: after_blank().append(to); break;
-            case detail::operand::groups: detail::append_groups(out, groups); break;
-            case detail::operand::lasting:
-                if (amount.count() != 0) {
-                    out.append(" for ");
-                    append_duration(out, amount);
-                }
-                break;
-            case detail::operand::step: append_duration(after_blank(), amount); break;
-            case detail::operand::drift: detail::append_drift(after_blank(), rate); break;
-            case detail::operand::range: detail::append_range(after_blank(), sync); break;
-            case detail::operand::share: detail::append_probability(after_blank(), failing); break;
-            case detail::operand::file: after_blank().append(file); break;
-            case detail::operand::changes: detail::append_change(out, change); break;
-        }
-    }
-}
-
-}
-
-// <coterie/sim/script_error.hpp>
-namespace coterie::inline v0::sim {
-
-enum class script_errc : std::uint8_t {
-
-    expected_at,
-
-    expected_time,
-
-    expected_fault,
-
-    expected_node,
-
-    unknown_node,
-
-    same_node,
-
-    whole_cluster,
-
-    expected_duration,
-
-    expected_step,
-
-    expected_range,
-
-    expected_drift,
-
-    expected_share,
-
-    expected_rate,
-
-    expected_change,
-
-    expected_file,
-
-    expected_end,
-
-    expected_number,
-
-    too_long,
-};
-
-[[nodiscard]] constexpr const char* describe(script_errc code) noexcept {
-    switch (code) {
-        case script_errc::expected_at: return "expected 'at' or 'from' and a time";
-        case script_errc::expected_time: return "expected a time such as 2s";
-        case script_errc::expected_fault: return "no such fault";
-        case script_errc::expected_node: return "expected the name of a node";
-        case script_errc::unknown_node: return "unknown node";
-        case script_errc::same_node: return "the same node twice";
-        case script_errc::whole_cluster:
-            return "all nodes in one group; expected | between groups, or fewer nodes";
-        case script_errc::expected_duration: return "expected a duration such as 200ms";
-        case script_errc::expected_step: return "expected a duration such as -2s";
-        case script_errc::expected_range: return "expected a range such as 50ms..200ms";
-        case script_errc::expected_drift: return "expected a drift such as 200ppm";
-        case script_errc::expected_share: return "expected a share such as 5%";
-        case script_errc::expected_rate: return "expected a rate such as 10kB/s";
-        case script_errc::expected_change:
-            return "expected loss, delay, duplicate, corrupt or bandwidth, each once";
-        case script_errc::expected_file: return "expected the name of a file";
-        case script_errc::expected_end: return "expected the end of the line";
-        case script_errc::expected_number: return "expected a number";
-        case script_errc::too_long: return "script too long";
-    }
-    return "unknown script error";
-}
-
-struct script_error {
-    script_errc code;
-    std::size_t line;
-    std::size_t column;
-
-    template <class Out>
-    constexpr void append_to(Out& out) const {
-        out.append("line ");
-        coterie::detail::append_decimal(out, line);
-        out.append(", column ");
-        coterie::detail::append_decimal(out, column);
-        out.append(": ");
-        out.append(describe(code));
-    }
-
-    friend constexpr bool operator==(const script_error&, const script_error&) = default;
-};
-
-}
-
-// <coterie/sim/parse_fault_script.hpp>
-namespace coterie::inline v0::sim {
-
-inline constexpr std::size_t max_script_text = std::size_t{1} << 20;
-inline constexpr std::size_t max_script_faults = 10'000;
-
-[[nodiscard]] constexpr std::expected<fault_script, script_error> parse_fault_script(
-    std::string_view text);
-
-[[nodiscard]] constexpr std::expected<fault_script, script_error> parse_fault_script(
-    std::string_view text, std::span<const std::string> nodes);
-
-namespace detail {
-
-struct script_word {
-    std::string_view text;
-    std::size_t column;
-};
-
-[[nodiscard]] constexpr std::size_t blank_size(std::string_view text) noexcept {
-    if (text.starts_with(' ') || text.starts_with('\t')) return 1;
-    return text.starts_with("\xC2\xA0") ? 2 : text.starts_with("\xEF\xBB\xBF") ? 3 : 0;
-}
-
-[[nodiscard]] constexpr std::vector<script_word> words_of(std::string_view line) {
-    line = line.substr(0, line.find('#'));
-    std::vector<script_word> words;
-    for (std::size_t at = 0; at < line.size();) {
-        std::size_t end = at;
-        while (end < line.size() && blank_size(line.substr(end)) == 0) ++end;
-        if (end != at) words.push_back({line.substr(at, end - at), at + 1});
-        at = end + blank_size(line.substr(end));
-    }
-    return words;
-}
-
-[[nodiscard]] constexpr bool is_name(std::string_view text, std::string_view also) noexcept {
-    const auto is_letter = [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-               c == '_';
-    };
-    return !text.empty() && is_letter(text.front()) &&
-           std::all_of(text.begin(), text.end(), [&](char c) {
-               return is_letter(c) || also.find(c) != std::string_view::npos;
-           });
-}
-
-class fault_reader {
-public:
-    constexpr fault_reader(std::span<const script_word> words,
-                           const std::vector<std::string>* nodes)
-        : words_(words), nodes_(nodes) {}
-
-    fault result;
-    script_errc code{};
-    std::size_t column = 0;
-
-    constexpr bool read(const fault_syntax& syntax) {
-        result.kind = syntax.kind;
-        if (!read_word(syntax.keyword)) return false;
-        for (const syntax_part& part : syntax.operands())
-            if (!read_part(part)) return false;
-        return at_ == words_.size() || fail(script_errc::expected_end);
-    }
-
-private:
-    constexpr bool fail(script_errc why) { return fail(why, at_); }
-    constexpr bool fail(script_errc why, std::size_t word) {
-        code = why;
-        column = word < words_.size() ? words_[word].column
-                                      : words_.back().column + words_.back().text.size();
-        return false;
-    }
-
-    [[nodiscard]] constexpr std::string_view next() const {
-        return at_ < words_.size() ? words_[at_].text : std::string_view{};
-    }
-
-    template <class T>
-    constexpr bool take(const std::optional<T>& value, T& out, script_errc why) {
-        if (!value) return fail(why);
-        out = *value;
-        ++at_;
-        return true;
-    }
-
-    constexpr bool read_part(const syntax_part& part) {
-        switch (part.what) {
-            case operand::none: break;
-            case operand::word: return read_word(part.word);
-            case operand::node: return read_node(result.node);
-            case operand::peer:
-                if (next() == result.node) return fail(script_errc::same_node);
-                return read_node(result.to);
-            case operand::groups: return read_groups();
-            case operand::lasting: return read_for();
-            case operand::step: return read_step();
-            case operand::drift:
-                return take(read_drift(next()), result.rate, script_errc::expected_drift);
-            case operand::range:
-                return take(read_range(next()), result.sync, script_errc::expected_range);
-            case operand::share:
-                return take(read_probability(next()), result.failing, script_errc::expected_share);
-            case operand::file: return read_file();
-            case operand::changes: return read_changes();
-        }
-        return true;
-    }
-
-    constexpr bool read_word(std::string_view word) {
-        if (next() != word) return fail(script_errc::expected_fault);
-        ++at_;
-        return true;
-    }
-
-    constexpr bool read_node(std::string& out) {
-        if (!is_name(next(), "-.")) return fail(script_errc::expected_node);
-        if (nodes_ != nullptr && !std::binary_search(nodes_->begin(), nodes_->end(), next()))
-            return fail(script_errc::unknown_node);
-        out = next();
-        ++at_;
-        return true;
-    }
-
-    [[nodiscard]] constexpr std::size_t repeated_name() const {
-        std::vector<std::size_t> order;
-        for (std::size_t i = at_; i < words_.size(); ++i)
-            if (words_[i].text != "|") order.push_back(i);
-        std::sort(order.begin(), order.end(), [&](std::size_t a, std::size_t b) {
-            return std::pair(words_[a].text, a) < std::pair(words_[b].text, b);
-        });
-        std::size_t first = words_.size();
-        for (std::size_t i = 1; i < order.size(); ++i)
-            if (words_[order[i - 1]].text == words_[order[i]].text)
-                first = std::min(first, order[i]);
-        return first;
-    }
-
-    constexpr bool read_groups() {
-        const std::size_t repeated = repeated_name(), first = at_;
-        for (;;) {
-            result.groups.emplace_back();
-            do {
-                if (at_ == repeated && at_ < words_.size()) return fail(script_errc::same_node);
-                std::string name;
-                if (!read_node(name)) return false;
-                result.groups.back().push_back(std::move(name));
-            } while (at_ < words_.size() && next() != "|");
-            if (at_ == words_.size()) break;
-            ++at_;
-        }
-
-        const bool cuts = nodes_ == nullptr || result.groups.size() > 1 ||
-                          result.groups.front().size() < nodes_->size();
-        return cuts || fail(script_errc::whole_cluster, first);
-    }
-
-    constexpr bool read_for() {
-        if (at_ == words_.size()) return true;
-        if (next() != "for") return fail(script_errc::expected_end);
-        ++at_;
-        return take(read_positive(next()), result.amount, script_errc::expected_duration);
-    }
-
-    constexpr bool read_step() {
-        const auto d = parse_duration(next());
-        if (!d.has_value()) return fail(script_errc::expected_step);
-        result.amount = *d;
-        ++at_;
-        return true;
-    }
-
-    constexpr bool read_file() {
-        if (!is_name(next(), "-./")) return fail(script_errc::expected_file);
-        result.file = next();
-        ++at_;
-        return true;
-    }
-
-    constexpr bool read_changes() {
-        do {
-            if (!read_change()) return false;
-        } while (at_ < words_.size());
-        return true;
-    }
-
-    constexpr bool read_change() {
-        link_change& c = result.change;
-        const std::string_view key = next();
-        const auto read_share = [&](std::optional<probability>& out) {
-            if (out) return fail(script_errc::expected_change);
-            ++at_;
-            return take(read_probability(next()), out.emplace(), script_errc::expected_share);
-        };
-        if (key == "loss") return read_share(c.loss);
-        if (key == "duplicate") return read_share(c.duplicate);
-        if (key == "corrupt") return read_share(c.corrupt);
-        if (key == "delay" && !c.delay) {
-            ++at_;
-            return take(read_range(next()), c.delay.emplace(), script_errc::expected_range);
-        }
-        if (key == "bandwidth" && !c.bytes_per_second) {
-            ++at_;
-            const auto rate = read_scaled(next(), rate_units, max_rate);
-            if (rate == std::uint64_t{0}) return fail(script_errc::expected_rate);
-            return take(rate, c.bytes_per_second.emplace(), script_errc::expected_rate);
-        }
-        return fail(script_errc::expected_change);
-    }
-
-    std::span<const script_word> words_;
-    const std::vector<std::string>* nodes_;
-    std::size_t at_ = 0;
-};
-
-[[nodiscard]] constexpr std::expected<fault, script_error> read_fault(
-    std::span<const script_word> words, std::size_t line, const std::vector<std::string>* nodes) {
-    if (words[0].text != "at" && words[0].text != "from")
-        return std::unexpected(script_error{script_errc::expected_at, line, words[0].column});
-    const std::size_t end = words.back().column + words.back().text.size();
-    const auto at =
-        words.size() > 1 ? parse_duration(words[1].text) : parse_duration(std::string_view{});
-    if (!at.has_value() || at->count() < 0)
-        return std::unexpected(script_error{script_errc::expected_time, line,
-                                            words.size() > 1 ? words[1].column : end});
-    if (words.size() == 2)
-        return std::unexpected(script_error{script_errc::expected_fault, line, end});
-    script_error furthest{script_errc::expected_fault, line, 0};
-    for (const fault_syntax& syntax : fault_table) {
-        fault_reader reader(words.subspan(2), nodes);
-        if (reader.read(syntax)) {
-            reader.result.at = *at;
-            return std::move(reader.result);
-        }
-        if (reader.column > furthest.column) furthest = {reader.code, line, reader.column};
-    }
-    return std::unexpected(furthest);
-}
-
-template <class Use>
-constexpr std::optional<script_error> for_each_line(std::string_view text, Use use) {
-    if (text.size() > max_script_text) return script_error{script_errc::too_long, 1, 1};
-    for (std::size_t line = 1;; ++line) {
-        const std::size_t end = text.find_first_of("\r\n");
-        const std::vector<script_word> words = words_of(text.substr(0, end));
-        if (!words.empty())
-            if (const std::optional<script_error> error = use(words, line)) return error;
-        if (end == std::string_view::npos) return {};
-        text.remove_prefix(end + (text.substr(end).starts_with("\r\n") ? 2 : 1));
-    }
-}
-
-[[nodiscard]] constexpr std::optional<script_error> add_fault(
-    fault_script& script, std::span<const script_word> words, std::size_t line,
-    const std::vector<std::string>* nodes) {
-    if (script.faults.size() == max_script_faults)
-        return script_error{script_errc::too_long, line, words[0].column};
-    auto read = read_fault(words, line, nodes);
-    if (!read.has_value()) return read.error();
-    script.faults.push_back(*std::move(read));
-    return {};
-}
-
-[[nodiscard]] constexpr std::expected<fault_script, script_error> read_fault_script(
-    std::string_view text, const std::vector<std::string>* nodes) {
-    fault_script script;
-    const auto error =
-        for_each_line(text, [&](std::span<const script_word> words, std::size_t line) {
-            return add_fault(script, words, line, nodes);
-        });
-    if (error) return std::unexpected(*error);
-    return script;
-}
-
-}
-
-constexpr std::expected<fault_script, script_error> parse_fault_script(std::string_view text) {
-    return detail::read_fault_script(text, nullptr);
-}
-
-constexpr std::expected<fault_script, script_error> parse_fault_script(
-    std::string_view text, std::span<const std::string> nodes) {
-    std::vector<std::string> names(nodes.begin(), nodes.end());
-    std::sort(names.begin(), names.end());
-    return detail::read_fault_script(text, &names);
-}
-
-}
-
-// <coterie/sim/detail/sort_by_time.hpp>
-namespace coterie::inline v0::sim::detail {
-
-inline void sort_by_time(std::vector<fault>& faults) {
-    event_queue<fault> queue;
-    for (fault& f : faults) {
-        const steady_time at(f.at);
-        queue.push(at, std::move(f));
-    }
-    for (fault& f : faults) f = queue.pop().what;
 }
 
 }
@@ -67940,6 +72090,8 @@ public:
 
     void step_clock(trace::node_id id, std::chrono::nanoseconds by);
 
+    void set_clock(trace::node_id id, wall_time to);
+
     void freeze_clock(trace::node_id id);
     void thaw_clock(trace::node_id id);
 
@@ -68166,6 +72318,8 @@ inline void world::step_clock(trace::node_id id, std::chrono::nanoseconds by) {
     at(id).clock_.step(by);
 }
 
+inline void world::set_clock(trace::node_id id, wall_time to) { at(id).clock_.set_wall(now(), to); }
+
 inline void world::freeze_clock(trace::node_id id) { at(id).clock_.freeze(now()); }
 
 inline void world::thaw_clock(trace::node_id id) {
@@ -68183,7 +72337,9 @@ inline void world::correct_clock(trace::node_id id, ntp_discipline how, std::uin
     node& n = at(id);
     const auto bound = how.precision.count();
     const std::chrono::nanoseconds wrong(uniform_between(clocks_random_, -bound, bound));
-    if (!n.clock_.frozen()) n.clock_.correct(now(), n.wall_now() - wall_now() + wrong, how);
+    const std::chrono::nanoseconds ahead =
+        detail::clamped_sum(n.wall_now().time_since_epoch(), wrong - wall_now().time_since_epoch());
+    if (!n.clock_.frozen()) n.clock_.correct(now(), ahead, how);
     n.arm();
     after(how.interval, [this, id, how, number] { correct_clock(id, how, number); });
 }
@@ -69133,6 +73289,7 @@ inline void host::write_group(group_commit& group,
 }
 
 }
+#include <set>
 
 // <coterie/sim/nemesis.hpp>
 namespace coterie::inline v0::sim {
@@ -69147,6 +73304,7 @@ private:
     bool apply_to_link(const fault& f, trace::node_id from, trace::node_id to);
     void apply_to_node(const fault& f, trace::node_id id);
     void apply_to_clock(const fault& f, trace::node_id id);
+    void set_clock(const fault& f, trace::node_id id);
     void apply_to_disk(const fault& f, trace::node_id id);
     void apply_to_all(const fault& f);
     void partition(const std::vector<std::vector<std::string>>& groups);
@@ -69165,6 +73323,8 @@ private:
 
     std::vector<link_profile> links_;
     std::vector<disk_profile> disks_;
+
+    std::set<trace::node_id> wrong_clocks_;
 };
 
 void run_script(world& w, fault_script script);
@@ -69239,6 +73399,8 @@ inline void nemesis::apply_to_node(const fault& f, trace::node_id id) {
         case fault_kind::drift:
         case fault_kind::freeze:
         case fault_kind::thaw: apply_to_clock(f, id); break;
+        case fault_kind::clock_offset:
+        case fault_kind::clock_reset: set_clock(f, id); break;
         default: apply_to_disk(f, id); break;
     }
 }
@@ -69254,6 +73416,15 @@ inline void nemesis::apply_to_clock(const fault& f, trace::node_id id) {
             break;
         default: world_->thaw_clock(id); break;
     }
+}
+
+inline void nemesis::set_clock(const fault& f, trace::node_id id) {
+    const bool is_reset = f.kind == fault_kind::clock_reset;
+    world_->set_clock(id, is_reset ? wall_time() : world_->wall_now());
+    if (!is_reset) world_->step_clock(id, f.offset);
+    wrong_clocks_.insert(id);
+    if (f.amount.count() > 0)
+        world_->after(f.amount, [w = world_, id] { w->set_clock(id, w->wall_now()); });
 }
 
 inline void nemesis::apply_to_disk(const fault& f, trace::node_id id) {
@@ -69306,6 +73477,7 @@ inline void nemesis::calm() {
         make_disk_well(id);
         world_->thaw_clock(id);
         world_->set_drift(id, {});
+        if (wrong_clocks_.erase(id) > 0) world_->set_clock(id, world_->wall_now());
         world_->resume(id);
         if (world_->at(id).state() == node_state::down) world_->restart(id);
     }

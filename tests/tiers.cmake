@@ -89,6 +89,7 @@ set(slow_files
     replication/awkward_types
     replication/clustered_map
     replication/copying_holes
+    replication/crdt_updates
     replication/holes
     replication/leader_follower_members
     replication/leader_follower_mistakes
@@ -106,6 +107,7 @@ set(slow_files
     replication/ring_manager
     replication/traffic
     replication/traps
+    replication/wrong_clocks
     retry/chaos
     retry/contention
     retry/payments

@@ -93,6 +93,8 @@ public:
     static constexpr bool needs_state(const update& u) noexcept {
         return u.what == update::kind::add || u.what == update::kind::insert;
     }
+    /// The engine has read a quorum, and the update carries what it has seen.
+    static constexpr bool needs_quorum = false;
 
     /// What it is at a time, in milliseconds since 1970. A set hides a number that was added to beside it.
     [[nodiscard]] entry_type type(std::int64_t now) const {
