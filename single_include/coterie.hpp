@@ -61276,6 +61276,7 @@ private:
 }
 
 template <class Front>
+
 class ring_calls : public coterie::detail::call_front<Front> {
 public:
 

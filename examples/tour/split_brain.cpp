@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include <coterie/core/host.hpp>
+#include <coterie/membership/resolver_options.hpp>
 #include <coterie/membership/split_brain.hpp>
 #include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/sim/host.hpp>

@@ -18,28 +18,32 @@
 #include "support/option_rows.hpp"
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::hours;
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::nanoseconds;
+using std::chrono::seconds;
 
 namespace {
 
-constexpr std::chrono::hours decade(10 * 365 * 24);
+constexpr hours decade(10 * 365 * 24);
 
 /// The clocks of a machine, and the true time.
 struct filtered_machine {
     explicit filtered_machine(const filtered_clock_options& options = {})
         : filter(options, wall, steady) {}
 
-    void pass(std::chrono::nanoseconds d) {
+    void pass(nanoseconds d) {
         truth += d;
         wall.advance(d);
         steady.advance(d);
     }
-    void set_error(std::chrono::nanoseconds error) { wall.set(truth + error); }
-    [[nodiscard]] std::chrono::nanoseconds filtered_error() { return filter.now() - truth; }
+    void set_error(nanoseconds error) { wall.set(truth + error); }
+    [[nodiscard]] nanoseconds filtered_error() { return filter.now() - truth; }
 
     wall_time truth = std::chrono::sys_days(std::chrono::year(2026) / 1 / 1);
     manual_clock wall{truth};
-    manual_steady_clock steady{steady_time(5h)};
+    manual_steady_clock steady{steady_time(hours(5))};
     filtered_clock<manual_clock&, manual_steady_clock&> filter;
 };
 
@@ -69,13 +73,13 @@ struct remembering_users {
 }  // namespace
 
 TEST_CASE("ids and hybrid timestamps on a filtered clock do not notice a glitch") {
-    const std::chrono::nanoseconds error =
-        GENERATE(as<std::chrono::nanoseconds>(), 2s, 1h, decade, -2s, -1h, -5 * decade);
+    const nanoseconds error = GENERATE(as<nanoseconds>(), seconds(2), hours(1), decade, -seconds(2),
+                                       -hours(1), -5 * decade);
     filtered_machine m;
     remembering_users users(m.filter);
     for (int second = 0; second < 120; ++second) {
-        m.pass(1s);
-        m.set_error(second < 59 ? error : 0s);
+        m.pass(seconds(1));
+        m.set_error(second < 59 ? error : seconds(0));
         REQUIRE(users.count_working(m.truth) == 3);
     }
 }
@@ -86,10 +90,10 @@ TEST_CASE("ids and hybrid timestamps recover from a clock that was behind, witho
     if (boots_wrong) m.wall.set(wall_time());
     remembering_users users(m.wall);
     CHECK(users.count_working(m.truth) == (boots_wrong ? 0 : 3));
-    m.pass(1s);
-    m.wall.set(wall_time(1s));
+    m.pass(seconds(1));
+    m.wall.set(wall_time(seconds(1)));
     CHECK(users.count_working(m.truth) == 0);
-    m.set_error(0s);
+    m.set_error(seconds(0));
     CHECK(users.count_working(m.truth) == 3);
 }
 
@@ -98,7 +102,7 @@ TEST_CASE("after a reading far ahead, reseed and a new worker id bring ids back"
     remembering_users users(m.wall);
     m.set_error(decade);
     CHECK(users.count_working(m.truth + decade) == 3);
-    m.set_error(0s);
+    m.set_error(seconds(0));
     CHECK(users.ulids.try_next().error().code == id::id_errc::clock_regressed);
     CHECK(users.snowflakes.try_next().error().code == id::id_errc::clock_regressed);
 
@@ -109,60 +113,61 @@ TEST_CASE("after a reading far ahead, reseed and a new worker id bring ids back"
 }
 
 TEST_CASE("a filtered clock follows small steps at once, and a large one that has lasted") {
-    const std::chrono::hours step = GENERATE(as<std::chrono::hours>(), decade, -decade);
+    const hours step = GENERATE(as<hours>(), decade, -decade);
     filtered_machine m;
-    for (const std::chrono::milliseconds error : {200ms, 400ms, 201ms, 1ms, 0ms}) {
+    for (const milliseconds error : {milliseconds(200), milliseconds(400), milliseconds(201),
+                                     milliseconds(1), milliseconds(0)}) {
         m.set_error(error);
         CHECK(m.filtered_error() == error);
     }
     m.set_error(step);
-    CHECK(m.filtered_error() == 0s);
-    m.pass(1min - 1ns);
-    CHECK(m.filtered_error() == 0s);
-    m.pass(1ns);
+    CHECK(m.filtered_error() == seconds(0));
+    m.pass(minutes(1) - nanoseconds(1));
+    CHECK(m.filtered_error() == seconds(0));
+    m.pass(nanoseconds(1));
     CHECK(m.filtered_error() == step);
-    m.pass(1s);
+    m.pass(seconds(1));
     CHECK(m.filtered_error() == step);
 }
 
 TEST_CASE("a filtered clock does not add up separate glitches") {
-    const std::chrono::hours between = GENERATE(0h, 1h);
+    const hours between = GENERATE(hours(0), hours(1));
     filtered_machine m;
     for (int i = 0; i < 10; ++i) {
         m.set_error(i % 2 == 0 ? decade : between);
-        CHECK(m.filtered_error() == 0s);
-        m.pass(2min);
+        CHECK(m.filtered_error() == seconds(0));
+        m.pass(minutes(2));
     }
 }
 
 TEST_CASE("a filtered clock takes the extreme times, and accepts a step when it is told to") {
-    filtered_machine m({.patience = std::chrono::nanoseconds::max()});
+    filtered_machine m({.patience = nanoseconds::max()});
     for (const wall_time extreme : {wall_time::min(), wall_time::max()}) {
         m.wall.set(extreme);
-        CHECK(m.filtered_error() == 0s);
+        CHECK(m.filtered_error() == seconds(0));
     }
-    m.set_error(1h);
-    CHECK(m.filtered_error() == 0s);
+    m.set_error(hours(1));
+    CHECK(m.filtered_error() == seconds(0));
     m.pass(decade);
-    CHECK(m.filtered_error() == 0s);
+    CHECK(m.filtered_error() == seconds(0));
     m.filter.accept();
-    CHECK(m.filtered_error() == 1h);
+    CHECK(m.filtered_error() == hours(1));
 }
 
 TEST_CASE("options of a filtered clock") {
     test::option_rows<filtered_clock_options> good, bad;
-    SET_ALONE(good, max_step) = 1ms;
+    SET_ALONE(good, max_step) = milliseconds(1);
     SET_ALONE(good, max_step) = test::no_time_limit;
-    SET_ALONE(good, patience) = 0s;
+    SET_ALONE(good, patience) = seconds(0);
     const auto follows_in_the_end = [](const filtered_clock_options& o) {
         filtered_machine m(o);
-        m.set_error(1h);
-        CHECK(m.filtered_error() == (o.max_step >= 1h ? 1h : 0h));
+        m.set_error(hours(1));
+        CHECK(m.filtered_error() == (o.max_step >= hours(1) ? hours(1) : hours(0)));
         m.pass(o.patience);
-        CHECK(m.filtered_error() == 1h);
+        CHECK(m.filtered_error() == hours(1));
     };
     test::check_good(good, follows_in_the_end);
-    SET_ALONE(bad, max_step) = 0s;
-    SET_ALONE(bad, patience) = -1s;
+    SET_ALONE(bad, max_step) = seconds(0);
+    SET_ALONE(bad, patience) = -seconds(1);
     test::check_aborts(bad, follows_in_the_end);
 }

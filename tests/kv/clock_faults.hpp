@@ -36,9 +36,14 @@ inline std::unique_ptr<kv::engine> with_clock_guard(host& node, std::unique_ptr<
 
 /// Returns errors of seconds to years in both directions. The last one leads to the first day of 1970.
 inline std::array<std::chrono::nanoseconds, 7> clock_errors(const sim::world& w) {
-    using namespace std::chrono_literals;
-    constexpr auto years = 5 * 365 * 24h;
-    return {4s, -4s, 1h, -1h, years, -years, 1min - w.wall_now().time_since_epoch()};
+    constexpr auto years = 5 * 365 * std::chrono::hours(24);
+    return {std::chrono::seconds(4),
+            -std::chrono::seconds(4),
+            std::chrono::hours(1),
+            -std::chrono::hours(1),
+            years,
+            -years,
+            std::chrono::minutes(1) - w.wall_now().time_since_epoch()};
 }
 
 /// Sets the wall clock of a node to the true time plus `error`.
@@ -50,12 +55,11 @@ inline void set_clock_error(sim::world& w, trace::node_id node, std::chrono::nan
 /// After `duration` its clock is right.
 inline void spoil_clock(sim::world& w, trace::node_id node, std::chrono::nanoseconds duration,
                         int most_drift) {
-    using namespace std::chrono_literals;
     rng random = w.random("wrong clock");
     const auto errors = clock_errors(w);
     const auto correct = [&w, node] {
         w.set_drift(node, {});
-        set_clock_error(w, node, 0s);
+        set_clock_error(w, node, std::chrono::seconds(0));
     };
     const auto draw_part = [&] {
         return duration * static_cast<int>(1 + uniform_below(random, 100U)) / 400;
@@ -65,7 +69,9 @@ inline void spoil_clock(sim::world& w, trace::node_id node, std::chrono::nanosec
         const auto kind = uniform_below(random, 4U);
         const bool is_glitch = kind == 0, boots = kind == 1, drifts = kind == 2;
         w.after(at, [=, &w] {
-            if (drifts) return w.set_drift(node, sim::ppm(error > 0s ? most_drift : -most_drift));
+            if (drifts)
+                return w.set_drift(
+                    node, sim::ppm(error > std::chrono::seconds(0) ? most_drift : -most_drift));
             set_clock_error(w, node, error);
             if (boots && w.at(node).state() != sim::node_state::down) w.restart(node);
         });

@@ -59,10 +59,12 @@ public:
               bool is_transaction = false) {
         return world.on<sim::host>(to, [&](const sim::host& node) {
             std::vector<kv::operation> operations;
+            operations.reserve(commands.size());
             for (const kv::words& c : commands)
                 operations.push_back(kv::parse_operation(c, kv::milliseconds_of(node)).value());
             for (kv::operation& o : operations) o.is_in_transaction = is_transaction;
-            REQUIRE(engines_[to]->execute(operations, std::move(done)) == commands.size());
+            const std::size_t begun = engines_[to]->execute(operations, std::move(done));
+            REQUIRE(begun == commands.size());
         });
     }
 

@@ -13,6 +13,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/membership/swim.hpp>
+#include <coterie/membership/swim_event.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
@@ -48,7 +49,7 @@ struct removing_cluster {
                 });
             });
         }
-        world.run_for(10s);
+        world.run_for(std::chrono::seconds(10));
     }
     hosted<swim>& at(trace::node_id id) {
         return *world.program<sim::host>(id)->find<swim>("members");
@@ -70,16 +71,16 @@ TEST_CASE("a removal reaches every node once, and a restarted node joins again")
         // Node 3 misses the gossip. Node 4 runs on, and takes all others for dead.
         c.world.partition({{3}, {4}});
         c.remove_last();
-        c.world.run_for(1min);
+        c.world.run_for(std::chrono::minutes(1));
         c.world.heal();
-        c.world.run_for(2min);
+        c.world.run_for(std::chrono::minutes(2));
         CHECK(c.removals == std::map<std::string, int>{
                                 {"0:4", 1}, {"1:4", 1}, {"2:4", 1}, {"3:4", 1}, {"4:4", 1}});
         CHECK(c.at(4).protocol().has_left());
         for (trace::node_id id = 0; id < 4; ++id) CHECK(c.at(id).protocol().status().alive == 4);
 
         c.world.restart(4);
-        c.world.run_for(1min);
+        c.world.run_for(std::chrono::minutes(1));
         for (trace::node_id id = 0; id < 5; ++id) CHECK(c.at(id).protocol().status().alive == 5);
     }
 }
@@ -98,7 +99,7 @@ TEST_CASE("no update of a removed process brings it back") {
         CHECK(a.take("c", message_of({believed("b", member_state::dead, 9)}, kind)).empty());
     }
     CHECK(a.state_of("b") == member_state::left);
-    a.wait(1min);
+    a.wait(std::chrono::minutes(1));
     CHECK(a.out.messages.empty());
 
     CHECK(a.take("c", message_of({alive("b", 4, second)})) ==
@@ -127,9 +128,9 @@ TEST_CASE("a node remembers the latest removals only") {
         a.take("c", message_of({alive(name, 1, profile_of(name))}));
         REQUIRE(a.protocol.remove(name, a.now, a.out).has_value());
     }
-    a.wait(290s);
+    a.wait(std::chrono::seconds(290));
     CHECK(a.protocol.status().left == 300);
-    a.wait(10min);
+    a.wait(std::chrono::minutes(10));
     CHECK(a.protocol.status().left == 10);
     CHECK(a.state_of("290") == member_state::left);
 }

@@ -22,16 +22,18 @@
 namespace coterie::test {
 namespace {
 
-using namespace std::chrono_literals;
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
 
 /// Replaces one of the three youngest nodes, or two. A short partition comes first.
 std::size_t replace_nodes(resolver_cluster& c, rng& random) {
     const node_ids nodes = c.active();
     const trace::node_id victim = nodes[2 + uniform_below(random, std::size_t{3})];
     c.world.partition({{nodes[uniform_below(random, std::size_t{5})], victim}});
-    c.world.run_for(10s);
+    c.world.run_for(seconds(10));
     c.world.heal();
-    c.world.run_for(1min);
+    c.world.run_for(minutes(1));
     REQUIRE(c.active() == nodes);
 
     node_ids losers{victim};
@@ -44,14 +46,14 @@ std::size_t replace_nodes(resolver_cluster& c, rng& random) {
         if (victim != nodes[2]) losers.push_back(nodes[2]);
         c.world.partition({losers});
     }
-    c.world.run_for(3min);
+    c.world.run_for(minutes(3));
     c.world.heal();
     node_ids healthy = nodes;
     for (const trace::node_id id : losers) std::erase(healthy, id);
     REQUIRE(c.active() == healthy);
     for (std::size_t i = 0; i < losers.size(); ++i) c.add();
     REQUIRE(c.wait_for_active(5));
-    c.world.run_for(5s);
+    c.world.run_for(seconds(5));
     return losers.size();
 }
 
@@ -97,9 +99,9 @@ TEST_CASE("the memory of a resolver does not grow with the nodes that have come 
 TEST_CASE("one side stays active, whenever a partition cuts into an admission", "[slow]") {
     // Three members admit two more. Each message takes 100 ms, so the four steps of Paxos take 400 ms.
     const auto begin = [](resolver_cluster& c) {
-        c.world.links().set_profile({.delay = sim::latency::constant(100ms)});
+        c.world.links().set_profile({.delay = sim::latency::constant(milliseconds(100))});
         REQUIRE(c.found());
-        c.world.run_for(5s);
+        c.world.run_for(seconds(5));
         c.history.clear();
         c.add();
         c.add();
@@ -110,7 +112,8 @@ TEST_CASE("one side stays active, whenever a partition cuts into an admission", 
     const steady_time chosen = rehearsal.history.front().when;
 
     for (std::uint32_t side = 1; side < 16; ++side) {
-        for (auto offset = -450ms; offset <= 250ms; offset += 100ms) {
+        for (auto offset = -milliseconds(450); offset <= milliseconds(250);
+             offset += milliseconds(100)) {
             resolver_cluster c(seed(), membership::keep_majority{}, {.founders = 3});
             begin(c);
             node_ids first;
@@ -119,7 +122,7 @@ TEST_CASE("one side stays active, whenever a partition cuts into an admission", 
             }
             c.world.run_until(chosen + offset);
             c.world.partition({first});
-            c.world.run_for(3min);
+            c.world.run_for(minutes(3));
             const node_ids active = c.active();
             const auto in_first = static_cast<std::size_t>(std::ranges::count_if(
                 active, [&](trace::node_id id) { return std::ranges::binary_search(first, id); }));

@@ -27,7 +27,9 @@
 namespace coterie::test {
 namespace {
 
-using namespace std::chrono_literals;
+using std::chrono::milliseconds;
+using std::chrono::nanoseconds;
+using std::chrono::seconds;
 using trace::node_id;
 
 enum class strategy_kind : std::uint8_t {
@@ -65,11 +67,11 @@ public:
         cluster_.ends_processes = below(2) == 0;
         REQUIRE(cluster_.found());
         disturb_network_and_clocks();
-        cluster_.world.run_for(within(10s));
+        cluster_.world.run_for(within(seconds(10)));
         choose_sides();
         inject();
-        cluster_.world.run_for(span_ + (cut_ == cut_kind::turbulent ? 130s : 40s));
-        for (int i = 0; i < 150 && !cluster_.is_settled(); ++i) cluster_.world.run_for(10s);
+        cluster_.world.run_for(span_ + (cut_ == cut_kind::turbulent ? seconds(130) : seconds(40)));
+        for (int i = 0; i < 150 && !cluster_.is_settled(); ++i) cluster_.world.run_for(seconds(10));
 
         const node_ids active = cluster_.active();
         CAPTURE(size_, first_, active, is_wan_, cluster_.describe_nodes());
@@ -84,9 +86,8 @@ public:
 
 private:
     node_id below(std::size_t bound) { return static_cast<node_id>(uniform_below(random_, bound)); }
-    std::chrono::nanoseconds within(std::chrono::nanoseconds most) {
-        return std::chrono::nanoseconds(
-            uniform_below(random_, static_cast<std::uint64_t>(most.count())));
+    nanoseconds within(nanoseconds most) {
+        return nanoseconds(uniform_below(random_, static_cast<std::uint64_t>(most.count())));
     }
 
     resolver_cluster make_cluster(std::uint64_t seed) {
@@ -94,8 +95,8 @@ private:
         if (is_wan_) {
             options.swim = membership::swim_options::wan();
         } else if (below(2) == 0) {
-            options.stability = {.quiet_for = 7s, .unstable_for = 5s};
-            if (below(2) == 0) options.stop_after = 10s;
+            options.stability = {.quiet_for = seconds(7), .unstable_for = seconds(5)};
+            if (below(2) == 0) options.stop_after = seconds(10);
         }
         switch (strategy_) {
             case strategy_kind::majority: return {seed, membership::keep_majority{}, options};
@@ -113,7 +114,8 @@ private:
     void disturb_network_and_clocks() {
         const bool is_rough = cut_ >= cut_kind::peeled;
         cluster_.world.links().set_profile(
-            {.delay = sim::latency::uniform(1ms, is_wan_ ? 300ms : 20ms),
+            {.delay = sim::latency::uniform(milliseconds(1),
+                                            is_wan_ ? milliseconds(300) : milliseconds(20)),
              .loss = is_rough ? 0.04 * below(3) : 0,
              .duplication = 0.02});
         for (node_id id = 0; id < size_ && is_rough; ++id)
@@ -130,7 +132,7 @@ private:
         std::ranges::sort(first_);
     }
 
-    void cut_later(node_id from, node_id to, std::chrono::nanoseconds delay) {
+    void cut_later(node_id from, node_id to, nanoseconds delay) {
         cluster_.world.after(delay, [this, from, to] { cluster_.world.cut(from, to); });
     }
 
@@ -176,26 +178,26 @@ private:
     // Fewer than `founders` nodes start anew, since so many may found a second cluster.
     void stir() {
         sim::world& world = cluster_.world;
-        const auto split_at = within(10s);
+        const auto split_at = within(seconds(10));
         world.after(split_at, [this] { cluster_.world.partition({first_}); });
         for (node_id count = below(std::min<node_id>(size_, 4)); count > 0; --count) {
             if (below(2) == 0) {
                 world.after(within(span_), [&world, id = below(size_)] { world.restart(id); });
             } else {
-                world.after(within(2 * split_at + 1ns), [this] { add_to_a_side(); });
+                world.after(within(2 * split_at + nanoseconds(1)), [this] { add_to_a_side(); });
             }
         }
         for (node_id count = below(3); count > 0; --count) {
             const node_id id = below(size_);
             const auto begin = within(span_);
             world.after(begin, [&world, id] { world.pause(id); });
-            world.after(begin + within(90s), [&world, id] { world.resume(id); });
+            world.after(begin + within(seconds(90)), [&world, id] { world.resume(id); });
         }
         for (node_id count = below(2 * size_); count > 0; --count) {
             world.after(within(span_),
                         [this, from = below(size_), to = below(size_)] { delay_link(from, to); });
         }
-        if (below(2) == 0) world.after(split_at + within(70s), [&world] { world.heal(); });
+        if (below(2) == 0) world.after(split_at + within(seconds(70)), [&world] { world.heal(); });
     }
 
     void add_to_a_side() {
@@ -209,7 +211,7 @@ private:
         if (from == to || !is_open(from, to)) return;
         sim::world& world = cluster_.world;
         world.hold(from, to);
-        world.after(within(60s), [&world, from, to] {
+        world.after(within(seconds(60)), [&world, from, to] {
             if (world.links().state_of(from, to) == sim::links::state::held)
                 world.release(from, to);
         });
@@ -254,7 +256,7 @@ private:
     rng random_;
     node_id size_ = below(20) == 0 ? 15 : 2 + below(8);
     bool is_wan_ = below(4) == 0;
-    std::chrono::nanoseconds span_ = 1s + within(90s);  // of the faults
+    nanoseconds span_ = seconds(1) + within(seconds(90));  // of the faults
     node_ids first_;
     node_ids second_;
     resolver_cluster cluster_;

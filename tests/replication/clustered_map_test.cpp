@@ -24,7 +24,9 @@
 
 using namespace coterie;
 using namespace coterie::replication;
-using namespace std::chrono_literals;
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
 using test::clustered_world;
 
 namespace {
@@ -48,11 +50,11 @@ std::vector<std::string> progress_at(const clustered_world& c, const std::string
 TEST_CASE("recipe: adding nodes under load loses nothing", "[clustered_map]") {
     clustered_world c(three_founders, 3, test::seed());
     c.write_all("a");
-    c.start_load(5ms);
+    c.start_load(milliseconds(5));
     c.start("d");
     c.start("e");
     CHECK(c.change("b", five_nodes) == ring_view(c.ring(five_nodes), 3));
-    c.world.run_for(5s);
+    c.world.run_for(seconds(5));
     c.stop_load();
 
     std::uint64_t stored = 0;
@@ -71,9 +73,9 @@ TEST_CASE("recipe: a removed node may stop once it is drained", "[clustered_map]
     clustered_world c({"a", "b"}, 1, test::seed());
     c.write_all("a");
     CHECK(!c["b"].is_drained());
-    c.start_load(20ms);
+    c.start_load(milliseconds(20));
     CHECK(error_of(c.change("b", {"a"})) == "none");
-    CHECK(c.world.run_until([&] { return c["b"].is_drained(); }, 1min));
+    CHECK(c.world.run_until([&] { return c["b"].is_drained(); }, minutes(1)));
     CHECK(!c["a"].is_drained());
     c.wipe("b");
     c.stop_load();
@@ -89,7 +91,7 @@ TEST_CASE("recipe: a dead node is replaced under a new name", "[clustered_map]")
     c.wipe("c");
     c.start("d");
     CHECK(error_of(c.change("d", {"a", "b", "d"})) == "none");
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     // Only a and c had acknowledged the writes.
     c.crash("a");
     CHECK(c.read_all("d") == all_keys);
@@ -102,7 +104,7 @@ TEST_CASE("recipe: a change that waits for a node shows it, and is aborted", "[c
     c.start("d");
     std::optional<clustered_world::change_result> change;
     c.begin_change("a", five_nodes, change);
-    c.world.run_for(20s);
+    c.world.run_for(seconds(20));
     CHECK(progress_at(c, "b") == std::vector<std::string>{"a: ready", "b: ready", "c: ready",
                                                           "d: ready", "e: no response"});
     CHECK(c["b"].ring().protocol().status().not_ready == 1);
@@ -110,15 +112,15 @@ TEST_CASE("recipe: a change that waits for a node shows it, and is aborted", "[c
           "another change of the ring is in progress (not applied)");
 
     std::optional<clustered_world::change_result> abort;
-    c["b"].ring().abort_change(1min, [&](auto result) { abort = std::move(result); });
+    c["b"].ring().abort_change(minutes(1), [&](auto result) { abort = std::move(result); });
     CHECK(c.wait_for(abort) == ring_view(c.ring(three_founders), 3));
     CHECK(error_of(c.wait_for(change)) == "the change of the ring was aborted (not applied)");
-    CHECK(c.world.run_until([&] { return c["d"].is_drained(); }, 1min));
+    CHECK(c.world.run_until([&] { return c["d"].is_drained(); }, minutes(1)));
     CHECK(c.read_all("d") == all_keys);
     CHECK(c.stale_reads == 0);
 
     abort.reset();
-    c["b"].ring().abort_change(1min, [&](auto result) { abort = std::move(result); });
+    c["b"].ring().abort_change(minutes(1), [&](auto result) { abort = std::move(result); });
     CHECK(error_of(c.wait_for(abort)) == "no change of the ring is in progress (not applied)");
 }
 
@@ -126,11 +128,11 @@ TEST_CASE("recipe: a node with a new disk recovers the view and its keys", "[clu
     clustered_world c(three_founders, 3, test::seed());
     c.start("d");
     REQUIRE(c.change("a", {"a", "b", "d"}).has_value());
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     c.write_all("a");
     c.wipe("b");
     c.start("b");
-    c.world.run_for(10s);
+    c.world.run_for(seconds(10));
     CHECK(c["b"].view() == c["a"].view());
     CHECK(c.store_of("b").keys == all_keys);
     CHECK(!c["b"].ring().protocol().status().is_recovering);
@@ -143,11 +145,11 @@ TEST_CASE("recipe: the loss of a dead node is accepted", "[clustered_map]") {
     c.wipe("b");
     c.start("b");
     c.start("d");
-    CHECK(error_of(c.change("a", {"a", "b", "d"}, 20s)) == "timed out (outcome unknown)");
+    CHECK(error_of(c.change("a", {"a", "b", "d"}, seconds(20))) == "timed out (outcome unknown)");
     CHECK(c.read_all("a") == 0);
     for (const char* name : {"a", "b", "d"}) c[name].accept_loss("c");
     CHECK(error_of(c.change("a", {"a", "b", "d"})) == "none");
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     CHECK(c.read_all("d") == all_keys);
     CHECK(c.stale_reads == 0);
 }
@@ -158,7 +160,7 @@ TEST_CASE("recipe: a lost majority starts again with empty disks", "[clustered_m
     for (const char* name : {"b", "c"}) c.wipe(name);
     for (const char* name : {"b", "c", "d", "e"}) c.start(name);
     CHECK(error_of(c.change("a", {"a", "d", "e"})) == "none");
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     CHECK(c.read_all("d") == all_keys);
     CHECK(c.stale_reads == 0);
 }
@@ -167,14 +169,14 @@ TEST_CASE("recipe: a cluster of plain maps is converted", "[clustered_map]") {
     clustered_world c(three_founders, 3, test::seed());
     c.start("d");
     REQUIRE(c.change("a", {"a", "b", "d"}).has_value());
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     c.write_all("a");
     // A plain map leaves the same stores, and no records of a manager.
     c.first_ring = c["a"].view();
     c.map_name = "converted";
     c.wipe("c");
     for (const char* name : {"a", "b", "d"}) c.start(name);
-    c.world.run_for(3s);
+    c.world.run_for(seconds(3));
     CHECK(c.read_all("d") == all_keys);
     CHECK(c.change("d", {"a", "d"}) == ring_view(c.ring({"a", "d"}), 5));
     CHECK(c.stale_reads == 0);
@@ -184,11 +186,11 @@ TEST_CASE("recipe: two dead nodes are removed", "[clustered_map]") {
     clustered_world c(five_nodes, 3, test::seed());
     c.write_all("a");
     for (const char* name : {"d", "e"}) c.wipe(name);
-    CHECK(error_of(c.change("a", three_founders, 20s)) == "timed out (outcome unknown)");
+    CHECK(error_of(c.change("a", three_founders, seconds(20))) == "timed out (outcome unknown)");
     for (const std::string& name : three_founders)
         for (const char* dead : {"d", "e"}) c[name].accept_loss(dead);
     CHECK(error_of(c.change("a", three_founders)) == "none");
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     CHECK(c.read_all("a") == all_keys);
     CHECK(c.stale_reads == 0);
 }
@@ -200,19 +202,19 @@ TEST_CASE("a founder with a new disk does not serve by the first ring", "[cluste
     for (const char* name : {"b", "c"}) c.start(name);
     c.copies = 3;
     REQUIRE(c.change("a", three_founders).has_value());
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     c.write_all("b");
     c.wipe("a");
     c.isolate({"a"});
     c.start("a");
-    c.world.run_for(5s);
+    c.world.run_for(seconds(5));
     CHECK(c.read_all("a") == 0);
-    CHECK(error_of(c.change("a", {"a", "x"}, 10s)) == "timed out (outcome unknown)");
+    CHECK(error_of(c.change("a", {"a", "x"}, seconds(10))) == "timed out (outcome unknown)");
     CHECK(!c["a"].ring().protocol().is_confirmed());
 
     c.world.heal();
-    c.start_load(5ms);
-    c.world.run_for(10s);
+    c.start_load(milliseconds(5));
+    c.world.run_for(seconds(10));
     c.stop_load();
     CHECK(c["a"].view() == c["b"].view());
     CHECK(c.read_all("a") == all_keys);
@@ -235,7 +237,7 @@ TEST_CASE("a node with a new disk is not drained before it knows the view", "[cl
     clustered_world c(three_founders);
     c.start("d");
     c.isolate({"d"});
-    c.world.run_for(5s);
+    c.world.run_for(seconds(5));
     CHECK(!c["d"].is_drained());
 }
 
@@ -246,10 +248,10 @@ TEST_CASE("a change reports how many ranges a node has, and that it has died", "
     c["d"].map().call([](auto& map, auto, auto&) { map.pause_copying(true); });
     std::optional<clustered_world::change_result> change;
     c.begin_change("a", {"a", "b", "d"}, change);
-    c.world.run_for(10s);
+    c.world.run_for(seconds(10));
     CHECK(progress_at(c, "c").back() == "d: copying, 0 of 1 ranges");
     c.crash("d");
-    c.world.run_for(10s);
+    c.world.run_for(seconds(10));
     CHECK(progress_at(c, "c").back() == "d: no response");
     c.start("d");
     CHECK(error_of(c.wait_for(change)) == "none");
@@ -260,7 +262,7 @@ TEST_CASE("a change ends although its caller has crashed", "[clustered_map]") {
     c.write_all("a");
     std::optional<clustered_world::change_result> change;
     c.begin_change("a", {"b", "c", "d", "e"}, change);
-    REQUIRE(c.world.run_until([&] { return c["b"].view().next() != nullptr; }, 1min));
+    REQUIRE(c.world.run_until([&] { return c["b"].view().next() != nullptr; }, minutes(1)));
     c.crash("a");
     // A second call with the same ring waits for the first one's change.
     CHECK(c.change("b", {"b", "c", "d", "e"}) == ring_view(c.ring({"b", "c", "d", "e"}), 3));
@@ -270,9 +272,9 @@ TEST_CASE("a change ends although its caller has crashed", "[clustered_map]") {
 TEST_CASE("a minority cannot change the ring", "[clustered_map]") {
     clustered_world c(three_founders);
     c.isolate({"a"});
-    CHECK(error_of(c.change("a", {"a"}, 30s)) == "timed out (outcome unknown)");
+    CHECK(error_of(c.change("a", {"a"}, seconds(30))) == "timed out (outcome unknown)");
     c.world.heal();
-    c.world.run_for(1min);
+    c.world.run_for(minutes(1));
     for (const std::string& name : three_founders) CHECK(c[name].view().number() == 1);
 }
 
@@ -281,7 +283,7 @@ TEST_CASE("the stored view wins over the ring that a node is started with", "[cl
     c.write_all("a");
     c.start("c");
     REQUIRE(c.change("a", three_founders).has_value());
-    c.world.run_for(5s);
+    c.world.run_for(seconds(5));
     const bool is_edited = GENERATE(false, true);
     if (is_edited) c.first_ring = c.ring(five_nodes);
     for (const std::string& name : three_founders) {
@@ -300,7 +302,7 @@ TEST_CASE("a new node with another first ring stays apart, and the change says s
     c.start("d");
     std::optional<clustered_world::change_result> change;
     c.begin_change("a", {"a", "b", "c", "d"}, change);
-    c.world.run_for(10s);
+    c.world.run_for(seconds(10));
     CHECK(progress_at(c, "a").back() == "d: started with another first ring");
     CHECK(c.read_all("d") == 0);
     c.first_ring = right;
@@ -311,14 +313,14 @@ TEST_CASE("a new node with another first ring stays apart, and the change says s
 TEST_CASE("a node joins through a contact when all founders are gone", "[clustered_map]") {
     clustered_world c({"a"}, 1, test::seed());
     c.start("b");
-    c.world.run_for(3s);
+    c.world.run_for(seconds(3));
     c.write_all("a");
     REQUIRE(c.change("a", {"b"}).has_value());
-    REQUIRE(c.world.run_until([&] { return c["a"].is_drained(); }, 1min));
+    REQUIRE(c.world.run_until([&] { return c["a"].is_drained(); }, minutes(1)));
     c.wipe("a");
     c.options.members.contacts = {"b"};
     c.start("c");
-    c.world.run_for(5s);
+    c.world.run_for(seconds(5));
     CHECK(c["c"].view() == c["b"].view());
     CHECK(c.read_all("c") == all_keys);
     CHECK(c.stale_reads == 0);
@@ -328,18 +330,18 @@ TEST_CASE("the map follows the verdicts of SWIM", "[clustered_map]") {
     clustered_world c(three_founders);
     const auto refusal_of_write_to_all = [&] {
         std::optional<std::string> text;
-        c["a"].map().write("k", "v", {.w = 3}, 5s, [&](const auto& result) {
+        c["a"].map().write("k", "v", {.w = 3}, seconds(5), [&](const auto& result) {
             text = result.has_value() ? "none" : to_string(result.error());
         });
-        c.world.run_for(2s);
+        c.world.run_for(seconds(2));
         return text.value_or("no result");
     };
     c.crash("c");
-    c.world.run_for(1min);
+    c.world.run_for(minutes(1));
     CHECK(refusal_of_write_to_all() ==
           std::string(describe(not_sent::unavailable)) + " (not applied)");
     c.start("c");
-    c.world.run_for(10s);
+    c.world.run_for(seconds(10));
     CHECK(refusal_of_write_to_all() == "none");
 }
 

@@ -18,7 +18,8 @@
 #include "support/seed.hpp"
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::milliseconds;
+using std::chrono::minutes;
 using test::clustered_world;
 
 namespace {
@@ -29,7 +30,7 @@ public:
     explicit aging_cluster(std::uint64_t seed)
         : nodes(founders(), 3, seed, options()), random_(seed, "replacements") {
         nodes.write_all("a");
-        nodes.start_load(250ms);
+        nodes.start_load(milliseconds(250));
     }
 
     void replace(int count) {
@@ -39,7 +40,7 @@ public:
         }
     }
     void check_keys() {
-        nodes.world.run_for(1min);
+        nodes.world.run_for(minutes(1));
         nodes.stop_load();
         for (const std::string& name : ring_) {
             CHECK(nodes.read_all(name) == clustered_world::key_count);
@@ -55,7 +56,7 @@ private:
     static clustered_world::names founders() { return {"a", "b", "c", "d", "e"}; }
     static replication::clustered_map_options options() {
         // SWIM remembers dead members for a day by default, which is longer than this whole run.
-        return {.members = {.contacts = {"a", "b"}, .forget_after = 10min}};
+        return {.members = {.contacts = {"a", "b"}, .forget_after = minutes(10)}};
     }
     const std::string& any_node() { return ring_[uniform_below(random_, ring_.size())]; }
 
@@ -78,7 +79,7 @@ private:
         if (bernoulli(random_, 0.3)) split_for_a_while();
         REQUIRE(nodes.wait_for(change).has_value());
         if (is_dead) return;
-        REQUIRE(nodes.world.run_until([&] { return nodes[old].is_drained(); }, 5min));
+        REQUIRE(nodes.world.run_until([&] { return nodes[old].is_drained(); }, minutes(5)));
         nodes.wipe(old);
     }
 

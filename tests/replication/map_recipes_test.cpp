@@ -19,7 +19,9 @@
 using namespace coterie;
 using namespace coterie::replication;
 using namespace coterie::test;
-using namespace std::chrono_literals;
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
 
 namespace {
 
@@ -29,7 +31,7 @@ struct operated_map : small_texts {
 
     explicit operated_map(const replicated_map_options& options = {})
         : small_texts({"a", "b", "c"}, 3, options) {
-        run(3s);
+        run(seconds(3));
         write_all("old");
     }
 
@@ -60,7 +62,7 @@ struct operated_map : small_texts {
         return status.complete == status.ranges;
     }
     void wait_until(auto condition) {
-        for (int i = 0; i < 600 && !condition(); ++i) run(100ms);
+        for (int i = 0; i < 600 && !condition(); ++i) run(milliseconds(100));
         REQUIRE(condition());
     }
 };
@@ -95,7 +97,7 @@ TEST_CASE("recipe: a new cluster that serves before all its nodes run", "[recipe
     for (const char* name : {"a", "b"})
         s.start(name, 0, s.view(), {.copies = {.is_new_cluster = true}});
     CHECK(s.write("a", "k", "v", {.dw = 2}).result == outcome::ok);
-    s.run(1s);
+    s.run(seconds(1));
     // The option is for the first start only.
     for (const char* name : {"a", "b"}) s.start(name);
     const small_texts::answer response = s.read("b", "k");
@@ -109,7 +111,7 @@ TEST_CASE("recipe: the permanent loss of a replica", "[recipes]") {
     s.crash("c");
     s.wipe("b");
     s.start("b");
-    s.run(10s);
+    s.run(seconds(10));
     CHECK(!s.is_complete("b"));
     for (const char* name : {"a", "b"})
         s.call(name, [](auto& map, steady_time now, auto&) { map.accept_loss("c", now); });
@@ -119,14 +121,14 @@ TEST_CASE("recipe: the permanent loss of a replica", "[recipes]") {
 
 TEST_CASE("recipe: a restored backup", "[recipes]") {
     operated_map s;
-    s.run(2s);
+    s.run(seconds(2));
     const small_texts::store backup = s.disk("b");
     s.write_without_c("new");
     s.crash("b");
     s.disk("b") = backup;
     s.start("b", 0, s.view(), {.copies = {.is_restored = true}});
     s.wait_until([&] { return s.is_complete("b"); });
-    s.run(1s);
+    s.run(seconds(1));
     s.crash("a");
     s.start("b");
     CHECK(s.read_all("b") == "new");
@@ -134,11 +136,11 @@ TEST_CASE("recipe: a restored backup", "[recipes]") {
 
 TEST_CASE("recipe: a node that was down for longer than the grace", "[recipes]") {
     // Ten days of the default would take too long.
-    operated_map s({.copies = {.grace = 1min}});
-    s.run(2s);
+    operated_map s({.copies = {.grace = minutes(1)}});
+    s.run(seconds(2));
     s.crash("c");
     s.write_all(std::nullopt);
-    s.run(2min);
+    s.run(minutes(2));
     s.wipe("c");
     s.start("c");
     s.wait_until([&] { return s.is_complete("c"); });

@@ -28,7 +28,8 @@
 
 using namespace coterie;
 using namespace coterie::replication;
-using namespace std::chrono_literals;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
 
 namespace {
 
@@ -54,7 +55,7 @@ public:
                 REQUIRE(added.has_value());
                 (*added)->on_event([this](const ring_view& view) { note(view); });
             });
-        world.run_for(3s);
+        world.run_for(seconds(3));
     }
 
     [[nodiscard]] hosted<ring_manager>* find(trace::node_id id) {
@@ -62,7 +63,7 @@ public:
         return node == nullptr ? nullptr : node->find<ring_manager>("ring");
     }
     [[nodiscard]] const ring_manager& at(trace::node_id id) { return find(id)->protocol(); }
-    void change(trace::node_id through, const std::string& letters, std::chrono::seconds timeout) {
+    void change(trace::node_id through, const std::string& letters, seconds timeout) {
         hosted<ring_manager>* const manager = find(through);
         if (manager == nullptr) return;
         const placement::hash_ring next = ring_of_letters(letters);
@@ -80,10 +81,10 @@ public:
                     m.report(m.view().number(), 1, 1, true, now);
                 });
     }
-    void run_ready_for(std::chrono::seconds time) {
-        for (auto passed = 0s; passed < time; ++passed) {
+    void run_ready_for(seconds time) {
+        for (auto passed = seconds(0); passed < time; ++passed) {
             report_ready();
-            world.run_for(1s);
+            world.run_for(seconds(1));
         }
     }
     void lose_disk(trace::node_id id) {
@@ -113,12 +114,13 @@ public:
         : nodes_(seed), random_(seed, "ring swarm"), counts_(&counts) {}
 
     void run() {
-        nodes_.world.links().set_profile({.delay = sim::latency::uniform(1ms, 200ms),
-                                          .loss = bernoulli(random_, 0.5) ? 0.2 : 0});
+        nodes_.world.links().set_profile(
+            {.delay = sim::latency::uniform(milliseconds(1), milliseconds(200)),
+             .loss = bernoulli(random_, 0.5) ? 0.2 : 0});
         for (int step = 0; step < 150; ++step) {
             act();
             if (bernoulli(random_, 0.3)) strike();
-            nodes_.world.run_for(std::chrono::milliseconds(uniform_between(random_, 1, 400)));
+            nodes_.world.run_for(milliseconds(uniform_between(random_, 1, 400)));
         }
         heal();
         CHECK(nodes_.disagreements == 0);
@@ -136,15 +138,16 @@ private:
     void act() {
         if (bernoulli(random_, 0.5)) nodes_.report_ready();
         if (hosted<ring_manager>* const m = nodes_.find(any_node()); m && bernoulli(random_, 0.1))
-            m->abort_change(
-                2s, [this](const auto& result) { (*counts_)["aborts"] += result.has_value(); });
+            m->abort_change(seconds(2), [this](const auto& result) {
+                (*counts_)["aborts"] += result.has_value();
+            });
         if (!bernoulli(random_, 0.3)) return;
         std::string letters;
         while (letters.size() < 3) {
             letters = "abcde";
             std::erase_if(letters, [this](char) { return bernoulli(random_, 0.3); });
         }
-        nodes_.change(any_node(), letters, std::chrono::seconds(uniform_between(random_, 1, 20)));
+        nodes_.change(any_node(), letters, seconds(uniform_between(random_, 1, 20)));
     }
     void strike() {
         sim::world& world = nodes_.world;
@@ -174,7 +177,7 @@ private:
         nodes_.world.links().set_profile({});
         for (trace::node_id id = 0; id < managers::size; ++id)
             if (nodes_.find(id) == nullptr) nodes_.world.restart(id);
-        nodes_.run_ready_for(60s);
+        nodes_.run_ready_for(seconds(60));
     }
 
     managers nodes_;
@@ -195,9 +198,9 @@ test::fault_counts run_manager_swarm(std::uint64_t seeds) {
 
 TEST_CASE("of two changes that are proposed at once, one begins", "[ring_manager]") {
     managers nodes(test::seed());
-    nodes.change(0, "abd", 60s);
-    nodes.change(1, "abe", 60s);
-    nodes.run_ready_for(30s);
+    nodes.change(0, "abd", seconds(60));
+    nodes.change(1, "abe", seconds(60));
+    nodes.run_ready_for(seconds(30));
     CHECK(nodes.changes == 1);
     CHECK(nodes.views.size() == 3);
     CHECK(nodes.disagreements == 0);
@@ -207,16 +210,16 @@ TEST_CASE("a view that was chosen survives the loss of an acceptor's disk", "[ri
     managers nodes(1);
     // Only a and b accept the view, and only a learns that it is chosen.
     nodes.world.partition({{0, 1}});
-    nodes.change(0, "abd", 60s);
-    REQUIRE(nodes.world.run_until([&] { return nodes.views.size() == 2; }, 10s));
+    nodes.change(0, "abd", seconds(60));
+    REQUIRE(nodes.world.run_until([&] { return nodes.views.size() == 2; }, seconds(10)));
     nodes.world.partition({{0}});
     nodes.lose_disk(1);
-    nodes.change(2, "abe", 60s);
-    nodes.world.run_for(30s);
+    nodes.change(2, "abe", seconds(60));
+    nodes.world.run_for(seconds(30));
     CHECK(nodes.at(1).status().is_recovering);
     CHECK(nodes.at(2).view().number() == 1);
     nodes.world.heal();
-    nodes.run_ready_for(30s);
+    nodes.run_ready_for(seconds(30));
     CHECK(nodes.at(2).view() == ring_view(ring_of_letters("abd"), 3));
     CHECK(nodes.disagreements == 0);
 }
@@ -241,19 +244,19 @@ TEST_CASE("a manager refuses a view that does not follow its own", "[ring_manage
 TEST_CASE("options of a ring manager") {
     test::option_rows<ring_manager_options> good;
     test::option_rows<ring_manager_options> bad;
-    SET_ALONE(good, interval) = 20ms;
-    SET_ALONE(good, interval) = 10s;
+    SET_ALONE(good, interval) = milliseconds(20);
+    SET_ALONE(good, interval) = seconds(10);
     SET_ALONE(good, is_new_cluster) = true;
     SET_ALONE(good, is_restored) = true;
     test::check_good(good, [](const ring_manager_options& options) {
         managers nodes(1, options);
         nodes.world.crash(0);
-        nodes.change(1, "bcd", 100s);
-        nodes.run_ready_for(60s);
+        nodes.change(1, "bcd", seconds(100));
+        nodes.run_ready_for(seconds(60));
         CHECK(nodes.changes == 1);
     });
 
-    SET_ALONE(bad, interval) = 0s;
+    SET_ALONE(bad, interval) = seconds(0);
     SET_ALONE(bad, interval) = test::no_time_limit;
     test::check_aborts(bad, [](const ring_manager_options& options) {
         const ring_manager manager("a", ring_of_letters("a"), options);

@@ -19,7 +19,10 @@
 #include "support/catch.hpp"
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::hours;
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
 
 namespace {
 
@@ -27,14 +30,14 @@ using clocked_map = test::map_cluster<test::text>;
 using replication::outcome;
 
 // The last one leads to 1970.
-constexpr std::array<std::chrono::seconds, 7> clock_errors{3s, -3s,      720h,     -720h,
-                                                           1h, 100'000h, -500'000h};
+constexpr std::array<seconds, 7> clock_errors{
+    seconds(3), -seconds(3), hours(720), -hours(720), hours(1), hours(100'000), -hours(500'000)};
 
-replication::replicated_map_options with_scans(std::chrono::nanoseconds grace = 240h) {
+replication::replicated_map_options with_scans(std::chrono::nanoseconds grace = hours(240)) {
     auto options = clocked_map::plain();
     options.copies.grace = grace;
-    options.copies.page_interval = 1s;
-    options.copies.sync_interval = 100ms;
+    options.copies.page_interval = seconds(1);
+    options.copies.sync_interval = milliseconds(100);
     return options;
 }
 
@@ -81,13 +84,13 @@ TEST_CASE("nodes that boot with a clock far ahead keep their tombstones", "[wron
         clocked_map s({"a", "b", "c"}, 3, with_scans());
         delete_without_c(s);
         for (const char* node : {"a", "b"}) {
-            boot_with_error(s, node, 720h);
-            s.run(5s);
-            if (is_corrected) s.shift_clock(node, 0h);
-            s.run(25s);
+            boot_with_error(s, node, hours(720));
+            s.run(seconds(5));
+            if (is_corrected) s.shift_clock(node, hours(0));
+            s.run(seconds(25));
         }
         s.start("c");
-        s.run(10s);
+        s.run(seconds(10));
         CHECK(s.at("a", "k").is_deleted());
         CHECK(s.at("b", "k").is_deleted());
         CHECK(read_text(s, "c") == "nothing");
@@ -98,8 +101,8 @@ TEST_CASE("a node that boots far ahead and reaches nobody keeps its tombstones",
     clocked_map s({"a", "b", "c"}, 3, with_scans());
     delete_without_c(s);
     s.isolate("a");
-    boot_with_error(s, "a", 720h);
-    s.run(1min);
+    boot_with_error(s, "a", hours(720));
+    s.run(minutes(1));
     CHECK(s.read("a", "k", {.r = 1}).value.is_deleted());
 }
 
@@ -108,10 +111,10 @@ TEST_CASE("a glitch of a clock leaves no trace in the writes of siblings", "[wro
         CAPTURE(error.count());
         test::map_cluster<test::texts> s({"a", "b", "c"}, 3, with_scans());
         s.shift_clock("a", error);
-        s.run(1s);
+        s.run(seconds(1));
         CHECK(s.write("a", "k", {.value = "during"}, {.w = 3}).result == outcome::ok);
-        s.shift_clock("a", 0s);
-        s.run(1s);
+        s.shift_clock("a", seconds(0));
+        s.run(seconds(1));
         CHECK(s.write("a", "k", {.value = "after"}, {.w = 3}).result == outcome::ok);
         CHECK(s.read("b", "k", {.r = 3}).value.values().size() == 2);
     }
@@ -125,17 +128,16 @@ TEST_CASE("writes through a node with a wrong clock keep their order", "[wrong_c
                 CAPTURE(error.count(), boots, nodes.size());
                 clocked_map s(nodes, 3, with_scans());
                 s.write("b", "k", "first", {.dw = 2});
-                s.run(1s);
+                s.run(seconds(1));
                 s.shift_clock("a", error);
                 if (boots) s.restart("a");
                 CHECK(s.write("a", "k", "second", {.dw = 2}).result == outcome::ok);
                 CHECK(read_text(s, "b") == "second");
-                CHECK(std::chrono::milliseconds(s["a"].status().copies.clock_error) ==
-                      std::chrono::abs(error));
-                s.run(1s);
+                CHECK(milliseconds(s["a"].status().copies.clock_error) == std::chrono::abs(error));
+                s.run(seconds(1));
                 s.restart("b");
                 CHECK(s.write("b", "k", "third").result == outcome::ok);
-                s.shift_clock("a", 0s);
+                s.shift_clock("a", seconds(0));
                 CHECK(read_text(s, "a", {.r = 1}) == "third");
                 CHECK(s["a"].status().copies.clock_error == 0);
             }
@@ -146,21 +148,21 @@ TEST_CASE("writes through a node with a wrong clock keep their order", "[wrong_c
 TEST_CASE("a write waits for the peers' clocks, unless it needs no peer", "[wrong_clocks]") {
     clocked_map s({"a", "b", "c"}, 3, with_scans());
     s.isolate("a");
-    boot_with_error(s, "a", 1h);
+    boot_with_error(s, "a", hours(1));
     CHECK(s.write("a", "k", "v").result == outcome::timeout);
     CHECK(s.keys("a").size() == 0);
-    boot_with_error(s, "a", 0h);
+    boot_with_error(s, "a", hours(0));
     CHECK(s.write("a", "k", "v", {.w = 1}).result == outcome::ok);
 }
 
 TEST_CASE("a replica acknowledges no write that a value from the future hides", "[wrong_clocks]") {
     clocked_map s({"a", "b", "c"}, 3, with_scans());
     s.isolate("a");
-    boot_with_error(s, "a", 1h);
+    boot_with_error(s, "a", hours(1));
     s.write("a", "k", "future", {.w = 1});
-    s.shift_clock("a", 0h);
+    s.shift_clock("a", hours(0));
     s.heal();
-    s.run(1s);
+    s.run(seconds(1));
     CHECK(s.write("b", "k", "new", {.w = 3}).result == outcome::partial);
     CHECK(s.write("b", "k", "newer").result == outcome::ok);
     CHECK(read_text(s, "a") == "newer");
@@ -169,7 +171,7 @@ TEST_CASE("a replica acknowledges no write that a value from the future hides", 
 TEST_CASE("a hint outlives a wrong boot clock, and is not sent before its age is known",
           "[wrong_clocks]") {
     const auto is_delivered = [](std::chrono::nanoseconds error, std::chrono::nanoseconds away) {
-        clocked_map s({"a", "b", "c"}, 1, with_scans(1min));
+        clocked_map s({"a", "b", "c"}, 1, with_scans(minutes(1)));
         const std::string home = s.replicas("k")[0];
         const std::string other = home == "a" ? "b" : "a";
         for (const char* node : {"a", "b", "c"})
@@ -181,25 +183,25 @@ TEST_CASE("a hint outlives a wrong boot clock, and is not sent before its age is
         s.heal();
         s.lose_if([](const clocked_map::letter& l) { return l.what.is_about_clocks(); });
         boot_with_error(s, other, error);
-        s.run(2s);
+        s.run(seconds(2));
         s.lose_if({});
-        s.run(10s);
+        s.run(seconds(10));
         return s.keys(home).size() == 1;
     };
-    CHECK(is_delivered(720h, 1s));
-    CHECK_FALSE(is_delivered(-720h, 2min));
+    CHECK(is_delivered(hours(720), seconds(1)));
+    CHECK_FALSE(is_delivered(-hours(720), minutes(2)));
 }
 
 TEST_CASE("nodes that restart often purge tombstones, whatever one clock says", "[wrong_clocks]") {
-    for (const std::chrono::seconds error : {0h, 720h, -720h}) {
+    for (const seconds error : {hours(0), hours(720), -hours(720)}) {
         CAPTURE(error.count());
-        clocked_map s({"a", "b", "c"}, 3, with_scans(1min));
+        clocked_map s({"a", "b", "c"}, 3, with_scans(minutes(1)));
         s.shift_clock("a", error);
         s.write("b", "k", {}, {.w = 3, .dw = 3});
         for (int round = 1; round <= 4; ++round) {
             for (const char* node : {"a", "b", "c"}) {
                 s.restart(node);
-                s.run(6s);
+                s.run(seconds(6));
             }
             const std::size_t kept = s.keys("a").size() + s.keys("b").size() + s.keys("c").size();
             CHECK(kept == (round < 4 ? 3 : 0));
@@ -210,8 +212,8 @@ TEST_CASE("nodes that restart often purge tombstones, whatever one clock says", 
 TEST_CASE("a cluster follows a step of all its clocks", "[wrong_clocks]") {
     clocked_map s({"a", "b", "c"}, 3, with_scans());
     for (const char* node : {"a", "b", "c"}) {
-        s.shift_clock(node, 1h);
-        s.run(10s);
+        s.shift_clock(node, hours(1));
+        s.run(seconds(10));
     }
     for (const char* node : {"a", "b", "c"}) {
         CHECK(s[node].status().copies.clock_error == 0);
@@ -227,37 +229,37 @@ TEST_CASE("a node without peers keeps the order of writes by any clock", "[wrong
         boot_with_error(s, "a", error);
         CHECK(s.write("a", "k", "second").result == outcome::ok);
         CHECK(read_text(s, "a") == "second");
-        s.shift_clock("a", 0s);
-        s.run(1s);
+        s.shift_clock("a", seconds(0));
+        s.run(seconds(1));
         CHECK(s.write("a", "k", {}).result == outcome::ok);
         CHECK(read_text(s, "a") == "nothing");
     }
 }
 
 TEST_CASE("a node without peers purges tombstones after a boot in 1970", "[wrong_clocks]") {
-    clocked_map s({"a"}, 1, with_scans(1min));
+    clocked_map s({"a"}, 1, with_scans(minutes(1)));
     s.write("a", "k", {}, {.dw = 1});
-    boot_with_error(s, "a", -500'000h);
-    s.run(5s);
-    s.shift_clock("a", 0s);
-    s.run(50s);
+    boot_with_error(s, "a", -hours(500'000));
+    s.run(seconds(5));
+    s.shift_clock("a", seconds(0));
+    s.run(seconds(50));
     CHECK(s.keys("a").size() == 1);
-    s.run(20s);
+    s.run(seconds(20));
     CHECK(s.keys("a").size() == 0);
 }
 
 TEST_CASE("beside earlier releases a node writes and purges by its own clock", "[wrong_clocks]") {
-    clocked_map s({"a", "b", "c"}, 3, with_scans(1min));
+    clocked_map s({"a", "b", "c"}, 3, with_scans(minutes(1)));
     respond_as_release(s, {"b", "c"});
     s.isolate("c");
     s.restart("a");
     CHECK(s.write("a", "k", {}).result == outcome::ok);
-    s.run(5s);
-    s.shift_clock("a", 720h);
-    s.run(5s);
-    s.shift_clock("a", 0h);
+    s.run(seconds(5));
+    s.shift_clock("a", hours(720));
+    s.run(seconds(5));
+    s.shift_clock("a", hours(0));
     CHECK(s.keys("a").size() == 1);
-    s.run(1min);
+    s.run(minutes(1));
     CHECK(s.keys("a").size() == 0);
 }
 

@@ -28,9 +28,12 @@
 namespace {
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::hours;
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
 
-constexpr std::chrono::hours one_year(365 * 24);
+constexpr hours one_year(365 * 24);
 
 /// Records the wall time at each start.
 struct boot_recorder {
@@ -62,9 +65,9 @@ bool is_wrong_clock(const sim::fault& f) {
 /// Names the class of a clock fault.
 std::string class_of(const sim::fault& f) {
     if (f.kind == sim::fault_kind::clock_reset) return "1970";
-    const std::string direction = f.offset > 0s ? " ahead" : " behind";
+    const std::string direction = f.offset > seconds(0) ? " ahead" : " behind";
     const std::chrono::nanoseconds size = std::chrono::abs(f.offset);
-    if (size < 1min) return "seconds" + direction;
+    if (size < minutes(1)) return "seconds" + direction;
     return (size < one_year ? "less than a year" : "years") + direction;
 }
 
@@ -74,23 +77,23 @@ TEST_CASE("an offset counts from the true time, ends in time, and leaves the ste
     three_clocks c;
     const steady_time steady = c.world.at(0).now();
     c.run_script("at 1s clock n1 offset 30y\nat 2s clock n1 offset -1.5d for 2s");
-    c.world.run_for(1500ms);
+    c.world.run_for(milliseconds(1500));
     CHECK(c.error(0) == 30 * one_year);
-    c.world.run_for(2s);
-    CHECK(c.error(0) == -36h);
-    c.world.run_for(1s);
-    CHECK(c.error(0) == 0s);
-    CHECK(c.world.at(0).now() == steady + 4500ms);
+    c.world.run_for(seconds(2));
+    CHECK(c.error(0) == -hours(36));
+    c.world.run_for(seconds(1));
+    CHECK(c.error(0) == seconds(0));
+    CHECK(c.world.at(0).now() == steady + milliseconds(4500));
 }
 
 TEST_CASE("a node boots in 1970, and its clock runs from there") {
     three_clocks c;
     c.run_script("at 1s clock n1 reset for 5s\nat 1s restart n1");
-    c.world.run_for(3s);
+    c.world.run_for(seconds(3));
     CHECK(c.boots.back() == wall_time());
-    CHECK(c.world.at(0).wall_now() == wall_time(2s));
-    c.world.run_for(4s);
-    CHECK(c.error(0) == 0s);
+    CHECK(c.world.at(0).wall_now() == wall_time(seconds(2)));
+    c.world.run_for(seconds(4));
+    CHECK(c.error(0) == seconds(0));
 }
 
 TEST_CASE("calm corrects offsets and resets before it restarts nodes, and keeps steps") {
@@ -98,10 +101,10 @@ TEST_CASE("calm corrects offsets and resets before it restarts nodes, and keeps 
     c.run_script(
         "at 1s clock n1 offset 1y\nat 1s clock n2 reset\nat 1s crash n2\n"
         "at 1s clock n3 step 1h\nfrom 2s calm");
-    c.world.run_for(3s);
-    CHECK(c.error(0) == 0s);
-    CHECK(c.boots.back() == c.world.wall_now() - 1s);
-    CHECK(c.error(2) == 1h);
+    c.world.run_for(seconds(3));
+    CHECK(c.error(0) == seconds(0));
+    CHECK(c.boots.back() == c.world.wall_now() - seconds(1));
+    CHECK(c.error(2) == hours(1));
 }
 
 TEST_CASE("steps of centuries saturate, and NTP corrects them") {
@@ -110,23 +113,23 @@ TEST_CASE("steps of centuries saturate, and NTP corrects them") {
         c.world.step_clock(0, 100 * one_year);
         c.world.step_clock(1, -100 * one_year);
     }
-    c.world.run_for(1s);
+    c.world.run_for(seconds(1));
     CHECK(c.world.at(0).wall_now() == wall_time::max());
     CHECK(c.world.at(1).wall_now() < wall_time(-290 * one_year));
     c.world.discipline_clock(0);
     c.world.discipline_clock(1);
-    c.world.run_for(10min);
-    CHECK(std::chrono::abs(c.error(0)) < 128ms);
-    CHECK(std::chrono::abs(c.error(1)) < 128ms);
+    c.world.run_for(minutes(10));
+    CHECK(std::chrono::abs(c.error(0)) < milliseconds(128));
+    CHECK(std::chrono::abs(c.error(1)) < milliseconds(128));
 }
 
 TEST_CASE("an error of years is slewed at the largest rate if NTP may not step") {
     three_clocks c;
-    const std::chrono::hours years = GENERATE(range(1, 6)) * one_year;
+    const hours years = GENERATE(range(1, 6)) * one_year;
     c.world.step_clock(0, years);
     c.world.discipline_clock(0, {.step_above = std::chrono::nanoseconds::max()});
-    c.world.run_for(10s);
-    CHECK(c.error(0) == years - 5ms);
+    c.world.run_for(seconds(10));
+    CHECK(c.error(0) == years - milliseconds(5));
 }
 
 TEST_CASE("random clock faults cover every class, and leave the other faults as they are") {
@@ -144,7 +147,7 @@ TEST_CASE("random clock faults cover every class, and leave the other faults as 
         for (auto f = script.faults.begin(); f != script.faults.end(); ++f) {
             if (!is_wrong_clock(*f)) continue;
             seen.insert(class_of(*f));
-            if (f->amount < 10ms) seen.insert("glitch");
+            if (f->amount < milliseconds(10)) seen.insert("glitch");
             if (f[1] == sim::fault{.at = f->at, .kind = sim::fault_kind::restart, .node = f->node})
                 seen.insert(f->kind == sim::fault_kind::clock_reset ? "boot in 1970" : "boot");
             if (f->kind == sim::fault_kind::clock_reset) continue;
@@ -164,14 +167,15 @@ TEST_CASE("as many clocks are wrong at once as the profile allows, and none in t
     const std::uint32_t allowed = GENERATE(1U, 2U);
     three_clocks c;
     sim::fault_script script;
-    sim::add_clock_faults(script, {.between = 100ms, .max_wrong = allowed}, c.names, rng(1));
+    sim::add_clock_faults(script, {.between = milliseconds(100), .max_wrong = allowed}, c.names,
+                          rng(1));
     sim::run_script(c.world, script);
     std::set<std::uint32_t> counts;
     std::uint32_t wrong = 0;
-    while (c.world.now() <= steady_time(30s)) {
-        c.world.run_for(10ms);
+    while (c.world.now() <= steady_time(seconds(30))) {
+        c.world.run_for(milliseconds(10));
         wrong = 0;
-        for (trace::node_id id = 0; id < 3; ++id) wrong += c.error(id) != 0s ? 1U : 0U;
+        for (trace::node_id id = 0; id < 3; ++id) wrong += c.error(id) != seconds(0) ? 1U : 0U;
         counts.insert(wrong);
     }
     CHECK(*counts.rbegin() == allowed);
