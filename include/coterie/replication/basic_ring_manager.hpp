@@ -85,6 +85,13 @@ public:
         round_.reset();
     }
 
+    /// Asks a majority whether a later view was chosen, and learns it if so. `view()` may be outdated until then.
+    void refresh(steady_time now) noexcept;
+    /// Returns whether `view()` may lack a view that was chosen before the last `refresh`.
+    [[nodiscard]] bool is_refreshing() const noexcept {
+        return wants_refresh_ || durable_view_.number() != view_.number();
+    }
+
     /// Reports how many of its ranges this node has, for the change with this number. `is_ready` says that it has all of
     /// them on disk.
     void report(std::uint64_t number, std::uint64_t complete, std::uint64_t ranges, bool is_ready,
@@ -159,6 +166,7 @@ private:
     std::set<std::string> recovered_from_;
 
     detail::optional_view proposal_;
+    bool wants_refresh_ = false;
     std::optional<coterie::detail::paxos_round<detail::optional_view>> round_;
     std::optional<steady_time> next_round_;
     std::uint64_t highest_round_ = 0;
@@ -166,8 +174,8 @@ private:
 
     std::vector<node_progress> progress_;
     std::vector<steady_time> reported_at_;  // for each entry of progress_
-    std::deque<std::string>
-        met_;  // A node whose view is very old may know no live node of the ring.
+    // A node whose view is very old may know no live node of the ring.
+    std::deque<std::string> met_;
     std::size_t status_turn_ = 0;
     steady_time next_status_;
     ring_status counts_;

@@ -31,8 +31,14 @@ public:
 
     std::optional<result> poll(auto& manager, steady_time now, auto& /*out*/) {
         const ring_view& view = manager.view();
-        if (!from_.has_value()) from_ = view.settled();
-        if (view.next() == nullptr && view.now() == next_) return view;
+        const bool has_ring = view.next() == nullptr && view.now() == next_;
+        if (!from_.has_value()) {
+            from_ = view.settled();
+            // This node may have missed a change away from that ring.
+            if (has_ring) manager.refresh(now);
+        }
+        if (has_ring && view.number() == *from_ && manager.is_refreshing()) return std::nullopt;
+        if (has_ring) return view;
         if (view.number() == *from_) {
             if (!manager.propose_change(next_, now).has_value()) return in_progress();
             is_proposed_ = true;
@@ -68,10 +74,12 @@ class abort_call : public ring_call {
 public:
     std::optional<result> poll(auto& manager, steady_time now, auto& /*out*/) {
         const ring_view& view = manager.view();
-        if (!change_.has_value()) {
-            if (view.next() == nullptr) return too_late();
-            change_ = view;
+        if (!change_.has_value() && view.next() == nullptr) {
+            // This node may have missed the beginning of a change.
+            if (!std::exchange(has_refreshed_, true)) manager.refresh(now);
+            return manager.is_refreshing() ? std::nullopt : too_late();
         }
+        if (!change_.has_value()) change_ = view;
         if (view.number() == change_->number()) {
             manager.propose_abort(now);
             return std::nullopt;
@@ -92,6 +100,7 @@ private:
     }
 
     std::optional<ring_view> change_;
+    bool has_refreshed_ = false;
 };
 
 }  // namespace detail

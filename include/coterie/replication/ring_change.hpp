@@ -17,7 +17,7 @@ enum class ring_errc : std::uint8_t {
     change_in_progress,
     /// The change was aborted, and the ring is as before. To do: begin it again when all its nodes run.
     aborted,
-    /// This node has missed the end of the change, and a later one has followed. To do: look at the view.
+    /// This node had missed a change, or the end of one. To do: look at the view, and repeat the call if you still need it.
     superseded,
     /// There is no change to abort, or it has ended first. To do: change the ring back, if you want the old one.
     nothing_to_abort,

@@ -80,6 +80,15 @@ inline void ring_manager::propose(ring_view next, steady_time now) {
     next_round_ = now;
 }
 
+// A refresh is phase 1 without a value. If a majority has accepted no next view, none was chosen.
+inline void ring_manager::refresh(steady_time now) noexcept {
+    wants_refresh_ = true;
+    // The promises of a round in flight may be older than this call.
+    round_.reset();
+    failed_rounds_ = 0;
+    next_round_ = now;
+}
+
 inline void ring_manager::plan_round(steady_time at) {
     if (!next_round_.has_value()) next_round_ = at;
 }
@@ -97,7 +106,7 @@ inline void ring_manager::begin_round(steady_time now, output& out) {
     round_.reset();
     next_round_.reset();
     detail::optional_view wanted = wanted_view();
-    if (!wanted.has_value()) return;
+    if (!wanted.has_value() && !wants_refresh_) return;
     ++counts_.rounds;
     highest_round_ = std::max(highest_round_, vote_.promised.round) + 1;
     const coterie::detail::ballot ballot{highest_round_, hash_of(hash_key(), name_, boot_)};
@@ -117,7 +126,12 @@ inline void ring_manager::on_response(const std::string& from, const message& m,
     auto& own = *round_;
     const bool counts = m.kind == kind::promise ? own.take_promise(from, m.vote)
                                                 : own.take_acceptance(from, m.vote.accepted);
-    if (!counts || own.voters().size() < majority() || !own.value().has_value()) return;
+    if (!counts || own.voters().size() < majority()) return;
+    if (!own.value().has_value()) {
+        wants_refresh_ = false;
+        round_.reset();
+        return;
+    }
     if (own.is_phase_2()) return announce(*own.value(), now, out);
     own.begin_phase_2();
     for (const placement::node& n : view_.now().nodes())

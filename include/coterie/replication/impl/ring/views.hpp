@@ -79,6 +79,7 @@ inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) 
     proposal_.reset();
     round_.reset();
     next_round_.reset();
+    if (wants_refresh_) plan_round(now);
     failed_rounds_ = 0;
     store(out);
     view_token_ = last_token_;
