@@ -47422,6 +47422,9 @@ public:
     template <hostable_protocol P>
     [[nodiscard]] hosted<P>* find(std::string_view protocol_name) const;
 
+    template <hostable_protocol P>
+    [[nodiscard]] bool runs(std::string_view protocol_name) const;
+
     void at(steady_time when, callback<void()> f) { set_timer(when, std::move(f)); }
 
     void after(std::chrono::nanoseconds d, callback<void()> f) { set_timer(d, std::move(f)); }
@@ -47871,6 +47874,12 @@ hosted<P>* host::find(std::string_view protocol_name) const {
     if (found == nullptr) return nullptr;
     COTERIE_ASSERT(detail::is_tag_of<P>(*found->type_));
     return static_cast<hosted<P>*>(found);
+}
+
+template <hostable_protocol P>
+bool host::runs(std::string_view protocol_name) const {
+    const detail::any_hosted* const found = find_any(protocol_name);
+    return found != nullptr && detail::is_tag_of<P>(*found->type_);
 }
 
 inline detail::any_hosted* host::find_any(std::string_view protocol_name) const noexcept {
@@ -48621,12 +48630,8 @@ inline std::expected<replicated_server, host_error> add_replicated_server(
 
 #endif
 
-#if defined(COTERIE_WITH_MEMBERSHIP)
-#include <map>
-
-#endif
-
 #if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
+#include <map>
 #include <set>
 
 // <coterie/core/detail/standard_codecs.hpp>
@@ -49208,10 +49213,6 @@ private:
 };
 
 }
-
-#endif
-
-#if defined(COTERIE_WITH_MEMBERSHIP)
 #include <variant>
 
 // <coterie/membership/roster.hpp>
@@ -49251,10 +49252,6 @@ struct roster {
 };
 
 }
-
-#endif
-
-#if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
 
 // <coterie/membership/detail/message_body.hpp>
 namespace coterie::inline v0::membership::detail {
@@ -49608,10 +49605,6 @@ struct coterie::codec<coterie::membership::swim_message> {
                             (tag & 1) != 0);
     }
 };
-
-#endif
-
-#if defined(COTERIE_WITH_MEMBERSHIP)
 
 // <coterie/membership/detail/resolver_message.hpp>
 namespace coterie::inline v0::membership::detail {
@@ -50128,10 +50121,6 @@ private:
 
 }
 
-#endif
-
-#if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
-
 // <coterie/membership/member_list.hpp>
 namespace coterie::inline v0::membership {
 
@@ -50555,10 +50544,6 @@ struct swim_status {
 
 }
 
-#endif
-
-#if defined(COTERIE_WITH_MEMBERSHIP)
-
 // <coterie/membership/resolver_event.hpp>
 namespace coterie::inline v0::membership {
 
@@ -50718,10 +50703,6 @@ private:
 
 }
 
-#endif
-
-#if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
-
 // <coterie/membership/swim_options.hpp>
 namespace coterie::inline v0::membership {
 
@@ -50842,10 +50823,6 @@ struct swim_options {
 
 }
 
-#endif
-
-#if defined(COTERIE_WITH_MEMBERSHIP)
-
 // <coterie/membership/resolver_options.hpp>
 namespace coterie::inline v0::membership {
 
@@ -50871,10 +50848,6 @@ struct resolver_options {
 };
 
 }
-
-#endif
-
-#if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
 
 // <coterie/membership/detail/broadcast_queue.hpp>
 namespace coterie::inline v0::membership::detail {
@@ -52728,10 +52701,6 @@ using swim = basic_swim<>;
 
 }
 
-#endif
-
-#if defined(COTERIE_WITH_MEMBERSHIP)
-
 // <coterie/membership/basic_split_brain_resolver.hpp>
 namespace coterie::inline v0::membership {
 
@@ -52869,6 +52838,10 @@ private:
 };
 
 }
+
+#endif
+
+#if defined(COTERIE_WITH_MEMBERSHIP)
 
 // <coterie/membership/failure_detector.hpp>
 namespace coterie::inline v0::membership {
@@ -53548,6 +53521,10 @@ const Detector* heartbeat_monitor<Node, Detector>::find(const Node& node) const 
 }
 
 }
+
+#endif
+
+#if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
 
 // <coterie/membership/impl/resolver_calls.hpp>
 namespace coterie::inline v0::membership {
@@ -55229,7 +55206,6 @@ private:
 };
 
 }
-#include <variant>
 
 // <coterie/replication/item_position.hpp>
 namespace coterie::inline v0::replication {
@@ -61210,8 +61186,14 @@ public:
 
     std::optional<result> poll(auto& manager, steady_time now, auto&  ) {
         const ring_view& view = manager.view();
-        if (!from_.has_value()) from_ = view.settled();
-        if (view.next() == nullptr && view.now() == next_) return view;
+        const bool has_ring = view.next() == nullptr && view.now() == next_;
+        if (!from_.has_value()) {
+            from_ = view.settled();
+
+            if (has_ring) manager.refresh(now);
+        }
+        if (has_ring && view.number() == *from_ && manager.is_refreshing()) return std::nullopt;
+        if (has_ring) return view;
         if (view.number() == *from_) {
             if (!manager.propose_change(next_, now).has_value()) return in_progress();
             is_proposed_ = true;
@@ -61247,10 +61229,12 @@ class abort_call : public ring_call {
 public:
     std::optional<result> poll(auto& manager, steady_time now, auto&  ) {
         const ring_view& view = manager.view();
-        if (!change_.has_value()) {
-            if (view.next() == nullptr) return too_late();
-            change_ = view;
+        if (!change_.has_value() && view.next() == nullptr) {
+
+            if (!std::exchange(has_refreshed_, true)) manager.refresh(now);
+            return manager.is_refreshing() ? std::nullopt : too_late();
         }
+        if (!change_.has_value()) change_ = view;
         if (view.number() == change_->number()) {
             manager.propose_abort(now);
             return std::nullopt;
@@ -61271,6 +61255,7 @@ private:
     }
 
     std::optional<ring_view> change_;
+    bool has_refreshed_ = false;
 };
 
 }
@@ -61345,6 +61330,12 @@ public:
         round_.reset();
     }
 
+    void refresh(steady_time now) noexcept;
+
+    [[nodiscard]] bool is_refreshing() const noexcept {
+        return wants_refresh_ || durable_view_.number() != view_.number();
+    }
+
     void report(std::uint64_t number, std::uint64_t complete, std::uint64_t ranges, bool is_ready,
                 steady_time now);
 
@@ -61414,6 +61405,7 @@ private:
     std::set<std::string> recovered_from_;
 
     detail::optional_view proposal_;
+    bool wants_refresh_ = false;
     std::optional<coterie::detail::paxos_round<detail::optional_view>> round_;
     std::optional<steady_time> next_round_;
     std::uint64_t highest_round_ = 0;
@@ -61421,8 +61413,8 @@ private:
 
     std::vector<node_progress> progress_;
     std::vector<steady_time> reported_at_;
-    std::deque<std::string>
-        met_;
+
+    std::deque<std::string> met_;
     std::size_t status_turn_ = 0;
     steady_time next_status_;
     ring_status counts_;
@@ -64121,6 +64113,14 @@ inline void ring_manager::propose(ring_view next, steady_time now) {
     next_round_ = now;
 }
 
+inline void ring_manager::refresh(steady_time now) noexcept {
+    wants_refresh_ = true;
+
+    round_.reset();
+    failed_rounds_ = 0;
+    next_round_ = now;
+}
+
 inline void ring_manager::plan_round(steady_time at) {
     if (!next_round_.has_value()) next_round_ = at;
 }
@@ -64138,7 +64138,7 @@ inline void ring_manager::begin_round(steady_time now, output& out) {
     round_.reset();
     next_round_.reset();
     detail::optional_view wanted = wanted_view();
-    if (!wanted.has_value()) return;
+    if (!wanted.has_value() && !wants_refresh_) return;
     ++counts_.rounds;
     highest_round_ = std::max(highest_round_, vote_.promised.round) + 1;
     const coterie::detail::ballot ballot{highest_round_, hash_of(hash_key(), name_, boot_)};
@@ -64158,7 +64158,12 @@ inline void ring_manager::on_response(const std::string& from, const message& m,
     auto& own = *round_;
     const bool counts = m.kind == kind::promise ? own.take_promise(from, m.vote)
                                                 : own.take_acceptance(from, m.vote.accepted);
-    if (!counts || own.voters().size() < majority() || !own.value().has_value()) return;
+    if (!counts || own.voters().size() < majority()) return;
+    if (!own.value().has_value()) {
+        wants_refresh_ = false;
+        round_.reset();
+        return;
+    }
     if (own.is_phase_2()) return announce(*own.value(), now, out);
     own.begin_phase_2();
     for (const placement::node& n : view_.now().nodes())
@@ -64276,6 +64281,7 @@ inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) 
     proposal_.reset();
     round_.reset();
     next_round_.reset();
+    if (wants_refresh_) plan_round(now);
     failed_rounds_ = 0;
     store(out);
     view_token_ = last_token_;
@@ -64452,7 +64458,7 @@ public:
 
     [[nodiscard]] hosted<ring_manager>& ring() const noexcept { return *ring_; }
 
-    [[nodiscard]] hosted<membership::swim>& members() const noexcept { return *members_; }
+    [[nodiscard]] const membership::member_list& members() const noexcept { return *members_; }
 
     [[nodiscard]] const ring_view& view() const noexcept { return ring_->protocol().view(); }
 
@@ -64483,7 +64489,7 @@ private:
     static constexpr std::chrono::milliseconds report_interval{200};
 
     explicit clustered_map(host& node) : node_(&node) {}
-    std::expected<void, host_error> find_or_add_members(membership::swim_options options);
+    std::expected<void, host_error> follow_members(membership::swim_options options);
     void on_member(const membership::swim_event& e) const;
     void on_view() const;
     void report_progress(std::uint64_t number) const;
@@ -64491,7 +64497,7 @@ private:
     host* node_;
     hosted<ring_manager>* ring_ = nullptr;
     hosted<map_type>* map_ = nullptr;
-    hosted<membership::swim>* members_ = nullptr;
+    const membership::member_list* members_ = nullptr;
 };
 
 template <class Key, replicated_value Value>
@@ -64515,10 +64521,8 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
     const auto map = node.add(cluster.protocol_name(name), std::move(unstarted));
     if (!map.has_value()) return std::unexpected(map.error());
     cluster.map_ = *map;
-    if (auto added = cluster.find_or_add_members(options.members); !added.has_value())
+    if (auto added = cluster.follow_members(options.members); !added.has_value())
         return std::unexpected(std::move(added).error());
-    cluster.members_->subscribe(
-        [cluster](const membership::swim_event& e) { cluster.on_member(e); });
     cluster.ring_->subscribe([cluster](const ring_view&) { cluster.on_view(); });
 
     node.after(std::chrono::nanoseconds(0), [cluster] { cluster.on_view(); });
@@ -64526,16 +64530,26 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
 }
 
 template <class Key, replicated_value Value>
-std::expected<void, host_error> clustered_map<Key, Value>::find_or_add_members(
+std::expected<void, host_error> clustered_map<Key, Value>::follow_members(
     membership::swim_options options) {
-    members_ = node_->template find<membership::swim>("members");
-    if (members_ != nullptr) return {};
-    for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
-    const auto added = node_->add(
-        "members",
-        membership::swim({.name = node_->name(), .address = node_->address()}, std::move(options)));
-    if (!added.has_value()) return std::unexpected(added.error());
-    members_ = *added;
+    constexpr std::string_view name = "members";
+    if (node_->runs<membership::split_brain_resolver>(name)) {
+        auto& resolver = *node_->find<membership::split_brain_resolver>(name);
+        members_ = &resolver.protocol().members();
+        resolver.subscribe([*this](const membership::resolver_event& e) {
+            if (e.what == membership::resolver_event_kind::gossip) on_member(e.gossip);
+        });
+        return {};
+    }
+    if (!node_->runs<membership::swim>(name)) {
+        for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
+        const membership::swim_identity self{.name = node_->name(), .address = node_->address()};
+        const auto added = node_->add(name, membership::swim(self, std::move(options)));
+        if (!added.has_value()) return std::unexpected(added.error());
+    }
+    auto& swim = *node_->find<membership::swim>(name);
+    members_ = &swim.protocol().members();
+    swim.subscribe([*this](const membership::swim_event& e) { on_member(e); });
     return {};
 }
 
@@ -64555,7 +64569,7 @@ void clustered_map<Key, Value>::on_view() const {
         m.set_ring(view());
         m.pause_serving(!ring_->protocol().is_confirmed(), now);
 
-        for (const membership::member member : members_->protocol().members())
+        for (const membership::member member : members())
             m.set_reachable(std::string(member.name()), is_up(member.state()), now);
     });
     if (view().next() != nullptr) report_progress(view().number());

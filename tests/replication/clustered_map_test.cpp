@@ -278,6 +278,36 @@ TEST_CASE("a minority cannot change the ring", "[clustered_map]") {
     for (const std::string& name : three_founders) CHECK(c[name].view().number() == 1);
 }
 
+TEST_CASE("a change does not succeed by an outdated view", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    const bool keeps_disk = GENERATE(true, false);
+    if (keeps_disk)
+        c.crash("c");
+    else
+        c.wipe("c");
+    c.start("d");
+    REQUIRE(c.change("a", {"a", "b", "d"}).has_value());
+
+    // The replaced node returns, and asks for the ring that it takes for the current one.
+    c.isolate({"c"});
+    c.start("c");
+    CHECK(error_of(c.change("c", three_founders, seconds(10))) == "timed out (outcome unknown)");
+    c.world.heal();
+    CHECK(error_of(c.change("c", three_founders)) ==
+          "a later change of the ring has followed (outcome unknown)");
+    CHECK(c.change("c", three_founders) == ring_view(c.ring(three_founders), 5));
+}
+
+TEST_CASE("an abort reaches a change that its node has not heard of", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    c.isolate({"c"});
+    REQUIRE(error_of(c.change("a", five_nodes, seconds(10))) == "timed out (outcome unknown)");
+    std::optional<clustered_world::change_result> abort;
+    c["c"].ring().abort_change(minutes(1), [&](auto result) { abort = std::move(result); });
+    c.world.heal();
+    CHECK(c.wait_for(abort) == ring_view(c.ring(three_founders), 3));
+}
+
 TEST_CASE("the stored view wins over the ring that a node is started with", "[clustered_map]") {
     clustered_world c({"a", "b"}, 1, test::seed());
     c.write_all("a");
@@ -326,8 +356,9 @@ TEST_CASE("a node joins through a contact when all founders are gone", "[cluster
     CHECK(c.stale_reads == 0);
 }
 
-TEST_CASE("the map follows the verdicts of SWIM", "[clustered_map]") {
-    clustered_world c(three_founders);
+TEST_CASE("the map follows the verdicts of SWIM, also of one in a resolver", "[clustered_map]") {
+    clustered_world c(three_founders, 3, 1, {},
+                      GENERATE(test::membership_by::swim, test::membership_by::resolver));
     const auto refusal_of_write_to_all = [&] {
         std::optional<std::string> text;
         c["a"].map().write("k", "v", {.w = 3}, seconds(5), [&](const auto& result) {
@@ -369,4 +400,19 @@ TEST_CASE("two clustered maps on a host share SWIM, and their names are checked"
         CHECK(add(std::string(48, 'x')).error().code == host_errc::bad_name);
     });
     CHECK(world.node_count() == 1);
+}
+
+TEST_CASE("a clustered map is refused if another protocol has the name of SWIM",
+          "[clustered_map]") {
+    sim::world world(1);
+    sim::host_network net(world);
+    std::optional<host_errc> refusal;
+    net.add("a", [&refusal](host& node) {
+        const auto ring = placement::hash_ring::make({{.name = "a"}}).value();
+        REQUIRE(node.add("members", ring_manager("a", ring)).has_value());
+        const auto added = clustered_world::cluster::add(node, "names", ring);
+        if (!added.has_value()) refusal = added.error().code;
+    });
+    world.run_for(seconds(1));
+    CHECK(refusal == host_errc::name_taken);
 }

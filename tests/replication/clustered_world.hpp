@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <iterator>
 #include <map>
@@ -16,6 +17,9 @@
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/membership/resolver_options.hpp>
+#include <coterie/membership/split_brain.hpp>
+#include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/replication/clustered_map.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
@@ -31,6 +35,11 @@
 
 namespace coterie::test {
 
+enum class membership_by : std::uint8_t {
+    swim,
+    resolver
+};
+
 class clustered_world {
 public:
     using cluster = replication::clustered_map<std::string, text>;
@@ -39,13 +48,16 @@ public:
     static constexpr int key_count = 60;
 
     explicit clustered_world(const names& founders, std::uint32_t replicas = 3,
-                             std::uint64_t seed = 1, replication::clustered_map_options how = {})
+                             std::uint64_t seed = 1, replication::clustered_map_options how = {},
+                             membership_by members = membership_by::swim)
         : world(seed),
           copies(replicas),
           first_ring(ring_of(founders, copies)),
           options(std::move(how)),
           net_(world),
-          random_(seed, "clients") {
+          random_(seed, "clients"),
+          members_(members),
+          founders_(founders.size()) {
         for (const std::string& name : founders) start(name);
         world.run_for(std::chrono::seconds(5));
     }
@@ -79,6 +91,11 @@ public:
     }
     [[nodiscard]] replication::replica_status store_of(const std::string& name) const {
         return running_.at(name).map().protocol().status().copies;
+    }
+    /// Requires: membership_by::resolver.
+    [[nodiscard]] const membership::split_brain_resolver& resolver_of(const std::string& name) {
+        auto* const node = world.program<sim::host>(id(name));
+        return node->find<membership::split_brain_resolver>("members")->protocol();
     }
     [[nodiscard]] placement::hash_ring ring(const names& nodes) const {
         return ring_of(nodes, copies);
@@ -134,11 +151,20 @@ public:
     std::uint64_t writes = 0;    ///< that were acknowledged
     std::uint64_t reads = 0;     ///< that have succeeded
     std::uint64_t failures = 0;  ///< requests that have ended with an error
-    std::uint64_t stale_reads =
-        0;  ///< that have missed a write which was acknowledged before they began
+    /// The reads that have missed a write which was acknowledged before they began.
+    std::uint64_t stale_reads = 0;
 
 private:
+    void add_resolver(host& node) const {
+        membership::resolver_options resolving{.founders = founders_};
+        resolving.swim.contacts = {"a", "b"};
+        membership::split_brain_resolver resolver({.name = node.name(), .address = node.address()},
+                                                  membership::keep_majority{}, resolving);
+        const auto added = node.add("members", std::move(resolver));
+        REQUIRE(added.has_value());
+    }
     void run_node(host& node) {
+        if (members_ == membership_by::resolver) add_resolver(node);
         sim::disk& disk = static_cast<sim::host&>(node).machine().disk();
         auto store = replication::logged_store<std::string, text, sim::disk>::open(disk, "store");
         const auto added = cluster::add(node, map_name, first_ring, options);
@@ -159,7 +185,7 @@ private:
             read(through->second, key);
         world.after(interval, [this, interval] { next_request(interval); });
     }
-    // The values count up, and so do their timestamps, because all clocks are right.
+    // The values count up, and so must their timestamps.
     void write(const cluster& through, int key) {
         const std::uint64_t number = ++last_value_;
         const replication::write_options durable{.dw = copies / 2 + 1};
@@ -183,6 +209,8 @@ private:
 
     sim::host_network net_;
     rng random_;
+    membership_by members_;
+    std::size_t founders_;
     std::map<std::string, cluster> running_;
     std::map<int, std::uint64_t> acknowledged_;
     std::uint64_t last_value_ = 0;

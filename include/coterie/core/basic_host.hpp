@@ -98,6 +98,9 @@ public:
     /// Returns the protocol with a name, or null. Requires: it is a P.
     template <hostable_protocol P>
     [[nodiscard]] hosted<P>* find(std::string_view protocol_name) const;
+    /// Returns whether a protocol has this name and is a P.
+    template <hostable_protocol P>
+    [[nodiscard]] bool runs(std::string_view protocol_name) const;
 
     /// Calls `f()` at a time, or soon after.
     void at(steady_time when, callback<void()> f) { set_timer(when, std::move(f)); }

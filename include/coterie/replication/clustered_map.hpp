@@ -26,6 +26,9 @@
 #include <coterie/core/detail/checked.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host.hpp>
+#include <coterie/membership/member_list.hpp>
+#include <coterie/membership/resolver_event.hpp>
+#include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/membership/swim.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/replication/replicated_map.hpp>  // IWYU pragma: export
@@ -65,8 +68,9 @@ public:
     /// Adds the protocols to a host, which needs a directory for the view.
     ///
     /// `first_ring` is the ring that the cluster began with. It is the same on all nodes for ever, also on those that
-    /// join later; the stored view and later views of other nodes take its place. `name` has 1 to 47 characters. A SWIM
-    /// that the host runs as "members" is shared, and keeps its options. Errors: host_errc. Requires: valid options.
+    /// join later; the stored view and later views of other nodes take its place. `name` has 1 to 47 characters. A `swim`
+    /// or a `split_brain_resolver` that the host runs as "members" is shared, and keeps its options. The event handlers
+    /// of all protocols stay free for the program. Errors: host_errc. Requires: valid options.
     [[nodiscard]] static std::expected<clustered_map, host_error> add(
         host& node, std::string_view name, const ring_view& first_ring,
         const clustered_map_options& options = {});
@@ -75,8 +79,8 @@ public:
     [[nodiscard]] hosted<map_type>& map() const noexcept { return *map_; }
     /// Returns the manager of the ring, which has the calls `change` and `abort_change`.
     [[nodiscard]] hosted<ring_manager>& ring() const noexcept { return *ring_; }
-    /// Returns SWIM. The event handlers of all three protocols are free for the program.
-    [[nodiscard]] hosted<membership::swim>& members() const noexcept { return *members_; }
+    /// Returns the members that SWIM knows.
+    [[nodiscard]] const membership::member_list& members() const noexcept { return *members_; }
 
     /// Returns the current view.
     [[nodiscard]] const ring_view& view() const noexcept { return ring_->protocol().view(); }
@@ -109,7 +113,7 @@ private:
     static constexpr std::chrono::milliseconds report_interval{200};
 
     explicit clustered_map(host& node) : node_(&node) {}
-    std::expected<void, host_error> find_or_add_members(membership::swim_options options);
+    std::expected<void, host_error> follow_members(membership::swim_options options);
     void on_member(const membership::swim_event& e) const;
     void on_view() const;
     void report_progress(std::uint64_t number) const;
@@ -117,7 +121,7 @@ private:
     host* node_;
     hosted<ring_manager>* ring_ = nullptr;
     hosted<map_type>* map_ = nullptr;
-    hosted<membership::swim>* members_ = nullptr;
+    const membership::member_list* members_ = nullptr;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -143,27 +147,36 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
     const auto map = node.add(cluster.protocol_name(name), std::move(unstarted));
     if (!map.has_value()) return std::unexpected(map.error());
     cluster.map_ = *map;
-    if (auto added = cluster.find_or_add_members(options.members); !added.has_value())
+    if (auto added = cluster.follow_members(options.members); !added.has_value())
         return std::unexpected(std::move(added).error());
-    cluster.members_->subscribe(
-        [cluster](const membership::swim_event& e) { cluster.on_member(e); });
     cluster.ring_->subscribe([cluster](const ring_view&) { cluster.on_view(); });
     // A call would start the map before the program has connected its store.
     node.after(std::chrono::nanoseconds(0), [cluster] { cluster.on_view(); });
     return cluster;
 }
 
+/// Subscribes to the verdicts of the host's SWIM, and adds one if there is none.
 template <class Key, replicated_value Value>
-std::expected<void, host_error> clustered_map<Key, Value>::find_or_add_members(
+std::expected<void, host_error> clustered_map<Key, Value>::follow_members(
     membership::swim_options options) {
-    members_ = node_->template find<membership::swim>("members");
-    if (members_ != nullptr) return {};
-    for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
-    const auto added = node_->add(
-        "members",
-        membership::swim({.name = node_->name(), .address = node_->address()}, std::move(options)));
-    if (!added.has_value()) return std::unexpected(added.error());
-    members_ = *added;
+    constexpr std::string_view name = "members";
+    if (node_->runs<membership::split_brain_resolver>(name)) {
+        auto& resolver = *node_->find<membership::split_brain_resolver>(name);
+        members_ = &resolver.protocol().members();
+        resolver.subscribe([*this](const membership::resolver_event& e) {
+            if (e.what == membership::resolver_event_kind::gossip) on_member(e.gossip);
+        });
+        return {};
+    }
+    if (!node_->runs<membership::swim>(name)) {
+        for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
+        const membership::swim_identity self{.name = node_->name(), .address = node_->address()};
+        const auto added = node_->add(name, membership::swim(self, std::move(options)));
+        if (!added.has_value()) return std::unexpected(added.error());
+    }
+    auto& swim = *node_->find<membership::swim>(name);
+    members_ = &swim.protocol().members();
+    swim.subscribe([*this](const membership::swim_event& e) { on_member(e); });
     return {};
 }
 
@@ -183,7 +196,7 @@ void clustered_map<Key, Value>::on_view() const {
         m.set_ring(view());
         m.pause_serving(!ring_->protocol().is_confirmed(), now);
         // The map has ignored the verdicts on nodes that were outside its view.
-        for (const membership::member member : members_->protocol().members())
+        for (const membership::member member : members())
             m.set_reachable(std::string(member.name()), is_up(member.state()), now);
     });
     if (view().next() != nullptr) report_progress(view().number());

@@ -111,6 +111,12 @@ hosted<P>* host::find(std::string_view protocol_name) const {
     return static_cast<hosted<P>*>(found);
 }
 
+template <hostable_protocol P>
+bool host::runs(std::string_view protocol_name) const {
+    const detail::any_hosted* const found = find_any(protocol_name);
+    return found != nullptr && detail::is_tag_of<P>(*found->type_);
+}
+
 inline detail::any_hosted* host::find_any(std::string_view protocol_name) const noexcept {
     const auto found = names_.find(protocol_name);
     return found == names_.end() ? nullptr : found->second;
