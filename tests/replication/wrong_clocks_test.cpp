@@ -61,6 +61,15 @@ void delete_without_c(clocked_map& s) {
     REQUIRE(s.write("a", "k", {}, {.dw = 2}).result == outcome::ok);
 }
 
+/// Makes each of these nodes a replica of all keys.
+void change_ring_to(clocked_map& s, const std::vector<std::string>& nodes) {
+    s.view().begin_change(test::ring_of(nodes, 3));
+    s.tell_view();
+    s.run(seconds(1));
+    s.view().end_change();
+    s.tell_view();
+}
+
 /// From now on a node responds to clock probes as earlier releases do.
 void respond_as_release(clocked_map& s, const std::vector<std::string>& nodes) {
     s.lose_if([&s, nodes](const clocked_map::letter& l) {
@@ -234,6 +243,52 @@ TEST_CASE("a node without peers keeps the order of writes by any clock", "[wrong
         CHECK(s.write("a", "k", {}).result == outcome::ok);
         CHECK(read_text(s, "a") == "nothing");
     }
+}
+
+TEST_CASE("a node with a wrong clock joins a ring of one node", "[wrong_clocks]") {
+    for (const auto error : clock_errors) {
+        CAPTURE(error.count());
+        clocked_map s({"a"}, 1, with_scans());
+        s.write("a", "k", "first");
+        s.start("b");
+        boot_with_error(s, "b", error);
+        s.run(seconds(1));
+        CHECK(s.write("b", "k", "second").result == outcome::ok);
+        CHECK(read_text(s, "a") == "second");
+
+        change_ring_to(s, {"a", "b"});
+        s.restart("b");
+        for (const char* node : {"a", "b"}) {
+            s.run(seconds(1));
+            CHECK(s.write(node, "k", node, {.w = 2}).result == outcome::ok);
+            CHECK(read_text(s, "a") == node);
+        }
+        CHECK(s["a"].status().copies.clock_error == 0);
+    }
+}
+
+TEST_CASE("two nodes that join outvote the wrong clock of the first", "[wrong_clocks]") {
+    for (const auto error : clock_errors) {
+        CAPTURE(error.count());
+        clocked_map s({"a"}, 1, with_scans());
+        boot_with_error(s, "a", error);
+        for (const char* node : {"b", "c"}) s.start(node);
+        s.run(seconds(1));
+        change_ring_to(s, {"a", "b", "c"});
+        s.run(seconds(15));
+        CHECK(milliseconds(s["a"].status().copies.clock_error) == std::chrono::abs(error));
+        CHECK(s["b"].status().copies.clock_error == 0);
+        CHECK(s["c"].status().copies.clock_error == 0);
+    }
+}
+
+TEST_CASE("the only node acknowledges no write that its wrong clock hides", "[wrong_clocks]") {
+    clocked_map s({"a"}, 1, with_scans());
+    s.start("b");
+    s.run(seconds(1));
+    s.shift_clock("a", hours(1));
+    REQUIRE(s.write("a", "k", "first").result == outcome::ok);
+    CHECK(s.write("b", "k", "second").result == outcome::partial);
 }
 
 TEST_CASE("a node without peers purges tombstones after a boot in 1970", "[wrong_clocks]") {

@@ -54,31 +54,39 @@ public:
         return count([](const vote& v) { return !v.wall.has_value(); });
     }
 
-    /// Returns the time to use, or nothing if the responses do not decide. It is `own` if that clock is right.
+    /// Returns the time of a majority, if there is one. It is `own` if that clock is right.
     ///
-    /// `earlier` is the last decision. `peers` is the number of other nodes in the ring.
-    [[nodiscard]] std::optional<clock_offset> decide(clock_offset own,
-                                                     std::optional<clock_offset> earlier,
-                                                     std::size_t peers) const {
+    /// `peers` is the number of other nodes in the ring.
+    [[nodiscard]] std::optional<clock_offset> majority(clock_offset own, std::size_t peers) const {
         if (do_walls_agree(own, peers)) return own;
-        std::vector<clock_offset> times{own};
-        for (const vote& v : votes_) {
-            if (v.wall.has_value()) times.push_back(v.agreed.value_or(*v.wall));
-            if (!earlier.has_value()) earlier = v.agreed;
-        }
-        if (times.size() == 1) return std::nullopt;
+        const std::vector<clock_offset> times = candidates(own);
         for (const clock_offset time : times) {
             const auto support = std::ranges::count_if(
                 times, [time](clock_offset other) { return clocks_agree(time, other); });
             if (2 * static_cast<std::size_t>(support) > times.size()) return time;
         }
-        // In a tie, the clock wins that has kept pace with the steady clock since an earlier agreement.
-        for (const clock_offset time : times)
+        return std::nullopt;
+    }
+    /// Returns the clock that has kept pace with the steady clock since an earlier agreement, of this node or a peer.
+    [[nodiscard]] std::optional<clock_offset> break_tie(clock_offset own,
+                                                        std::optional<clock_offset> earlier) const {
+        for (const vote& v : votes_)
+            if (!earlier.has_value()) earlier = v.agreed;
+        for (const clock_offset time : candidates(own))
             if (earlier.has_value() && clocks_agree(time, *earlier)) return time;
         return std::nullopt;
     }
 
 private:
+    /// Returns the times that this node and its peers use, or none if no peer has told one.
+    [[nodiscard]] std::vector<clock_offset> candidates(clock_offset own) const {
+        if (abstentions() == size()) return {};
+        std::vector<clock_offset> times{own};
+        for (const vote& v : votes_)
+            if (v.wall.has_value()) times.push_back(v.agreed.value_or(*v.wall));
+        return times;
+    }
+
     template <class Predicate>
     [[nodiscard]] std::size_t count(Predicate holds) const {
         return static_cast<std::size_t>(std::ranges::count_if(votes_, holds));

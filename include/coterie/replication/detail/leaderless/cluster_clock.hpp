@@ -8,6 +8,8 @@
 // clock (clock_votes.hpp), it uses their time. A step shows as a jump of the wall clock against the steady clock. Until
 // the peers have responded again, the node continues the last agreed time by its steady clock.
 //
+// The only node of a ring has stamped all its keys. Its clock therefore wins a tie with a node that joins.
+//
 // It sets no timer. Its owner calls `probe` whenever it has work.
 
 #include <algorithm>
@@ -92,6 +94,10 @@ public:
         const milliseconds skew = is_alone() ? milliseconds(0) : max_clock_skew;
         return timestamp_of(read(now).time + skew + milliseconds(1));
     }
+    /// The same, if the clock is right that has just issued `issued`.
+    [[nodiscard]] static timestamp future_of(timestamp issued) noexcept {
+        return timestamp_of(milliseconds(issued.word() >> 16) + max_clock_skew + milliseconds(1));
+    }
     /// Returns a timestamp that is at least `age` old, whatever this node's wall clock says; zero if none is known.
     [[nodiscard]] timestamp before(milliseconds age, steady_time now);
 
@@ -106,6 +112,7 @@ private:
     struct agreement {
         clock_offset own;  // this node's wall clock at that moment
         clock_offset agreed;
+        bool is_provisional;  // It rests on the clock of the only node of a ring.
     };
     struct reading {
         milliseconds time;
@@ -132,6 +139,7 @@ private:
     [[nodiscard]] bool has_time() const noexcept { return known_.has_value() || is_on_its_own(); }
     reading read(steady_time now);
     bool observe_at(timestamp seen, milliseconds time) noexcept;
+    [[nodiscard]] std::optional<agreement> decide(clock_offset own) const;
     void end_round(steady_time now);
 
     any_wall_clock clock_;
@@ -144,6 +152,8 @@ private:
     std::optional<steady_time> doubted_since_;
     std::optional<agreement> known_;
     bool has_old_peers_ = false;  // They tell no time, and the others have not decided.
+    bool has_one_owner_ = false;  // The settled ring has one node.
+    bool is_only_owner_ = false;
 
     // Without peers that tell the time, a later clock is believed once it has run evenly for long.
     std::optional<clock_offset> believed_;
@@ -167,6 +177,8 @@ inline void cluster_clock::set_view(const std::string& self, const ring_view& vi
     peers.erase(std::unique(peers.begin(), peers.end()), peers.end());
     peers_ = std::move(peers);
     ring_ = view.number();
+    has_one_owner_ = view.now().nodes().size() == 1;
+    is_only_owner_ = has_one_owner_ && view.now().nodes().front().name == self;
     if (is_alone()) known_.reset();
 }
 
@@ -204,7 +216,10 @@ void cluster_clock::probe(std::uint64_t route, channel via, steady_time now, Out
 
 inline clock_answer cluster_clock::respond(steady_time now) {
     clock_answer answer{.wall = count_of(since_epoch(clock_.now()))};
-    if (known_.has_value()) answer.agreed = count_of(read(now).time);
+    // A provisional correction is not passed on, so that two nodes that join can outvote the first one.
+    const bool tells_time =
+        known_.has_value() ? !known_->is_provisional || error().count() == 0 : is_only_owner_;
+    if (tells_time) answer.agreed = count_of(read(now).time);
     return answer;
 }
 
@@ -225,15 +240,26 @@ inline void cluster_clock::take(const std::string& from, std::uint64_t request,
         if (answer->agreed.has_value()) vote.agreed = offset_of(*answer->agreed);
     }
     votes_.add(std::move(vote));
-    const auto earlier = known_.has_value() ? std::optional(known_->agreed) : std::nullopt;
-    if (const auto agreed = votes_.decide(own, earlier, peers_.size())) {
-        known_ = {.own = own, .agreed = *agreed};
-        believed_ = agreed;
+    if (const auto decided = decide(own)) {
+        known_ = decided;
+        believed_ = decided->agreed;
         has_old_peers_ = false;
         doubted_since_.reset();
     } else if (votes_.size() >= std::min(peers_.size(), most_asked)) {
         end_round(now);
     }
+}
+
+inline auto cluster_clock::decide(clock_offset own) const -> std::optional<agreement> {
+    if (const auto time = votes_.majority(own, peers_.size()))
+        return agreement{.own = own, .agreed = *time, .is_provisional = false};
+    std::optional<clock_offset> earlier;
+    if (known_.has_value()) earlier = known_->agreed;
+    std::optional<clock_offset> time = votes_.break_tie(own, earlier);
+    if (!time.has_value() && is_only_owner_) time = votes_.break_tie(own, own);
+    if (!time.has_value()) return std::nullopt;
+    const bool is_provisional = known_.has_value() ? known_->is_provisional : has_one_owner_;
+    return agreement{.own = own, .agreed = *time, .is_provisional = is_provisional};
 }
 
 /// Ends a round without a decision. Beside nodes of earlier releases, this node goes by its own clock as they do.

@@ -17,6 +17,7 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
+#include <coterie/replication/detail/leaderless/cluster_clock.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>
@@ -187,6 +188,12 @@ void basic_replica<Key, Value, Mistakes>::handle(const address& from, const mess
         }
         const std::uint64_t token = detail::token_for(identity_, write->key);
         const bool is_handover = (m.request & message::replica_request) != 0;
+        // A write that a wrong clock's value hides must not be acknowledged. No peer checks the clock of the only node
+        // of a ring, so there the time of a writer outside the ring may be the right one.
+        auto future = clock_->future(now);
+        if (clock_->is_alone() && !is_only_clock)
+            future = std::min(future, detail::cluster_clock::future_of(write->value.changed()));
+        if (is_handover || write->answers == wanted_answers()) future = {};
         ask({.action = store_action::merge,
              .token = token,
              .key = write->key,
@@ -194,10 +201,7 @@ void basic_replica<Key, Value, Mistakes>::handle(const address& from, const mess
              .forgotten = forgotten_before(now),
              .is_held = !write->hinted_for.empty() && !is_ours(token),
              .may_outgrow = is_handover,
-             // A write that a wrong clock's value hides must not be acknowledged.
-             .future = is_handover || write->answers == wanted_answers()
-                           ? causality::hybrid_timestamp()
-                           : clock_->future(now)},
+             .future = future},
             {.what = purpose::write,
              .request = m.request,
              .from = from,
