@@ -55111,28 +55111,36 @@ public:
         return count([](const vote& v) { return !v.wall.has_value(); });
     }
 
-    [[nodiscard]] std::optional<clock_offset> decide(clock_offset own,
-                                                     std::optional<clock_offset> earlier,
-                                                     std::size_t peers) const {
+    [[nodiscard]] std::optional<clock_offset> majority(clock_offset own, std::size_t peers) const {
         if (do_walls_agree(own, peers)) return own;
-        std::vector<clock_offset> times{own};
-        for (const vote& v : votes_) {
-            if (v.wall.has_value()) times.push_back(v.agreed.value_or(*v.wall));
-            if (!earlier.has_value()) earlier = v.agreed;
-        }
-        if (times.size() == 1) return std::nullopt;
+        const std::vector<clock_offset> times = candidates(own);
         for (const clock_offset time : times) {
             const auto support = std::ranges::count_if(
                 times, [time](clock_offset other) { return clocks_agree(time, other); });
             if (2 * static_cast<std::size_t>(support) > times.size()) return time;
         }
+        return std::nullopt;
+    }
 
-        for (const clock_offset time : times)
+    [[nodiscard]] std::optional<clock_offset> break_tie(clock_offset own,
+                                                        std::optional<clock_offset> earlier) const {
+        for (const vote& v : votes_)
+            if (!earlier.has_value()) earlier = v.agreed;
+        for (const clock_offset time : candidates(own))
             if (earlier.has_value() && clocks_agree(time, *earlier)) return time;
         return std::nullopt;
     }
 
 private:
+
+    [[nodiscard]] std::vector<clock_offset> candidates(clock_offset own) const {
+        if (abstentions() == size()) return {};
+        std::vector<clock_offset> times{own};
+        for (const vote& v : votes_)
+            if (v.wall.has_value()) times.push_back(v.agreed.value_or(*v.wall));
+        return times;
+    }
+
     template <class Predicate>
     [[nodiscard]] std::size_t count(Predicate holds) const {
         return static_cast<std::size_t>(std::ranges::count_if(votes_, holds));
@@ -55873,6 +55881,10 @@ public:
         return timestamp_of(read(now).time + skew + milliseconds(1));
     }
 
+    [[nodiscard]] static timestamp future_of(timestamp issued) noexcept {
+        return timestamp_of(milliseconds(issued.word() >> 16) + max_clock_skew + milliseconds(1));
+    }
+
     [[nodiscard]] timestamp before(milliseconds age, steady_time now);
 
 private:
@@ -55886,6 +55898,7 @@ private:
     struct agreement {
         clock_offset own;
         clock_offset agreed;
+        bool is_provisional;
     };
     struct reading {
         milliseconds time;
@@ -55912,6 +55925,7 @@ private:
     [[nodiscard]] bool has_time() const noexcept { return known_.has_value() || is_on_its_own(); }
     reading read(steady_time now);
     bool observe_at(timestamp seen, milliseconds time) noexcept;
+    [[nodiscard]] std::optional<agreement> decide(clock_offset own) const;
     void end_round(steady_time now);
 
     any_wall_clock clock_;
@@ -55924,6 +55938,8 @@ private:
     std::optional<steady_time> doubted_since_;
     std::optional<agreement> known_;
     bool has_old_peers_ = false;
+    bool has_one_owner_ = false;
+    bool is_only_owner_ = false;
 
     std::optional<clock_offset> believed_;
     clock_offset latest_{0};
@@ -55944,6 +55960,8 @@ inline void cluster_clock::set_view(const std::string& self, const ring_view& vi
     peers.erase(std::unique(peers.begin(), peers.end()), peers.end());
     peers_ = std::move(peers);
     ring_ = view.number();
+    has_one_owner_ = view.now().nodes().size() == 1;
+    is_only_owner_ = has_one_owner_ && view.now().nodes().front().name == self;
     if (is_alone()) known_.reset();
 }
 
@@ -55981,7 +55999,10 @@ void cluster_clock::probe(std::uint64_t route, channel via, steady_time now, Out
 
 inline clock_answer cluster_clock::respond(steady_time now) {
     clock_answer answer{.wall = count_of(since_epoch(clock_.now()))};
-    if (known_.has_value()) answer.agreed = count_of(read(now).time);
+
+    const bool tells_time =
+        known_.has_value() ? !known_->is_provisional || error().count() == 0 : is_only_owner_;
+    if (tells_time) answer.agreed = count_of(read(now).time);
     return answer;
 }
 
@@ -56002,15 +56023,26 @@ inline void cluster_clock::take(const std::string& from, std::uint64_t request,
         if (answer->agreed.has_value()) vote.agreed = offset_of(*answer->agreed);
     }
     votes_.add(std::move(vote));
-    const auto earlier = known_.has_value() ? std::optional(known_->agreed) : std::nullopt;
-    if (const auto agreed = votes_.decide(own, earlier, peers_.size())) {
-        known_ = {.own = own, .agreed = *agreed};
-        believed_ = agreed;
+    if (const auto decided = decide(own)) {
+        known_ = decided;
+        believed_ = decided->agreed;
         has_old_peers_ = false;
         doubted_since_.reset();
     } else if (votes_.size() >= std::min(peers_.size(), most_asked)) {
         end_round(now);
     }
+}
+
+inline auto cluster_clock::decide(clock_offset own) const -> std::optional<agreement> {
+    if (const auto time = votes_.majority(own, peers_.size()))
+        return agreement{.own = own, .agreed = *time, .is_provisional = false};
+    std::optional<clock_offset> earlier;
+    if (known_.has_value()) earlier = known_->agreed;
+    std::optional<clock_offset> time = votes_.break_tie(own, earlier);
+    if (!time.has_value() && is_only_owner_) time = votes_.break_tie(own, own);
+    if (!time.has_value()) return std::nullopt;
+    const bool is_provisional = known_.has_value() ? known_->is_provisional : has_one_owner_;
+    return agreement{.own = own, .agreed = *time, .is_provisional = is_provisional};
 }
 
 inline void cluster_clock::end_round(steady_time now) {
@@ -61098,6 +61130,10 @@ enum class ring_errc : std::uint8_t {
 
     nothing_to_abort,
 
+    node_missing,
+
+    ring_fixed,
+
     other_cluster,
 
     invalid_view,
@@ -61107,8 +61143,10 @@ enum class ring_errc : std::uint8_t {
     switch (code) {
         case ring_errc::change_in_progress: return "another change of the ring is in progress";
         case ring_errc::aborted: return "the change of the ring was aborted";
-        case ring_errc::superseded: return "a later change of the ring has followed";
+        case ring_errc::superseded: return "this node had missed a change of the ring";
         case ring_errc::nothing_to_abort: return "no change of the ring is in progress";
+        case ring_errc::node_missing: return "a new node of the ring does not respond";
+        case ring_errc::ring_fixed: return "the ring is fixed";
         case ring_errc::other_cluster: return "the sender has another first ring";
         case ring_errc::invalid_view: return "a view that does not follow the current one";
     }
@@ -61195,7 +61233,8 @@ public:
         if (has_ring && view.number() == *from_ && manager.is_refreshing()) return std::nullopt;
         if (has_ring) return view;
         if (view.number() == *from_) {
-            if (!manager.propose_change(next_, now).has_value()) return in_progress();
+            const auto proposed = manager.propose_change(next_, now);
+            if (!proposed.has_value()) return not_applied(call_errc::failed, proposed.error());
             is_proposed_ = true;
             return std::nullopt;
         }
@@ -61290,6 +61329,8 @@ struct ring_manager_options {
 
     bool is_restored = false;
 
+    bool is_ring_fixed = false;
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (interval.count() <= 0 || interval > std::chrono::hours(24))
             return "interval: expected more than 0 and at most a day";
@@ -61319,7 +61360,9 @@ public:
 
     [[nodiscard]] std::uint64_t cluster() const noexcept { return cluster_; }
 
-    [[nodiscard]] const std::vector<node_progress>& progress() const noexcept { return progress_; }
+    [[nodiscard]] const std::vector<node_progress>& progress() const noexcept {
+        return progress_.empty() ? missing_ : progress_;
+    }
 
     std::expected<void, error> propose_change(const placement::hash_ring& next, steady_time now);
 
@@ -61374,6 +61417,7 @@ private:
     [[nodiscard]] bool follows(const ring_view& next) const;
     [[nodiscard]] detail::optional_view wanted_view() const;
     void propose(ring_view next, steady_time now);
+    void note_running(const std::string& node, bool is_same_cluster, steady_time now);
     void plan_round(steady_time at);
     void begin_round(steady_time now, output& out);
     std::expected<void, error> on_paxos(const std::string& from, const message& m, steady_time now,
@@ -61387,6 +61431,7 @@ private:
 
     static constexpr std::size_t max_met = 8;
     static constexpr int intervals_until_silent = 5;
+    static constexpr std::chrono::seconds wait_for_new_nodes{10};
     static constexpr persist_token records_per_snapshot = 32;
 
     std::string name_;
@@ -61405,6 +61450,8 @@ private:
     std::set<std::string> recovered_from_;
 
     detail::optional_view proposal_;
+    std::vector<node_progress> missing_;
+    steady_time missing_since_;
     bool wants_refresh_ = false;
     std::optional<coterie::detail::paxos_round<detail::optional_view>> round_;
     std::optional<steady_time> next_round_;
@@ -63361,6 +63408,11 @@ void basic_replica<Key, Value, Mistakes>::handle(const address& from, const mess
         }
         const std::uint64_t token = detail::token_for(identity_, write->key);
         const bool is_handover = (m.request & message::replica_request) != 0;
+
+        auto future = clock_->future(now);
+        if (clock_->is_alone() && !is_only_clock)
+            future = std::min(future, detail::cluster_clock::future_of(write->value.changed()));
+        if (is_handover || write->answers == wanted_answers()) future = {};
         ask({.action = store_action::merge,
              .token = token,
              .key = write->key,
@@ -63368,10 +63420,7 @@ void basic_replica<Key, Value, Mistakes>::handle(const address& from, const mess
              .forgotten = forgotten_before(now),
              .is_held = !write->hinted_for.empty() && !is_ours(token),
              .may_outgrow = is_handover,
-
-             .future = is_handover || write->answers == wanted_answers()
-                           ? causality::hybrid_timestamp()
-                           : clock_->future(now)},
+             .future = future},
             {.what = purpose::write,
              .request = m.request,
              .from = from,
@@ -64087,15 +64136,37 @@ inline auto ring_manager::on_paxos(const std::string& from, const message& m, st
 
 inline auto ring_manager::propose_change(const placement::hash_ring& next, steady_time now)
     -> std::expected<void, error> {
+    if (options_.is_ring_fixed) return std::unexpected(error::ring_fixed);
     if (durable_view_.next() != nullptr) return std::unexpected(error::change_in_progress);
     if (proposal_.has_value() && proposal_->next() != nullptr) {
         if (*proposal_->next() != next) return std::unexpected(error::change_in_progress);
-        return {};
+        if (missing_.empty() || now - missing_since_ < wait_for_new_nodes) return {};
+        withdraw();
+        return std::unexpected(error::node_missing);
     }
     ring_view changing = durable_view_;
     changing.begin_change(next);
     propose(std::move(changing), now);
+    if (!proposal_.has_value()) return {};
+
+    missing_.clear();
+    for (const placement::node& n : next.nodes())
+        if (n.name != name_ && !view_.has_node(n.name)) missing_.push_back({.node = n.name});
+    missing_since_ = now;
+    next_status_ = now;
     return {};
+}
+
+inline void ring_manager::note_running(const std::string& node, bool is_same_cluster,
+                                       steady_time now) {
+    const auto awaited = std::ranges::find(missing_, node, &node_progress::node);
+    if (awaited == missing_.end()) return;
+    if (!is_same_cluster) {
+        awaited->stage = change_stage::other_cluster;
+        return;
+    }
+    missing_.erase(awaited);
+    if (missing_.empty()) next_round_ = now;
 }
 
 inline void ring_manager::propose_abort(steady_time now) {
@@ -64126,7 +64197,7 @@ inline void ring_manager::plan_round(steady_time at) {
 }
 
 inline detail::optional_view ring_manager::wanted_view() const {
-    if (proposal_.has_value()) return proposal_;
+    if (proposal_.has_value() && missing_.empty()) return proposal_;
     const bool is_current = durable_view_.number() == view_.number();
     if (!is_current || view_.next() == nullptr || count_not_ready() > 0) return vote_.value;
     ring_view ended = view_;
@@ -64160,7 +64231,8 @@ inline void ring_manager::on_response(const std::string& from, const message& m,
                                                 : own.take_acceptance(from, m.vote.accepted);
     if (!counts || own.voters().size() < majority()) return;
     if (!own.value().has_value()) {
-        wants_refresh_ = false;
+
+        if (!proposal_.has_value()) wants_refresh_ = false;
         round_.reset();
         return;
     }
@@ -64231,8 +64303,8 @@ inline ring_manager::ring_manager(std::string name, const ring_view& first,
       cluster_(detail::cluster_of(first)),
       view_(first),
       durable_view_(first),
-      is_recovering_(options.is_restored || !options.is_new_cluster),
-      is_confirmed_(options.is_new_cluster) {
+      is_recovering_(options.is_restored || !(options.is_new_cluster || options.is_ring_fixed)),
+      is_confirmed_(options.is_new_cluster || options.is_ring_fixed) {
     list_progress();
 }
 
@@ -64279,6 +64351,7 @@ inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) 
     vote_ = {};
     recovered_from_.clear();
     proposal_.reset();
+    missing_.clear();
     round_.reset();
     next_round_.reset();
     if (wants_refresh_) plan_round(now);
@@ -64290,6 +64363,7 @@ inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) 
 
 inline auto ring_manager::receive(const address& from, const message& m, steady_time now,
                                   output& out) -> std::expected<void, error> {
+    note_running(from, m.cluster == cluster_, now);
     if (m.cluster != cluster_) {
         ++counts_.other_cluster;
         note_progress({.node = from, .stage = change_stage::other_cluster}, now);
@@ -64362,6 +64436,9 @@ inline void ring_manager::tick(steady_time now, output& out) {
         send_status(out);
         expire_progress(now);
         if (is_recovering_) ask_for_votes(out);
+
+        if (proposal_.has_value())
+            for (const node_progress& p : missing_) send(p.node, kind::ask_vote, {}, out);
     }
     if (next_round_.has_value() && now >= *next_round_) begin_round(now, out);
 }
@@ -64508,9 +64585,9 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
     if (name.empty() || name.size() > host::max_protocol_name - id_digits - 1)
         return std::unexpected(host_error{host_errc::bad_name, "that of a clustered map 1 to 47"});
     clustered_map cluster(node);
-    const ring_manager_options managing{
-        .is_new_cluster = copies.is_new_cluster || options.is_ring_fixed,
-        .is_restored = copies.is_restored};
+    const ring_manager_options managing{.is_new_cluster = copies.is_new_cluster,
+                                        .is_restored = copies.is_restored,
+                                        .is_ring_fixed = options.is_ring_fixed};
     const auto ring =
         node.add(std::string(name) + " ring", ring_manager(node.name(), first_ring, managing));
     if (!ring.has_value()) return std::unexpected(ring.error());

@@ -45,6 +45,12 @@ std::vector<std::string> progress_at(const clustered_world& c, const std::string
     return lines;
 }
 
+/// Starts a node that never becomes ready, so that a change waits for it.
+void start_stalled(clustered_world& c, const std::string& name) {
+    c.start(name);
+    c[name].map().call([](auto& map, auto, auto&) { map.pause_copying(true); });
+}
+
 }  // namespace
 
 TEST_CASE("recipe: adding nodes under load loses nothing", "[clustered_map]") {
@@ -102,8 +108,11 @@ TEST_CASE("recipe: a change that waits for a node shows it, and is aborted", "[c
     clustered_world c(three_founders, 3, test::seed());
     c.write_all("a");
     c.start("d");
+    start_stalled(c, "e");
     std::optional<clustered_world::change_result> change;
     c.begin_change("a", five_nodes, change);
+    c.world.run_for(seconds(2));
+    c.crash("e");
     c.world.run_for(seconds(20));
     CHECK(progress_at(c, "b") == std::vector<std::string>{"a: ready", "b: ready", "c: ready",
                                                           "d: ready", "e: no response"});
@@ -209,7 +218,7 @@ TEST_CASE("a founder with a new disk does not serve by the first ring", "[cluste
     c.start("a");
     c.world.run_for(seconds(5));
     CHECK(c.read_all("a") == 0);
-    CHECK(error_of(c.change("a", {"a", "x"}, seconds(10))) == "timed out (outcome unknown)");
+    CHECK(error_of(c.change("a", {"a", "x"}, seconds(5))) == "timed out (outcome unknown)");
     CHECK(!c["a"].ring().protocol().is_confirmed());
 
     c.world.heal();
@@ -244,8 +253,7 @@ TEST_CASE("a node with a new disk is not drained before it knows the view", "[cl
 TEST_CASE("a change reports how many ranges a node has, and that it has died", "[clustered_map]") {
     clustered_world c(three_founders);
     c.write_all("a");
-    c.start("d");
-    c["d"].map().call([](auto& map, auto, auto&) { map.pause_copying(true); });
+    start_stalled(c, "d");
     std::optional<clustered_world::change_result> change;
     c.begin_change("a", {"a", "b", "d"}, change);
     c.world.run_for(seconds(10));
@@ -294,18 +302,51 @@ TEST_CASE("a change does not succeed by an outdated view", "[clustered_map]") {
     CHECK(error_of(c.change("c", three_founders, seconds(10))) == "timed out (outcome unknown)");
     c.world.heal();
     CHECK(error_of(c.change("c", three_founders)) ==
-          "a later change of the ring has followed (outcome unknown)");
+          "this node had missed a change of the ring (outcome unknown)");
     CHECK(c.change("c", three_founders) == ring_view(c.ring(three_founders), 5));
 }
 
 TEST_CASE("an abort reaches a change that its node has not heard of", "[clustered_map]") {
     clustered_world c(three_founders, 3, test::seed());
+    for (const char* name : {"d", "e"}) start_stalled(c, name);
     c.isolate({"c"});
     REQUIRE(error_of(c.change("a", five_nodes, seconds(10))) == "timed out (outcome unknown)");
     std::optional<clustered_world::change_result> abort;
     c["c"].ring().abort_change(minutes(1), [&](auto result) { abort = std::move(result); });
     c.world.heal();
     CHECK(c.wait_for(abort) == ring_view(c.ring(three_founders), 3));
+}
+
+TEST_CASE("an abort reaches a change that its node has just proposed", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    std::optional<clustered_world::change_result> change;
+    std::optional<clustered_world::change_result> abort;
+    c.begin_change("a", {"a", "b", "d"}, change);
+    c["a"].ring().abort_change(minutes(1), [&](auto result) { abort = std::move(result); });
+    c.world.run_for(seconds(2));
+    start_stalled(c, "d");
+    CHECK(c.wait_for(abort) == ring_view(c.ring(three_founders), 3));
+    CHECK(error_of(c.wait_for(change)) == "the change of the ring was aborted (not applied)");
+}
+
+TEST_CASE("a change to nodes that do not run fails, and no request does", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    c.start_load(milliseconds(50));
+    CHECK(error_of(c.change("a", five_nodes)) ==
+          "a new node of the ring does not respond (not applied)");
+    CHECK(progress_at(c, "a") == std::vector<std::string>{"d: no response", "e: no response"});
+    c.stop_load();
+    CHECK(c.failures == 0);
+
+    for (const char* name : {"d", "e"}) c.start(name);
+    c.world.run_for(seconds(10));
+    CHECK(c["a"].view().number() == 1);
+    CHECK(error_of(c.change("a", five_nodes)) == "none");
+}
+
+TEST_CASE("a fixed ring refuses a change", "[clustered_map]") {
+    clustered_world c(three_founders, 3, 1, {.is_ring_fixed = true});
+    CHECK(error_of(c.change("a", {"a", "b"})) == "the ring is fixed (not applied)");
 }
 
 TEST_CASE("the stored view wins over the ring that a node is started with", "[clustered_map]") {
@@ -332,7 +373,7 @@ TEST_CASE("a new node with another first ring stays apart, and the change says s
     c.start("d");
     std::optional<clustered_world::change_result> change;
     c.begin_change("a", {"a", "b", "c", "d"}, change);
-    c.world.run_for(seconds(10));
+    c.world.run_for(seconds(5));
     CHECK(progress_at(c, "a").back() == "d: started with another first ring");
     CHECK(c.read_all("d") == 0);
     c.first_ring = right;

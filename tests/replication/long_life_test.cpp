@@ -123,6 +123,8 @@ private:
         if (bernoulli(random_, 0.3)) spoil_clock(place);
         std::optional<clustered_world::change_result> change;
         nodes.begin_change("a", ring_, change);
+        REQUIRE(
+            nodes.world.run_until([&] { return nodes["a"].view().next() != nullptr; }, minutes(1)));
         if (bernoulli(random_, 0.3)) split_for_a_while();
         REQUIRE(nodes.wait_for(change).has_value());
         if (is_dead) return;

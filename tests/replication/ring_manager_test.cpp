@@ -208,11 +208,11 @@ TEST_CASE("of two changes that are proposed at once, one begins", "[ring_manager
 
 TEST_CASE("a view that was chosen survives the loss of an acceptor's disk", "[ring_manager]") {
     managers nodes(1);
-    // Only a and b accept the view, and only a learns that it is chosen.
-    nodes.world.partition({{0, 1}});
+    // Only a and b accept the view, and only a and d learn that it is chosen.
+    nodes.world.partition({{0, 1, 3}});
     nodes.change(0, "abd", seconds(60));
     REQUIRE(nodes.world.run_until([&] { return nodes.views.size() == 2; }, seconds(10)));
-    nodes.world.partition({{0}});
+    nodes.world.partition({{0, 3}});
     nodes.lose_disk(1);
     nodes.change(2, "abe", seconds(60));
     nodes.world.run_for(seconds(30));
@@ -248,12 +248,13 @@ TEST_CASE("options of a ring manager") {
     SET_ALONE(good, interval) = seconds(10);
     SET_ALONE(good, is_new_cluster) = true;
     SET_ALONE(good, is_restored) = true;
+    SET_ALONE(good, is_ring_fixed) = true;
     test::check_good(good, [](const ring_manager_options& options) {
         managers nodes(1, options);
         nodes.world.crash(0);
         nodes.change(1, "bcd", seconds(100));
         nodes.run_ready_for(seconds(60));
-        CHECK(nodes.changes == 1);
+        CHECK(nodes.changes == (options.is_ring_fixed ? 0 : 1));
     });
 
     SET_ALONE(bad, interval) = seconds(0);

@@ -34,6 +34,8 @@ struct ring_manager_options {
     bool is_new_cluster = false;
     /// Whether the records come from a backup. The node then asks the others for their votes, as with a new disk.
     bool is_restored = false;
+    /// Whether the first view holds for ever. A node without records then asks nobody, and proposes no change.
+    bool is_ring_fixed = false;
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -71,11 +73,16 @@ public:
     [[nodiscard]] bool is_confirmed() const noexcept { return is_confirmed_; }
     /// Returns the id of the cluster, which is a hash of its first view.
     [[nodiscard]] std::uint64_t cluster() const noexcept { return cluster_; }
-    /// Returns the last report of each node of the next ring, in the order of their names. It is empty without a change.
-    [[nodiscard]] const std::vector<node_progress>& progress() const noexcept { return progress_; }
+    /// Returns the last report of each node of the next ring, in the order of their names. Without a change, it lists the
+    /// new nodes that have not responded to this node's last proposal.
+    [[nodiscard]] const std::vector<node_progress>& progress() const noexcept {
+        return progress_.empty() ? missing_ : progress_;
+    }
 
-    /// Proposes to begin a change, until a view is chosen. Errors: change_in_progress, if `view()` has a change or this
-    /// node proposes another one.
+    /// Proposes to begin a change, from when all new nodes have responded until a view is chosen.
+    ///
+    /// Errors: ring_fixed; change_in_progress, if `view()` has a change or this node proposes another one; node_missing,
+    /// from a repeated call, which then withdraws the proposal.
     std::expected<void, error> propose_change(const placement::hash_ring& next, steady_time now);
     /// Proposes to abort the change of `view()`, until a view is chosen. Without a change it does nothing.
     void propose_abort(steady_time now);
@@ -135,6 +142,7 @@ private:
     [[nodiscard]] bool follows(const ring_view& next) const;
     [[nodiscard]] detail::optional_view wanted_view() const;
     void propose(ring_view next, steady_time now);
+    void note_running(const std::string& node, bool is_same_cluster, steady_time now);
     void plan_round(steady_time at);
     void begin_round(steady_time now, output& out);
     std::expected<void, error> on_paxos(const std::string& from, const message& m, steady_time now,
@@ -148,6 +156,7 @@ private:
 
     static constexpr std::size_t max_met = 8;
     static constexpr int intervals_until_silent = 5;
+    static constexpr std::chrono::seconds wait_for_new_nodes{10};
     static constexpr persist_token records_per_snapshot = 32;
 
     std::string name_;
@@ -166,6 +175,8 @@ private:
     std::set<std::string> recovered_from_;
 
     detail::optional_view proposal_;
+    std::vector<node_progress> missing_;  // new nodes of the proposal
+    steady_time missing_since_;
     bool wants_refresh_ = false;
     std::optional<coterie::detail::paxos_round<detail::optional_view>> round_;
     std::optional<steady_time> next_round_;

@@ -45,7 +45,7 @@ struct clustered_map_options {
     membership::swim_options members{};
     hash_key secret{};  ///< see store_identity
     // NOLINTEND(readability-redundant-member-init)
-    /// Whether the program never changes the ring. A node without a stored view then need not ask the others for it.
+    /// Whether changes of the ring are refused. A node without a stored view then need not ask the others for it.
     bool is_ring_fixed = false;
 
     /// Returns the name of the first invalid option and what was expected, or null.
@@ -84,7 +84,7 @@ public:
 
     /// Returns the current view.
     [[nodiscard]] const ring_view& view() const noexcept { return ring_->protocol().view(); }
-    /// Returns what each node of the next ring has reported. It is empty if no change is in progress.
+    /// Returns what each node of the next ring has reported. See `ring_manager::progress`.
     [[nodiscard]] const auto& progress() const noexcept { return ring_->protocol().progress(); }
     /// Returns whether this node is outside the ring and has handed off all its keys, so that it may stop for good.
     [[nodiscard]] bool is_drained() const {
@@ -134,9 +134,9 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
     if (name.empty() || name.size() > host::max_protocol_name - id_digits - 1)
         return std::unexpected(host_error{host_errc::bad_name, "that of a clustered map 1 to 47"});
     clustered_map cluster(node);
-    const ring_manager_options managing{
-        .is_new_cluster = copies.is_new_cluster || options.is_ring_fixed,
-        .is_restored = copies.is_restored};
+    const ring_manager_options managing{.is_new_cluster = copies.is_new_cluster,
+                                        .is_restored = copies.is_restored,
+                                        .is_ring_fixed = options.is_ring_fixed};
     const auto ring =
         node.add(std::string(name) + " ring", ring_manager(node.name(), first_ring, managing));
     if (!ring.has_value()) return std::unexpected(ring.error());

@@ -40,7 +40,8 @@ public:
         if (has_ring && view.number() == *from_ && manager.is_refreshing()) return std::nullopt;
         if (has_ring) return view;
         if (view.number() == *from_) {
-            if (!manager.propose_change(next_, now).has_value()) return in_progress();
+            const auto proposed = manager.propose_change(next_, now);
+            if (!proposed.has_value()) return not_applied(call_errc::failed, proposed.error());
             is_proposed_ = true;
             return std::nullopt;
         }
@@ -115,7 +116,7 @@ class ring_calls : public coterie::detail::call_front<Front> {
 public:
     /// Changes the ring, and completes when the change has ended. A change that has begun goes on after a timeout or a
     /// crash of the caller; a second call with the same ring waits for it. Errors: change_in_progress, aborted,
-    /// superseded.
+    /// superseded, node_missing, ring_fixed.
     template <class Token>
     auto change(placement::hash_ring next, saturated_nanoseconds timeout, Token&& token) const {
         return this->make_call(detail::change_call(std::move(next)), timeout,

@@ -21,6 +21,11 @@ enum class ring_errc : std::uint8_t {
     superseded,
     /// There is no change to abort, or it has ended first. To do: change the ring back, if you want the old one.
     nothing_to_abort,
+    /// A new node has not responded for ten seconds, so the change has not begun. To do: find the node in `progress()`,
+    /// and start it or correct its name.
+    node_missing,
+    /// The node runs with `is_ring_fixed`. To do: restart all nodes without that option.
+    ring_fixed,
     /// The sender was started with another first ring. To do: give all nodes of a cluster the same first ring.
     other_cluster,
     /// A message lacks its view, or has one that does not follow. To do: nothing, unless it comes often: then look for a
@@ -32,8 +37,10 @@ enum class ring_errc : std::uint8_t {
     switch (code) {
         case ring_errc::change_in_progress: return "another change of the ring is in progress";
         case ring_errc::aborted: return "the change of the ring was aborted";
-        case ring_errc::superseded: return "a later change of the ring has followed";
+        case ring_errc::superseded: return "this node had missed a change of the ring";
         case ring_errc::nothing_to_abort: return "no change of the ring is in progress";
+        case ring_errc::node_missing: return "a new node of the ring does not respond";
+        case ring_errc::ring_fixed: return "the ring is fixed";
         case ring_errc::other_cluster: return "the sender has another first ring";
         case ring_errc::invalid_view: return "a view that does not follow the current one";
     }

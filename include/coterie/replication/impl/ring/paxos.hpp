@@ -54,15 +54,37 @@ inline auto ring_manager::on_paxos(const std::string& from, const message& m, st
 
 inline auto ring_manager::propose_change(const placement::hash_ring& next, steady_time now)
     -> std::expected<void, error> {
+    if (options_.is_ring_fixed) return std::unexpected(error::ring_fixed);
     if (durable_view_.next() != nullptr) return std::unexpected(error::change_in_progress);
     if (proposal_.has_value() && proposal_->next() != nullptr) {
         if (*proposal_->next() != next) return std::unexpected(error::change_in_progress);
-        return {};
+        if (missing_.empty() || now - missing_since_ < wait_for_new_nodes) return {};
+        withdraw();
+        return std::unexpected(error::node_missing);
     }
     ring_view changing = durable_view_;
     changing.begin_change(next);
     propose(std::move(changing), now);
+    if (!proposal_.has_value()) return {};
+    // Once the change has begun, requests need a quorum of the next ring. Misspelled names would make them fail.
+    missing_.clear();
+    for (const placement::node& n : next.nodes())
+        if (n.name != name_ && !view_.has_node(n.name)) missing_.push_back({.node = n.name});
+    missing_since_ = now;
+    next_status_ = now;
     return {};
+}
+
+inline void ring_manager::note_running(const std::string& node, bool is_same_cluster,
+                                       steady_time now) {
+    const auto awaited = std::ranges::find(missing_, node, &node_progress::node);
+    if (awaited == missing_.end()) return;
+    if (!is_same_cluster) {
+        awaited->stage = change_stage::other_cluster;
+        return;
+    }
+    missing_.erase(awaited);
+    if (missing_.empty()) next_round_ = now;
 }
 
 inline void ring_manager::propose_abort(steady_time now) {
@@ -94,7 +116,7 @@ inline void ring_manager::plan_round(steady_time at) {
 }
 
 inline detail::optional_view ring_manager::wanted_view() const {
-    if (proposal_.has_value()) return proposal_;
+    if (proposal_.has_value() && missing_.empty()) return proposal_;
     const bool is_current = durable_view_.number() == view_.number();
     if (!is_current || view_.next() == nullptr || count_not_ready() > 0) return vote_.value;
     ring_view ended = view_;
@@ -128,7 +150,8 @@ inline void ring_manager::on_response(const std::string& from, const message& m,
                                                 : own.take_acceptance(from, m.vote.accepted);
     if (!counts || own.voters().size() < majority()) return;
     if (!own.value().has_value()) {
-        wants_refresh_ = false;
+        // A proposal that waits for new nodes may still be chosen, and an abort must not miss it.
+        if (!proposal_.has_value()) wants_refresh_ = false;
         round_.reset();
         return;
     }

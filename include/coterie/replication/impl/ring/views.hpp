@@ -28,8 +28,8 @@ inline ring_manager::ring_manager(std::string name, const ring_view& first,
       cluster_(detail::cluster_of(first)),
       view_(first),
       durable_view_(first),
-      is_recovering_(options.is_restored || !options.is_new_cluster),
-      is_confirmed_(options.is_new_cluster) {
+      is_recovering_(options.is_restored || !(options.is_new_cluster || options.is_ring_fixed)),
+      is_confirmed_(options.is_new_cluster || options.is_ring_fixed) {
     list_progress();
 }
 
@@ -77,6 +77,7 @@ inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) 
     vote_ = {};
     recovered_from_.clear();
     proposal_.reset();
+    missing_.clear();
     round_.reset();
     next_round_.reset();
     if (wants_refresh_) plan_round(now);
@@ -88,6 +89,7 @@ inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) 
 
 inline auto ring_manager::receive(const address& from, const message& m, steady_time now,
                                   output& out) -> std::expected<void, error> {
+    note_running(from, m.cluster == cluster_, now);
     if (m.cluster != cluster_) {
         ++counts_.other_cluster;
         note_progress({.node = from, .stage = change_stage::other_cluster}, now);
@@ -161,6 +163,9 @@ inline void ring_manager::tick(steady_time now, output& out) {
         send_status(out);
         expire_progress(now);
         if (is_recovering_) ask_for_votes(out);
+        // Each node of the cluster responds to this request, whatever view it has.
+        if (proposal_.has_value())
+            for (const node_progress& p : missing_) send(p.node, kind::ask_vote, {}, out);
     }
     if (next_round_.has_value() && now >= *next_round_) begin_round(now, out);
 }
