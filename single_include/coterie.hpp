@@ -55615,10 +55615,22 @@ struct write_answer {
     friend bool operator==(const write_answer&, const write_answer&) = default;
 };
 
+inline constexpr std::uint64_t clock_probe_bit = std::uint64_t{1} << 62;
+
+struct clock_answer {
+    std::uint64_t wall = 0;
+
+    std::optional<std::uint64_t> agreed{};
+
+    friend bool operator==(const clock_answer&, const clock_answer&) = default;
+};
+
 template <class Key, class Value>
 struct fetch_answer {
     std::uint64_t done = 0;
     std::vector<std::pair<Key, Value>> entries{};
+
+    std::optional<clock_answer> clock{};
 
     friend bool operator==(const fetch_answer&, const fetch_answer&) = default;
 };
@@ -55639,16 +55651,6 @@ struct message_part {
     friend bool operator==(const message_part&, const message_part&) = default;
 };
 
-inline constexpr std::uint64_t clock_probe_bit = std::uint64_t{1} << 62;
-
-struct clock_answer {
-    std::uint64_t wall = 0;
-
-    std::optional<std::uint64_t> agreed{};
-
-    friend bool operator==(const clock_answer&, const clock_answer&) = default;
-};
-
 template <class Key, replicated_value Value>
 struct store_message {
 
@@ -55657,7 +55659,7 @@ struct store_message {
     std::uint64_t ring = 0;
     std::variant<read_request<Key>, write_request<Key, Value>, update_request<Key, Value>,
                  fetch_request, range_comparison, state_answer<Value>, fingerprint_answer,
-                 write_answer, refusal_answer, fetch_answer<Key, Value>, message_part, clock_answer>
+                 write_answer, refusal_answer, fetch_answer<Key, Value>, message_part>
         what{};
 
     static constexpr std::uint64_t replica_request = std::uint64_t{1} << 63;
@@ -55672,16 +55674,20 @@ struct store_message {
         if ((request & clock_probe_bit) == 0) return false;
         const auto* const fetch = std::get_if<fetch_request>(&what);
         if (fetch != nullptr) return fetch->tokens.size() == 1 && fetch->tokens.front() == 0;
-        return std::holds_alternative<clock_answer>(what) ||
-               std::holds_alternative<fetch_answer<Key, Value>>(what) ||
+        return std::holds_alternative<fetch_answer<Key, Value>>(what) ||
                std::holds_alternative<refusal_answer>(what);
+    }
+
+    [[nodiscard]] const clock_answer* told_time() const noexcept {
+        const auto* const response = std::get_if<fetch_answer<Key, Value>>(&what);
+        return response != nullptr && response->clock.has_value() ? &*response->clock : nullptr;
     }
 
     void append_to(std::string& out) const {
         constexpr const char* names[] = {"read",    "write",   "update",      "fetch",
                                          "compare", "state",   "fingerprint", "done",
-                                         "refused", "fetched", "part",        "clock"};
-        out += names[what.index()];
+                                         "refused", "fetched", "part"};
+        out += told_time() != nullptr ? "clock" : names[what.index()];
     }
 
     friend bool operator==(const store_message&, const store_message&) = default;
@@ -55697,6 +55703,12 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
         using namespace replication;
         w.varint(m.request);
         w.varint(m.ring);
+        if (const clock_answer* const time = m.told_time()) {
+            w.fixed(clock_kind);
+            w.varint(time->wall);
+            encode_to(w, time->agreed);
+            return;
+        }
         w.fixed(static_cast<std::uint8_t>(m.what.index()));
         if (const auto* r = std::get_if<read_request<Key>>(&m.what)) {
             encode_to(w, r->key);
@@ -55735,9 +55747,6 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
             w.varint(p->size);
             w.varint(p->offset);
             w.bytes(p->bytes);
-        } else if (const auto* t = std::get_if<clock_answer>(&m.what)) {
-            w.varint(t->wall);
-            encode_to(w, t->agreed);
         }
     }
 
@@ -55794,13 +55803,18 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
                 if (r.count_memory(bytes.size(), 1)) p.bytes.assign(bytes.begin(), bytes.end());
                 break;
             }
-            case 11:
-                m.what = clock_answer{r.varint(), r.value<std::optional<std::uint64_t>>()};
+            case clock_kind:
+                m.what = fetch_answer<Key, Value>{
+                    .clock = clock_answer{r.varint(), r.value<std::optional<std::uint64_t>>()}};
                 break;
             default: r.fail(decode_errc::invalid_value);
         }
         return r.result(std::move(m));
     }
+
+private:
+
+    static constexpr std::uint8_t clock_kind = 11;
 };
 
 template <coterie::encodable_with_default Key, coterie::replication::replicated_value Value>
@@ -55811,7 +55825,7 @@ struct coterie::versioned_codec<coterie::replication::store_message<Key, Value>>
     static constexpr std::uint8_t newest = 3;
 
     static std::uint8_t version_of(const message& m) noexcept {
-        if (std::holds_alternative<replication::clock_answer>(m.what)) return 3;
+        if (m.told_time() != nullptr) return 3;
         return std::holds_alternative<replication::message_part>(m.what) ? 2 : 1;
     }
     static void encode(writer& w, const message& m, std::uint8_t  ) {
@@ -62167,7 +62181,7 @@ template <class Key, replicated_value Value, class Mistakes>
 std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>::receive(
     const address& from, const message& m, steady_time now, output& out) {
     if (m.is_about_clocks()) {
-        clock_->take(from, m.request, std::get_if<clock_answer>(&m.what), now);
+        clock_->take(from, m.request, m.told_time(), now);
         resume_writes(now, out);
         return {};
     }
@@ -63807,8 +63821,9 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_clock_message(const address& from, const message& m,
                                                            steady_time now, output& out) {
     if (std::holds_alternative<fetch_request>(m.what))
-        return answer(from, m.request, clock_->respond(now), out);
-    clock_->take(from, m.request, std::get_if<clock_answer>(&m.what), now);
+        return answer(from, m.request, fetch_answer<Key, Value>{.clock = clock_->respond(now)},
+                      out);
+    clock_->take(from, m.request, m.told_time(), now);
     resume_deferred(now, out);
 }
 

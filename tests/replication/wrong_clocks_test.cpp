@@ -6,7 +6,6 @@
 #include <chrono>
 #include <cstddef>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include <coterie/core/versioned_codec.hpp>
@@ -73,7 +72,7 @@ void change_ring_to(clocked_map& s, const std::vector<std::string>& nodes) {
 /// From now on a node responds to clock probes as earlier releases do.
 void respond_as_release(clocked_map& s, const std::vector<std::string>& nodes) {
     s.lose_if([&s, nodes](const clocked_map::letter& l) {
-        if (!std::holds_alternative<replication::clock_answer>(l.what.what)) return false;
+        if (l.what.told_time() == nullptr) return false;
         for (const std::string& node : nodes) {
             if (l.from != node) continue;
             clocked_map::letter old = l;
@@ -321,12 +320,14 @@ TEST_CASE("beside earlier releases a node writes and purges by its own clock", "
 TEST_CASE("only the response to a clock probe is sent in version 3", "[wrong_clocks]") {
     using message = replication::store_message<std::string, test::text>;
     using codec_type = versioned_codec<message>;
-    const message response{
-        .request = 5, .ring = 1, .what = replication::clock_answer{.wall = 9, .agreed = 4}};
+    const replication::fetch_answer<std::string, test::text> time{
+        .clock = replication::clock_answer{.wall = 9, .agreed = 4}};
+    const message response{.request = 5, .ring = 1, .what = time};
     CHECK(codec_type::version_of(response) == 3);
     std::vector<int> bytes;
     for (const std::byte b : encode(response)) bytes.push_back(std::to_integer<int>(b));
     CHECK(bytes == std::vector{5, 1, 11, 9, 1, 4});
+    CHECK(decode<message>(encode(response)) == response);
 
     clocked_map s({"a", "b"});
     s.restart("a");

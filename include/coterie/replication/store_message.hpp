@@ -136,11 +136,30 @@ struct write_answer {
     friend bool operator==(const write_answer&, const write_answer&) = default;
 };
 
+/// The bit that marks the request number of a clock probe, and of its response.
+///
+/// A probe is a fetch_request for the token 0. Earlier releases respond to it as to any fetch, which tells the sender
+/// that they are in reach and tell no time.
+inline constexpr std::uint64_t clock_probe_bit = std::uint64_t{1} << 62;
+
+/// The response to a clock probe. Times are milliseconds since 1970.
+struct clock_answer {
+    std::uint64_t wall = 0;  ///< the reading of the sender's wall clock
+    /// The time that the sender uses, if it has agreed on one with its peers.
+    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
+    std::optional<std::uint64_t> agreed{};
+
+    friend bool operator==(const clock_answer&, const clock_answer&) = default;
+};
+
 /// The keys of the first `done` tokens of a fetch_request. The others did not fit.
 template <class Key, class Value>
 struct fetch_answer {
     std::uint64_t done = 0;
     std::vector<std::pair<Key, Value>> entries{};
+    /// It is set in the response to a clock probe, whose other fields are not sent.
+    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
+    std::optional<clock_answer> clock{};
 
     friend bool operator==(const fetch_answer&, const fetch_answer&) = default;
 };
@@ -163,22 +182,6 @@ struct message_part {
     friend bool operator==(const message_part&, const message_part&) = default;
 };
 
-/// The bit that marks the request number of a clock probe, and of its response.
-///
-/// A probe is a fetch_request for the token 0. Earlier releases respond to it as to any fetch, which tells the sender
-/// that they are in reach and tell no time.
-inline constexpr std::uint64_t clock_probe_bit = std::uint64_t{1} << 62;
-
-/// The response to a clock probe. Times are milliseconds since 1970.
-struct clock_answer {
-    std::uint64_t wall = 0;  ///< the reading of the sender's wall clock
-    /// The time that the sender uses, if it has agreed on one with its peers.
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
-    std::optional<std::uint64_t> agreed{};
-
-    friend bool operator==(const clock_answer&, const clock_answer&) = default;
-};
-
 /// A request between nodes of a replicated map, or its answer.
 template <class Key, replicated_value Value>
 struct store_message {
@@ -188,7 +191,7 @@ struct store_message {
     std::uint64_t ring = 0;
     std::variant<read_request<Key>, write_request<Key, Value>, update_request<Key, Value>,
                  fetch_request, range_comparison, state_answer<Value>, fingerprint_answer,
-                 write_answer, refusal_answer, fetch_answer<Key, Value>, message_part, clock_answer>
+                 write_answer, refusal_answer, fetch_answer<Key, Value>, message_part>
         what{};
 
     /// The bit that marks the numbers of requests between replicas.
@@ -206,17 +209,22 @@ struct store_message {
         if ((request & clock_probe_bit) == 0) return false;
         const auto* const fetch = std::get_if<fetch_request>(&what);
         if (fetch != nullptr) return fetch->tokens.size() == 1 && fetch->tokens.front() == 0;
-        return std::holds_alternative<clock_answer>(what) ||
-               std::holds_alternative<fetch_answer<Key, Value>>(what) ||
+        return std::holds_alternative<fetch_answer<Key, Value>>(what) ||
                std::holds_alternative<refusal_answer>(what);
+    }
+
+    /// Returns the time in the response to a clock probe, or null.
+    [[nodiscard]] const clock_answer* told_time() const noexcept {
+        const auto* const response = std::get_if<fetch_answer<Key, Value>>(&what);
+        return response != nullptr && response->clock.has_value() ? &*response->clock : nullptr;
     }
 
     /// Appends what it is, for traces.
     void append_to(std::string& out) const {
         constexpr const char* names[] = {"read",    "write",   "update",      "fetch",
                                          "compare", "state",   "fingerprint", "done",
-                                         "refused", "fetched", "part",        "clock"};
-        out += names[what.index()];
+                                         "refused", "fetched", "part"};
+        out += told_time() != nullptr ? "clock" : names[what.index()];
     }
 
     friend bool operator==(const store_message&, const store_message&) = default;
@@ -233,6 +241,12 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
         using namespace replication;
         w.varint(m.request);
         w.varint(m.ring);
+        if (const clock_answer* const time = m.told_time()) {
+            w.fixed(clock_kind);
+            w.varint(time->wall);
+            encode_to(w, time->agreed);
+            return;
+        }
         w.fixed(static_cast<std::uint8_t>(m.what.index()));
         if (const auto* r = std::get_if<read_request<Key>>(&m.what)) {
             encode_to(w, r->key);
@@ -271,9 +285,6 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
             w.varint(p->size);
             w.varint(p->offset);
             w.bytes(p->bytes);
-        } else if (const auto* t = std::get_if<clock_answer>(&m.what)) {
-            w.varint(t->wall);
-            encode_to(w, t->agreed);
         }
     }
 
@@ -330,13 +341,18 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
                 if (r.count_memory(bytes.size(), 1)) p.bytes.assign(bytes.begin(), bytes.end());
                 break;
             }
-            case 11:
-                m.what = clock_answer{r.varint(), r.value<std::optional<std::uint64_t>>()};
+            case clock_kind:
+                m.what = fetch_answer<Key, Value>{
+                    .clock = clock_answer{r.varint(), r.value<std::optional<std::uint64_t>>()}};
                 break;
             default: r.fail(decode_errc::invalid_value);
         }
         return r.result(std::move(m));
     }
+
+private:
+    // This kind has no alternative in `what`, because released programs may visit all of those.
+    static constexpr std::uint8_t clock_kind = 11;
 };
 
 /// Version 2 adds `message_part`, and version 3 `clock_answer`. Every other message is sent in version 1, which all
@@ -349,7 +365,7 @@ struct coterie::versioned_codec<coterie::replication::store_message<Key, Value>>
     static constexpr std::uint8_t newest = 3;
 
     static std::uint8_t version_of(const message& m) noexcept {
-        if (std::holds_alternative<replication::clock_answer>(m.what)) return 3;
+        if (m.told_time() != nullptr) return 3;
         return std::holds_alternative<replication::message_part>(m.what) ? 2 : 1;
     }
     static void encode(writer& w, const message& m, std::uint8_t /*version*/) {

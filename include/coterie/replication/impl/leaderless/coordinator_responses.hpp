@@ -39,7 +39,7 @@ template <class Key, replicated_value Value, class Mistakes>
 std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>::receive(
     const address& from, const message& m, steady_time now, output& out) {
     if (m.is_about_clocks()) {
-        clock_->take(from, m.request, std::get_if<clock_answer>(&m.what), now);
+        clock_->take(from, m.request, m.told_time(), now);
         resume_writes(now, out);
         return {};
     }

@@ -29,8 +29,9 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_clock_message(const address& from, const message& m,
                                                            steady_time now, output& out) {
     if (std::holds_alternative<fetch_request>(m.what))
-        return answer(from, m.request, clock_->respond(now), out);
-    clock_->take(from, m.request, std::get_if<clock_answer>(&m.what), now);
+        return answer(from, m.request, fetch_answer<Key, Value>{.clock = clock_->respond(now)},
+                      out);
+    clock_->take(from, m.request, m.told_time(), now);
     resume_deferred(now, out);
 }
 
