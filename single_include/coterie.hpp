@@ -61314,7 +61314,6 @@ private:
 }
 
 template <class Front>
-
 class ring_calls : public coterie::detail::call_front<Front> {
 public:
 

@@ -106,12 +106,12 @@ private:
 
 }  // namespace detail
 
+// NOLINTBEGIN(bugprone-crtp-constructor-accessibility): it is a base class of `hosted` and of handles
 /// The calls that `ring_manager` has on a host.
 ///
 /// `token` is a callback, or on a handle any Asio completion token. It gets a `call_result<ring_view, ring_errc>` with the
 /// settled view. Both calls need a majority of the nodes of the settled ring.
 template <class Front>
-// NOLINTNEXTLINE(bugprone-crtp-constructor-accessibility): it is a base class of `hosted` and of handles
 class ring_calls : public coterie::detail::call_front<Front> {
 public:
     /// Changes the ring, and completes when the change has ended. A change that has begun goes on after a timeout or a
@@ -128,5 +128,6 @@ public:
         return this->make_call(detail::abort_call(), timeout, std::forward<Token>(token));
     }
 };
+// NOLINTEND(bugprone-crtp-constructor-accessibility)
 
 }  // namespace coterie::inline v0::replication
