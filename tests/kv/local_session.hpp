@@ -62,6 +62,7 @@ private:
 
 class nobody final : public member_view {
 public:
+    void serve(const std::string&, coterie::callback<void(const std::string&, bool)>) override {}
     [[nodiscard]] std::vector<member> all() const override {
         return {{.name = "a", .state = "alive", .clients = "here", .address = "there"}};
     }
