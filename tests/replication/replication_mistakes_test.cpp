@@ -149,6 +149,12 @@ struct plan {
             changes_ring = extra == 2 || extra == 3;
             if (extra == 4) clock_error = bernoulli(random, 0.5) ? 200ms : 3s;
         }
+        // Two reads can disagree only while a write is on a minority, which takes a busy key and some very late messages.
+        if (what == promise::atomic && bernoulli(random, 0.5)) {
+            keys = 1;
+            pause = 1ms;
+            links.delay = sim::latency::exponential(500us, 10ms);
+        }
     }
 
 private:
@@ -771,34 +777,35 @@ std::vector<planted> all_mistakes() {
         return planted{what, store_storm{m, true}, store_storm{{}, true}, seed};
     };
     return {
-        in_number("an answer that is repeated counts as another replica", "answer_counts_twice", 1),
-        in_number("a node that stands in counts as a primary", "fallback_is_primary", 10),
-        in_number("a strict quorum counts nodes that stand in", "strict_counts_fallbacks", 23),
-        in_number("PR and PW are not looked at", "primaries_ignored", 10),
-        in_number("DW is not looked at", "durable_ignored", 51),
-        in_number("EACH_QUORUM is a quorum of all", "level_ignores_zones", 155),
+        in_number("an answer that is repeated counts as another replica", "answer_counts_twice",
+                  12),
+        in_number("a node that stands in counts as a primary", "fallback_is_primary", 2),
+        in_number("a strict quorum counts nodes that stand in", "strict_counts_fallbacks", 141),
+        in_number("PR and PW are not looked at", "primaries_ignored", 2),
+        in_number("DW is not looked at", "durable_ignored", 128),
+        in_number("EACH_QUORUM is a quorum of all", "level_ignores_zones", 228),
         in_number("a refusal counts as an answer", "refusal_counts", 1),
-        in_number("an answer to an earlier request counts", "late_answer_counts", 70),
+        in_number("an answer to an earlier request counts", "late_answer_counts", 36),
         in_number("a write that may have happened is called refused", "timeout_is_failure", 1),
         in_number("the answers are not merged", "first_answer_wins", 6),
         in_number("an atomic read answers before enough replicas have the value", "no_write_back",
-                  1405),
-        in_number("a fingerprint that differs counts as an answer", "fingerprint_ignored", 23),
-        in_number("a read may be older than what its client has seen", "session_ignored", 2),
-        in_siblings("a repair replaces a value instead of being merged", "repair_overwrites", 35),
-        in_number("a write is called durable before the sync has ended", "durable_too_early", 51),
-        in_siblings("an update is named before it is on the disk", "update_not_durable", 705),
-        in_siblings("a replica that gets a key again reuses its names", "lives_reused", 12),
-        in_number("a hint is replayed after deletions are forgotten", "hint_never_expires", 3897),
+                  140),
+        in_number("a fingerprint that differs counts as an answer", "fingerprint_ignored", 30),
+        in_number("a read may be older than what its client has seen", "session_ignored", 10),
+        in_siblings("a repair replaces a value instead of being merged", "repair_overwrites", 85),
+        in_number("a write is called durable before the sync has ended", "durable_too_early", 430),
+        in_siblings("an update is named before it is on the disk", "update_not_durable", 832),
+        in_siblings("a replica that gets a key again reuses its names", "lives_reused", 18),
+        in_number("a hint is replayed after deletions are forgotten", "hint_never_expires", 9032),
         in_number("a deletion is forgotten before its grace is over", "deletion_forgotten_early",
-                  2),
+                  1),
         in_number("a deletion that was forgotten comes back from others for ever",
-                  "deletion_learnt_again", 2),
+                  "deletion_learnt_again", 1),
         in_number("while the ring changes, a quorum of the old replicas is enough",
-                  "old_quorum_alone", 1410),
+                  "old_quorum_alone", 710),
         in_number("while the ring changes, a quorum of the new replicas is enough",
                   "new_quorum_alone", 23),
-        in_number("a new replica copies a range from one old replica", "range_from_one", 1089),
+        in_number("a new replica copies a range from one old replica", "range_from_one", 993),
     };
 }
 
