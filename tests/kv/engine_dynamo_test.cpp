@@ -532,14 +532,15 @@ TEST_CASE("the last SET or DEL stays, whatever the clocks say", "[engine_dynamo]
     }
 }
 
-TEST_CASE("a node whose clock is far behind says so", "[engine_dynamo]") {
+TEST_CASE("a node whose clock is far behind writes by the time of its peers", "[engine_dynamo]") {
     cluster all(1, 3);
     all.world.step_clock(0, -2s);
     all.world.run_for(1s);
     REQUIRE(all.reply_to(1, {"SET", "key", "1"}) == "+OK\r\n");
-    CHECK(all.reply_to(0, {"SET", "key", "2"}).substr(0, 12) == "-CLUSTERDOWN");
-    CHECK(all.reply_to(0, {"DEL", "key"}).substr(0, 12) == "-CLUSTERDOWN");
-    CHECK(all.reply_to(2, {"GET", "key"}) == bulk("1"));
+    CHECK(all.reply_to(0, {"SET", "key", "2"}) == "+OK\r\n");
+    CHECK(all.reply_to(2, {"GET", "key"}) == bulk("2"));
+    CHECK(all.reply_to(0, {"DEL", "key"}) == integer(1));
+    CHECK(all.reply_to(2, {"GET", "key"}) == "$-1\r\n");
 }
 
 TEST_CASE("commands on a hot key are done together", "[engine_dynamo]") {
@@ -633,7 +634,8 @@ TEST_CASE("a node whose clock is far ahead spoils no key", "[engine_dynamo]") {
     CHECK(all.reply_to(1, {"SET", "text", "old"}) == "+OK\r\n");
     CHECK(all.reply_to(1, {"SET", "short", "5", "EX", "1800"}) == "+OK\r\n");
     all.world.step_clock(static_cast<trace::node_id>(0), 1h);
-    CHECK(is_error(all.reply_to(0, {"SET", "text", "future"})));
+    CHECK(all.reply_to(0, {"SET", "text", "future"}) == "+OK\r\n");
+    CHECK(all.reply_to(2, {"GET", "text"}) == bulk("future"));
     CHECK(is_error(all.reply_to(0, {"INCR", "short"})));
     CHECK(all.reply_to(1, {"SET", "text", "new"}) == "+OK\r\n");
     CHECK(all.reply_to(1, {"SET", "short", "7", "EX", "1800"}) == "+OK\r\n");

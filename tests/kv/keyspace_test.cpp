@@ -35,6 +35,7 @@ std::string run(kv::keyspace& keys, std::initializer_list<kv::words> commands, s
     std::vector<kv::operation> operations;
     for (const kv::words& words : commands)
         operations.push_back(kv::parse_operation(words, now).value());
+    for (kv::operation& o : operations) kv::count_ttl_from(o, now);
     const kv::command_batch batch(now, now, std::move(operations));
     const auto copy = decode<kv::command_batch>(encode(batch));
     REQUIRE(copy.has_value());

@@ -122,11 +122,12 @@ class OnEtcd(EveryStore, StoreTest):
             self.start("elect", "office", "--watch").says("other leads in term")
 
     def test_waiters_let_the_holder_stop_when_all_keys_are_removed(self):
-        for words in (("lock", "door"), ("worker-id", "--of", "door", "--count", "1")):
+        # A lock has a key for each client. A worker id has its high-water mark, its gaps and its holder.
+        for words, keys in ((("lock", "door"), 2), (("worker-id", "--of", "door", "--count", "1"), 3)):
             self.setUp()
             a = self.work("a", *words, "--grace", "500ms").says("works")
             b = self.work("b", *words, "--grace", "500ms").says("waits")
-            until(lambda: len(self.store.control("get", "--prefix", "--keys-only", "door/").split()) == 2, b.printed)
+            until(lambda: len(self.store.control("get", "--prefix", "--keys-only", "door/").split()) == keys, b.printed)
             self.store.control("del", "--prefix", "door/")
             self.assert_ends(a.ended(), 76, "was removed")
             self.let_end(b=b.says("works"))
