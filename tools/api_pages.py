@@ -18,6 +18,7 @@ from doxygen_input import USED_FROM_BASE
 from doxygen_text import DETAIL_NAME, code, code_block, comment, indented, listing, template_head, without_details
 
 HIDDEN = re.compile(r"::detail\b|\bdetail::|COTERIE_DETAIL_|coterie_deprecated")
+PROTOCOL_TYPES = ("message", "record", "snapshot")
 DIRECTIVES = {"function": "function", "friend": "function", "variable": "var", "typedef": "type"}
 
 
@@ -113,7 +114,8 @@ class Api:
             return None
         if kind == "typedef":
             target = element.find("type/ref[@kindref='compound']")
-            if target is not None and DETAIL_NAME.match(type_) and type_.endswith(">") and "basic_" in code(target):
+            has_members = (type_.endswith(">") and "basic_" in code(target)) or name in PROTOCOL_TYPES
+            if target is not None and DETAIL_NAME.match(type_) and has_members:
                 members = self.members_of(self.compounds[target.attrib["refid"]], name)
                 return self.entry_of(element, "cpp:class", name, name, members)
             return self.entry_of(element, "cpp:type", name, f"{name} = {type_}{arguments}")

@@ -56,7 +56,7 @@ public:
     using event = ring_view;
     using error = ring_errc;
     using record = detail::ring_record;
-    using snapshot = record;
+    using snapshot = detail::ring_record;
     using output = protocol_output<address, message, event, record>;
     /// On a host, it has the calls `change` and `abort_change`.
     template <class Front>
