@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // SWIM, the split-brain resolver, the ring and the map together. Nodes are replaced under new names, the network splits
-// in between, and one wall clock is wrong at all times.
+// in between, and one wall clock at a time is wrong.
 
 #include <algorithm>
 #include <array>
