@@ -55,10 +55,9 @@ public:
 
     /// Calls `f(protocol, now, out)` soon, on the thread.
     void post(action f) {
-        {
-            const std::lock_guard lock(mutex_);
-            posted_.push_back(std::move(f));
-        }
+        const std::lock_guard lock(mutex_);
+        posted_.push_back(std::move(f));
+        // Once the mutex is free, `f` may run and another thread may destroy this object.
         wake_.notify_one();
     }
 
