@@ -46,6 +46,12 @@ public:
     virtual void open(callback<void(message&&)> on_answer) = 0;
     /// Sends a request to a server. Never waits.
     virtual void send(const std::string& server, message&& question) = 0;
+    /// Tells the link that a server has failed a request, or has not responded in time. Never waits.
+    ///
+    /// One name may stand for several machines, and a balancer may have dropped a connection. So the link should send
+    /// further requests on a new connection, to the next address of the name, and fail the polls that wait at the old
+    /// one. Responses to other requests in flight still count. Requests from before this call do not cause another one.
+    virtual void fail_over(const std::string& /*server*/) {}
 };
 
 /// A store in the memory of this process, for tests. Its keys are lost at its end.

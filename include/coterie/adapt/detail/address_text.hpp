@@ -43,6 +43,12 @@ inline std::optional<host_and_port> split_address(std::string_view text) {
     return host_and_port{std::string(host), port};
 }
 
+/// Returns "host:port", with an IPv6 address in brackets.
+inline std::string join_address(const std::string& host, std::uint16_t port) {
+    const bool is_v6 = host.find(':') != std::string::npos;
+    return (is_v6 ? '[' + host + ']' : host) + ':' + std::to_string(port);
+}
+
 /// What kind of address a string is for a socket that listens.
 enum class listen_address : std::uint8_t {
     invalid,      ///< not an IP address with a port
@@ -60,6 +66,11 @@ inline listen_address classify_listen_address(std::string_view text) {
         ::inet_pton(AF_INET, parts->host.c_str(), bytes.data()) != 1)
         return listen_address::invalid;
     return bytes == decltype(bytes){} ? listen_address::unspecified : listen_address::specific;
+}
+
+/// Returns whether "host:port" needs no lookup.
+inline bool is_ip_address(std::string_view text) {
+    return classify_listen_address(text) != listen_address::invalid;
 }
 
 }  // namespace coterie::inline v0::adapt::detail
