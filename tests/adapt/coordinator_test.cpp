@@ -2,6 +2,7 @@
 #include <coterie/adapt/coordinator.hpp>
 
 #include <chrono>
+#include <cstdint>
 #include <future>
 #include <memory>
 #include <optional>
@@ -33,7 +34,43 @@ struct dead_link final : adapt::store_link {
     void send(const std::string& /*server*/, message&& /*question*/) override {}
 };
 
+/// Responds to requests in pairs, and fails the first two pairs. It records the calls that it gets.
+struct failing_link final : adapt::store_link {
+    explicit failing_link(std::vector<std::string>& record) : calls(&record) {}
+
+    void open(callback<void(message&&)> on_answer) override { respond = std::move(on_answer); }
+    void send(const std::string& server, message&& request) override {
+        calls->push_back("send " + server);
+        in_flight.push_back(request.number);
+        if (in_flight.size() < 2) return;
+        const store_errc error = ++pairs <= 2 ? store_errc::no_answer : store_errc::none;
+        for (const std::uint64_t number : std::exchange(in_flight, {}))
+            respond({.number = number, .is_answer = true, .answer = {.error = error}});
+    }
+    void fail_over(const std::string& server) override { calls->push_back("leave " + server); }
+
+    std::vector<std::string>* calls;
+    callback<void(message&&)> respond;
+    std::vector<std::uint64_t> in_flight;
+    int pairs = 0;
+};
+
 }  // namespace
+
+TEST_CASE("requests that fail together cause one failover, before their retries", "[concurrent]") {
+    const std::vector<std::string> servers =
+        GENERATE(std::vector<std::string>{"a"}, std::vector<std::string>{"a", "b"});
+    std::vector<std::string> calls;
+    {
+        coordinator c(std::make_unique<failing_link>(calls), {.servers = servers, .patience = 1h});
+        auto other = std::async(std::launch::async, [&c] { return c.read({"x"}); });
+        CHECK(c.read({"y"}).has_value());
+        CHECK(other.get().has_value());
+    }
+    const std::string& next = servers.back();
+    CHECK(calls == std::vector<std::string>{"send a", "send a", "leave a", "send " + next,
+                                            "send " + next, "leave " + next, "send a", "send a"});
+}
 
 TEST_CASE("a lock is given back once, and what depends on it is refused afterwards",
           "[concurrent]") {

@@ -232,6 +232,7 @@ private:
     [[nodiscard]] static std::uint64_t random_seed();
 
     std::unique_ptr<store_link> link_;
+    client* client_ = nullptr;                     // the thread's
     std::map<std::uint64_t, listener> listeners_;  // the thread's
     std::shared_ptr<holding::life> life_ = std::make_shared<holding::life>(this);
     std::unique_ptr<protocol_thread<client>> thread_;
@@ -288,9 +289,13 @@ inline coordinator::coordinator(std::unique_ptr<store_link> link,
     thread_ = std::make_unique<protocol_thread<client>>(
         client(std::move(options), rng(random_seed())),
         [this](const std::string& to, coordination::store_message&& m) {
+            if (const std::string* failed = client_->take_failed_server())
+                link_->fail_over(*failed);
             link_->send(to, std::move(m));
         },
         [this](const event& e) { take(e); });
+    // A client sends nothing before its first call, so this comes in time.
+    thread_->post([this](client& c, steady_time, output&) { client_ = &c; });
     link_->open([this](coordination::store_message&& m) {
         thread_->post([this, m = std::move(m)](client& c, steady_time now, output& out) {
             // Responses come regularly, so a claim that waits also learns that the clock was corrected.

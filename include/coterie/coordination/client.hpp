@@ -152,6 +152,13 @@ public:
                                             : std::optional(session_.own().lost_at());
     }
     [[nodiscard]] client_status status() const;
+    /// Returns the server that has failed a request or timed out since the last call, or null.
+    ///
+    /// A transport asks before it sends a message, and replaces its connection to that server. Requests that were in
+    /// flight together count as one failure.
+    [[nodiscard]] const std::string* take_failed_server() noexcept {
+        return session_.take_failed_server();
+    }
 
     /// Takes the boot number and the limits of the host. A call above the limits fails with `too_large`.
     void run_on(const host_traits& host) noexcept { session_.run_on(host); }

@@ -119,6 +119,11 @@ public:
     [[nodiscard]] std::vector<session_result>& results() noexcept { return results_; }
     /// Returns the messages to send. The caller empties the list.
     [[nodiscard]] std::vector<message>& messages() noexcept { return messages_; }
+    /// Returns the server that the session has given up since the last call, or null. See client::take_failed_server.
+    [[nodiscard]] const std::string* take_failed_server() noexcept {
+        const std::optional<std::size_t> failed = std::exchange(failed_server_, std::nullopt);
+        return failed.has_value() ? &options_.servers[*failed] : nullptr;
+    }
 
 private:
     /// A request until its answer has come.
@@ -139,6 +144,7 @@ private:
         bool is_once = false;       // A poll, or a transaction without a mark, is not repeated.
         std::uint64_t misfits = 0;  // It has a bit for each server that said `misconfigured`.
         std::uint64_t newest = 0;   // The store had reached this revision before the first message.
+        std::uint64_t failovers = 0;  // There had been so many before the last message.
     };
     using calls = std::map<std::uint64_t, call>;  // by the number of the question
     /// Transactions that go one after another, since each changes the same mark.
@@ -213,6 +219,8 @@ private:
     std::vector<session_result> results_;
     std::vector<message> messages_;
     std::size_t server_ = 0;
+    std::optional<std::size_t> failed_server_;
+    std::uint64_t failovers_ = 0;
     std::uint64_t next_question_;
     std::uint64_t sent_ = 0;
     std::uint64_t leases_ = 0;
@@ -238,6 +246,7 @@ inline void session::send(std::uint64_t question, call& c, steady_time now) {
     if (what == request_kind::grant || c.number == 0) c.asked_at = now;
     c.number = question * sends + (c.number + 1) % sends;
     c.server = server_;
+    c.failovers = failovers_;
     c.is_sent = true;
     ++sent_;
     std::chrono::nanoseconds patience = options_.patience;
@@ -281,6 +290,11 @@ inline void session::retry_later(call& c, bool may_be_done, steady_time now) {
     c.retry_at = due - due.time_since_epoch() % together;
     expect(c.retry_at);
     if (c.server != server_) return;
+    // A request from before the last failover says nothing about the connection that is in use now.
+    if (c.failovers == failovers_) {
+        ++failovers_;
+        failed_server_ = server_;
+    }
     const std::size_t failed = std::exchange(server_, (server_ + 1) % options_.servers.size());
     if (failed == server_) return;
     for (auto& [question, other] : calls_)
