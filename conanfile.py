@@ -16,9 +16,9 @@ class Coterie(ConanFile):
     settings = "os", "arch", "compiler", "build_type"
     options = {"with_asio": [True, False], "with_etcd": [True, False], "with_fmt": [True, False],
                "with_sodium": [True, False], "with_sqlite": [True, False], "with_xxhash": [True, False],
-               "with_zookeeper": [True, False]}
+               "with_tls": [True, False], "with_zookeeper": [True, False]}
     default_options = {"with_asio": False, "with_etcd": False, "with_fmt": False, "with_sodium": False,
-                       "with_sqlite": False, "with_xxhash": False, "with_zookeeper": False}
+                       "with_sqlite": False, "with_tls": False, "with_xxhash": False, "with_zookeeper": False}
     exports = "include/coterie/version.hpp"
     exports_sources = "include/*", "LICENSE"
     no_copy_source = True
@@ -42,6 +42,8 @@ class Coterie(ConanFile):
             self.requires("libsodium/[>=1.0.18 <2]")
         if self.options.with_sqlite:
             self.requires("sqlite3/[>=3.33 <4]")
+        if self.options.with_tls:
+            self.requires("openssl/[>=3 <4]")
         if self.options.with_xxhash:
             self.requires("xxhash/[>=0.8 <1]")
         if self.options.with_zookeeper:
@@ -79,6 +81,9 @@ class Coterie(ConanFile):
         if self.options.with_sqlite:
             self.cpp_info.components["sqlite"].set_property("cmake_target_name", "coterie::sqlite")
             self.cpp_info.components["sqlite"].requires = ["headers", "sqlite3::sqlite3"]
+        if self.options.with_tls:
+            self.cpp_info.components["tls"].set_property("cmake_target_name", "coterie::tls")
+            self.cpp_info.components["tls"].requires = ["headers", "openssl::ssl"]
         if self.options.with_xxhash:
             self.cpp_info.components["xxhash"].set_property("cmake_target_name", "coterie::xxhash")
             self.cpp_info.components["xxhash"].requires = ["headers", "xxhash::xxhash"]

@@ -75,6 +75,9 @@ endif()
 if(NOT TARGET coterie::sqlite)
     message(FATAL_ERROR "SQLite was not found by pkg-config: the checks compile every header. Install libsqlite3-dev")
 endif()
+if(NOT TARGET coterie::tls)
+    message(FATAL_ERROR "OpenSSL 3 was not found by pkg-config: the checks compile every header. Install libssl-dev")
+endif()
 if(NOT TARGET coterie::asio)
     message(FATAL_ERROR "Asio was not found: the checks compile every header. Install Asio, which Debian calls libasio-dev")
 endif()
@@ -97,7 +100,7 @@ set(twice ${PROJECT_BINARY_DIR}/generated/linked_twice)
 file(CONFIGURE OUTPUT ${twice}/main.cpp CONTENT "int main() {}\n")
 target_link_libraries(
     every_header PRIVATE coterie::asio coterie::etcd coterie::fmt coterie::sodium coterie::sqlite coterie::xxhash
-                         coterie::zookeeper
+                         coterie::tls coterie::zookeeper
 )
 set(copy ${twice}/every_header_again${CMAKE_CXX_OUTPUT_EXTENSION})
 add_custom_command(
@@ -109,7 +112,7 @@ add_custom_command(
 add_executable(headers_linked_twice ${twice}/main.cpp $<TARGET_OBJECTS:every_header> ${copy})
 target_link_libraries(
     headers_linked_twice PRIVATE coterie::asio coterie::etcd coterie::fmt coterie::sodium coterie::sqlite coterie::xxhash
-                                 coterie::zookeeper
+                                 coterie::tls coterie::zookeeper
 )
 coterie_add_test(headers.linked_twice check headers_linked_twice)
 

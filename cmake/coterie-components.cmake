@@ -19,6 +19,11 @@ if(TARGET PkgConfig::libsodium AND NOT TARGET coterie::sodium)
     target_link_libraries(coterie::sodium INTERFACE coterie::coterie PkgConfig::libsodium)
 endif()
 
+if(TARGET PkgConfig::coterie_openssl AND NOT TARGET coterie::tls)
+    add_library(coterie::tls INTERFACE IMPORTED GLOBAL)
+    target_link_libraries(coterie::tls INTERFACE coterie::coterie PkgConfig::coterie_openssl)
+endif()
+
 if(TARGET PkgConfig::sqlite3 AND NOT TARGET coterie::sqlite)
     add_library(coterie::sqlite INTERFACE IMPORTED GLOBAL)
     target_link_libraries(coterie::sqlite INTERFACE coterie::coterie PkgConfig::sqlite3)

@@ -23,7 +23,8 @@ add_compile_definitions(ASIO_STANDALONE THREADED CATCH_CONFIG_FAST_COMPILE)
 find_package(Threads REQUIRED)
 link_libraries(coterie::coterie coterie_warnings Threads::Threads)
 
-# Every header, after the one of the system that defines the most macros.
+# Every header, after the one of the system that defines the most macros. OpenSSL's headers are made for one platform.
+list(FILTER headers EXCLUDE REGEX "^coterie/adapt/(tls\\.hpp|detail/tls/)")
 if(WIN32)
     list(FILTER headers EXCLUDE REGEX "^coterie/adapt/")
     list(PREPEND headers windows.h)

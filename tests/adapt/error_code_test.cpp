@@ -3,6 +3,7 @@
 // Every error type of the library as a std::error_code.
 
 #include <coterie/adapt/error_code.hpp>
+#include <coterie/adapt/tls_context.hpp>
 
 #include <string>
 #include <system_error>
@@ -95,6 +96,7 @@ TEST_CASE("error_code: every error enum has a category, and no error has the val
     check_enum("coterie::adapt::asio_host_errc", adapt::asio_host_errc::no_entropy);
     check_enum("coterie::adapt::etcd_protocol_errc", adapt::etcd_protocol_errc::unknown_number);
     check_enum("coterie::adapt::session_errc", adapt::session_errc::no_entropy);
+    check_enum("coterie::adapt::tls_errc", adapt::tls_errc::bad_authorities);
     check_enum("coterie::causality::causality_errc", causality::causality_errc::retired_otherwise);
     check_enum("coterie::causality::clock_errc", causality::clock_errc::mark_failed);
     check_enum("coterie::check::recorded_errc", check::recorded_errc::unclear_key);

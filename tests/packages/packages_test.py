@@ -142,7 +142,7 @@ class Packages(unittest.TestCase):
 
     @needs("vcpkg")
     def test_vcpkg_resolves_the_features(self):
-        plan = self.vcpkg_install("--dry-run", "coterie[asio,fmt,sodium,sqlite,xxhash,zookeeper]")
+        plan = self.vcpkg_install("--dry-run", "coterie[asio,fmt,sodium,sqlite,tls,xxhash,zookeeper]")
         self.assertIn("zookeeper[core,sync]", plan)
 
     @needs("vcpkg")

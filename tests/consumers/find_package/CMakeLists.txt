@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 
-find_package(coterie 0.1 CONFIG REQUIRED COMPONENTS asio boost_asio etcd fmt json sodium sqlite xxhash zookeeper)
+find_package(coterie 0.1 CONFIG REQUIRED COMPONENTS asio boost_asio etcd fmt json sodium sqlite tls xxhash zookeeper)
 
 foreach(property IN ITEMS INTERFACE_COMPILE_OPTIONS INTERFACE_COMPILE_DEFINITIONS INTERFACE_LINK_LIBRARIES)
     get_target_property(leaked coterie::coterie ${property})
@@ -17,6 +17,6 @@ target_link_libraries(plain PRIVATE coterie::coterie)
 add_test(NAME plain COMMAND plain)
 
 add_executable(with_libraries ../with_libraries.cpp)
-target_link_libraries(with_libraries PRIVATE coterie::asio coterie::etcd coterie::fmt coterie::json coterie::sodium coterie::sqlite coterie::xxhash coterie::zookeeper)
+target_link_libraries(with_libraries PRIVATE coterie::asio coterie::etcd coterie::fmt coterie::json coterie::sodium coterie::sqlite coterie::tls coterie::xxhash coterie::zookeeper)
 add_test(NAME with_libraries COMMAND with_libraries)
 set_tests_properties(plain with_libraries PROPERTIES TIMEOUT 60)

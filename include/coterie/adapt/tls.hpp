@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Mutual TLS 1.3 for adapt/asio_host.hpp, adapt/asio_store_server.hpp and adapt/server_link.hpp, by OpenSSL 3. Link with
+// coterie::tls.
+//
+//   auto tls = adapt::tls_context::load({.certificate = "a.pem", .key = "a.key", .authorities = "ca.pem"});
+//   if (!tls.has_value()) return fail(to_string(tls.error()));
+//   auto node = adapt::asio_host::open(io, {.name = "a", .listen = "10.0.0.1:7101", .tls = *tls});
+//
+// The certificate of a node has the node's name as its common name or as a DNS name, so no node can speak as another.
+
+#include <openssl/ssl.h>
+#include <openssl/types.h>
+
+#include <array>
+#include <expected>
+#include <filesystem>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include <coterie/adapt/detail/tls/certificates.hpp>
+#include <coterie/adapt/detail/tls/openssl_stream.hpp>
+#include <coterie/adapt/detail/tls/provider.hpp>
+#include <coterie/adapt/tls_context.hpp>  // IWYU pragma: export
+#include <coterie/core/text.hpp>          // IWYU pragma: export
+
+namespace coterie::inline v0::adapt {
+
+// --- details ---------------------------------------------------------------------------------------
+
+namespace detail {
+
+/// Holds the last files that were good. Each reload makes a new SSL_CTX, since one that is in use must not change.
+class openssl_context final : public tls_provider,
+                              public std::enable_shared_from_this<openssl_context> {
+public:
+    explicit openssl_context(tls_options files) : files_(std::move(files)) {}
+
+    std::expected<void, adapt::tls_error> reload() override {
+        const std::lock_guard lock(mutex_);
+        return read_files();
+    }
+
+    std::unique_ptr<tls_stream> begin(tls_role role, const std::string& address) override {
+        {
+            // A certificate may be replaced before its key. Then this fails, and the next connection tries again.
+            const std::lock_guard lock(mutex_);
+            if (write_times() != read_times_) (void)read_files();
+        }
+        const auto current = [self = shared_from_this()] {
+            const std::lock_guard lock(self->mutex_);
+            return self->current_;
+        };
+        return std::make_unique<openssl_stream>(current, role, address);
+    }
+
+    std::expected<void, adapt::tls_error> use_for_node(const std::string& name) override {
+        const std::lock_guard lock(mutex_);
+        auto checked = check_node(current_.get(), name);
+        if (checked.has_value()) nodes_.insert(name);
+        return checked;
+    }
+
+private:
+    using file_times = std::array<std::filesystem::file_time_type, 3>;
+
+    [[nodiscard]] file_times write_times() const {
+        std::error_code ignored;
+        return {std::filesystem::last_write_time(files_.certificate, ignored),
+                std::filesystem::last_write_time(files_.key, ignored),
+                std::filesystem::last_write_time(files_.authorities, ignored)};
+    }
+
+    std::expected<void, adapt::tls_error> read_files() {
+        // The times are taken first, so that a change during the reading causes another one.
+        const file_times times = write_times();
+        auto context = read_tls_files(files_);
+        if (!context.has_value()) return std::unexpected(context.error());
+        for (const std::string& name : nodes_) {
+            auto checked = check_node(context->get(), name);
+            if (!checked.has_value()) return checked;
+        }
+        current_ = *std::move(context);
+        read_times_ = times;
+        return {};
+    }
+
+    std::expected<void, adapt::tls_error> check_node(const SSL_CTX* context,
+                                                     const std::string& name) const {
+        const char* const why = find_node_mismatch(SSL_CTX_get0_certificate(context), name);
+        if (why == nullptr) return {};
+        return std::unexpected(adapt::tls_error{
+            tls_errc::bad_certificate, files_.certificate + " for the node " + name + ": " + why});
+    }
+
+    tls_options files_;
+    std::mutex mutex_;  // of the rest
+    std::shared_ptr<SSL_CTX> current_;
+    file_times read_times_;
+    std::set<std::string> nodes_;
+};
+
+}  // namespace detail
+
+inline std::expected<std::shared_ptr<tls_context>, tls_error> tls_context::load(tls_options files) {
+    if (const char* const bad = files.find_bad())
+        return std::unexpected(tls_error{tls_errc::bad_option, bad});
+    std::shared_ptr<tls_context> made = std::make_shared<detail::openssl_context>(std::move(files));
+    const auto loaded = made->reload();
+    if (!loaded.has_value()) return std::unexpected(loaded.error());
+    return made;
+}
+
+}  // namespace coterie::inline v0::adapt
