@@ -43801,6 +43801,11 @@ public:
 
     [[nodiscard]] std::vector<message>& messages() noexcept { return messages_; }
 
+    [[nodiscard]] const std::string* take_failed_server() noexcept {
+        const std::optional<std::size_t> failed = std::exchange(failed_server_, std::nullopt);
+        return failed.has_value() ? &options_.servers[*failed] : nullptr;
+    }
+
 private:
 
     struct call {
@@ -43820,6 +43825,7 @@ private:
         bool is_once = false;
         std::uint64_t misfits = 0;
         std::uint64_t newest = 0;
+        std::uint64_t failovers = 0;
     };
     using calls = std::map<std::uint64_t, call>;
 
@@ -43894,6 +43900,8 @@ private:
     std::vector<session_result> results_;
     std::vector<message> messages_;
     std::size_t server_ = 0;
+    std::optional<std::size_t> failed_server_;
+    std::uint64_t failovers_ = 0;
     std::uint64_t next_question_;
     std::uint64_t sent_ = 0;
     std::uint64_t leases_ = 0;
@@ -43917,6 +43925,7 @@ inline void session::send(std::uint64_t question, call& c, steady_time now) {
     if (what == request_kind::grant || c.number == 0) c.asked_at = now;
     c.number = question * sends + (c.number + 1) % sends;
     c.server = server_;
+    c.failovers = failovers_;
     c.is_sent = true;
     ++sent_;
     std::chrono::nanoseconds patience = options_.patience;
@@ -43959,6 +43968,11 @@ inline void session::retry_later(call& c, bool may_be_done, steady_time now) {
     c.retry_at = due - due.time_since_epoch() % together;
     expect(c.retry_at);
     if (c.server != server_) return;
+
+    if (c.failovers == failovers_) {
+        ++failovers_;
+        failed_server_ = server_;
+    }
     const std::size_t failed = std::exchange(server_, (server_ + 1) % options_.servers.size());
     if (failed == server_) return;
     for (auto& [question, other] : calls_)
@@ -45624,6 +45638,10 @@ public:
                                             : std::optional(session_.own().lost_at());
     }
     [[nodiscard]] client_status status() const;
+
+    [[nodiscard]] const std::string* take_failed_server() noexcept {
+        return session_.take_failed_server();
+    }
 
     void run_on(const host_traits& host) noexcept { session_.run_on(host); }
 

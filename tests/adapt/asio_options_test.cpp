@@ -114,6 +114,8 @@ TEST_CASE("options of a host on sockets") {
     SET_ALONE(good, reconnect) = {.multiplier = 1};
     SET_ALONE(good, disk_threads) = 4;
     SET_ALONE(good, max_calls) = 1;
+    SET_ALONE(good, tcp_only) = true;
+    SET_ALONE(good, tls) = nullptr;  // asio_tls_test.cpp has the certificates.
     test::check_good(good, [](const asio_host_options& o) {
         asio::io_context io;
         auto b =
@@ -193,6 +195,7 @@ TEST_CASE("options of a store server") {
     SET_ALONE(good, max_unsent) = test::no_size_limit;
     SET_ALONE(good, times.silence) = test::no_time_limit;
     SET_ALONE(good, allow_open_network) = true;
+    SET_ALONE(good, tls) = nullptr;
     test::check_good(good, [](const options& o) { ask_and_lose(o, {}); });
     CHECK(options().find_bad() == nullptr);
 

@@ -51,6 +51,7 @@
 #include "adapt/asio_peers.hpp"
 #include "adapt/frame.hpp"
 #include "adapt/link_asker.hpp"
+#include "adapt/served_store.hpp"
 #include "core/child.hpp"
 
 using namespace std::chrono_literals;
@@ -61,62 +62,9 @@ using coordination::request_kind;
 using coordination::store_errc;
 using coordination::store_message;
 using test::check_refusal;
+using test::served_store;
 
 namespace {
-
-/// A store in memory that is served on loopback, by a thread of its own.
-class served_store {
-public:
-    explicit served_store(adapt::store_server_options options = {}, chosen_seal seal = {}) {
-        node_ = adapt::asio_host::open(io_, {.name = "s", .listen = "127.0.0.1:0"}).value();
-        node_address_ = node_->address();
-        options.listen = "127.0.0.1:0";
-        front_ = adapt::store_server::open(node_->executor(), options, std::move(seal)).value();
-        auto* const store = node_->add("coordination", coordination::server()).value();
-        store->on_event(front_->answers());
-        front_->serve(*store);
-        thread_ = std::thread([this] { io_.run(); });
-    }
-    served_store(const served_store&) = delete;
-    served_store& operator=(const served_store&) = delete;
-    ~served_store() {
-        io_.stop();
-        thread_.join();
-    }
-
-    [[nodiscard]] const std::string& address() const { return front_->listens_at(); }
-    [[nodiscard]] const std::string& node_address() const { return node_address_; }
-    adapt::store_server_status status() {
-        adapt::store_server_status found;
-        do_there([&] { found = front_->status(); });
-        return found;
-    }
-    void close() {
-        do_there([&] { front_->close(); });
-    }
-
-private:
-    template <class F>
-    void do_there(F f) {
-        std::mutex mutex;
-        std::condition_variable told;
-        bool is_done = false;
-        asio::post(node_->executor(), [&] {
-            f();
-            const std::lock_guard lock(mutex);
-            is_done = true;
-            told.notify_one();
-        });
-        std::unique_lock lock(mutex);
-        told.wait(lock, [&] { return is_done; });
-    }
-
-    asio::io_context io_{1};
-    std::unique_ptr<adapt::asio_host> node_;
-    std::string node_address_;
-    std::unique_ptr<adapt::store_server> front_;
-    std::thread thread_;
-};
 
 /// A link whose answers are waited for.
 class asker : public test::link_asker<server_link> {
@@ -433,6 +381,25 @@ TEST_CASE("What no server sends ends the connection, and is no answer") {
         CHECK(client.wait_for(next).revision == 9);
         CHECK(client.count() == 2);
     }
+}
+
+TEST_CASE("A link that fails over takes a new connection, and still hears a late response") {
+    asio::io_context io;
+    asio::ip::tcp::acceptor acceptor(io, {asio::ip::make_address("127.0.0.1"), 0});
+    const std::string at = "127.0.0.1:" + std::to_string(acceptor.local_endpoint().port());
+    asker client;
+    const std::uint64_t slow = client.send(at, list("k"));
+    const std::uint64_t watch = client.send(at, poll("k", 1));
+    raw_server first(acceptor);
+    CHECK(first.greet() == slow);
+
+    client.link().fail_over(at);
+    CHECK(client.wait_for(watch).error == store_errc::no_answer);
+    const std::uint64_t repeated = client.send(at, list("k"));
+    raw_server second(acceptor);
+    CHECK(second.greet() == repeated);
+    first.send({.number = slow, .is_answer = true});
+    CHECK(client.wait_for(slow).error == store_errc::none);
 }
 
 TEST_CASE("A link tells the port for nodes from the port for clients") {

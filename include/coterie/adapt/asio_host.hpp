@@ -2,7 +2,7 @@
 #pragma once
 
 // Runs the protocols of a node on real sockets, on your io_context. Datagrams go by UDP and streams by TCP, both on one
-// port. The program of a node needs only core/host.hpp; only the file with main() includes this header.
+// port, or everything by TCP. The program of a node needs only core/host.hpp; only the file with main() includes this header.
 //
 //   int main() {
 //       asio::io_context io;
@@ -17,7 +17,8 @@
 // disk delays no timer and no datagram.
 //
 // `asio_host` has no key, so it listens on loopback only, unless the options allow more. With a key, take
-// basic_asio_host<sodium_seal>. For Boost.Asio, define COTERIE_BOOST_ASIO in all translation units.
+// basic_asio_host<sodium_seal>. For certificates, see adapt/tls.hpp. For Boost.Asio, define COTERIE_BOOST_ASIO in all
+// translation units.
 
 #include <algorithm>
 #include <array>
@@ -59,9 +60,11 @@
 #include <coterie/adapt/detail/asio/library.hpp>
 #include <coterie/adapt/detail/asio/log_directory.hpp>
 #include <coterie/adapt/detail/asio/network.hpp>
+#include <coterie/adapt/detail/asio/seed_search.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/detail/asio/stream_links.hpp>
 #include <coterie/adapt/detail/asio/thread_check.hpp>
+#include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/message_queue.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/posix_files.hpp>
@@ -95,7 +98,7 @@ class basic_asio_host final : public host {
 public:
     using executor_type = detail::strand;
 
-    /// Opens a node: binds both sockets and begins to listen. Errors: asio_host_errc, with the wrong value.
+    /// Opens a node: binds its sockets and begins to listen. Errors: asio_host_errc, with the wrong value.
     static std::expected<std::unique_ptr<basic_asio_host>, asio_host_error> open(
         asio::io_context& io, asio_host_options options, Seal seal = Seal());
     ~basic_asio_host() override;
@@ -165,8 +168,11 @@ private:
             self.log_drop(nullptr, is_foreign ? drop::foreign_handshake : drop::bad_packet,
                           detail::endpoint_text(from), is_foreign ? nullptr : describe(why));
         }
-        void log_unreachable(const peer_type& who) override {
-            self.log_drop(nullptr, drop::unreachable, who.name);
+        void log_unreachable(const std::string& who, const char* why) override {
+            self.log_drop(nullptr, drop::unreachable, who, why);
+        }
+        void log_tls_failure(const detail::udp::endpoint& with, const char* why) override {
+            self.log_drop(nullptr, drop::foreign_handshake, detail::endpoint_text(with), why);
         }
         void wake_by(steady_time when) override { self.wake_by(when); }
 
@@ -223,6 +229,7 @@ private:
     network_of_host network_;
     detail::datagram_links<Seal> datagrams_;
     detail::stream_links<Seal> streams_;
+    detail::seed_search<Seal> seeds_{network_, datagrams_};
     detail::address_lookup<Seal> addresses_{network_, datagrams_, streams_};
     std::shared_ptr<detail::boottime_alarm> alarm_;
     std::shared_ptr<life> life_ = std::make_shared<life>(this);
@@ -262,18 +269,26 @@ auto basic_asio_host<Seal>::open(asio::io_context& io, asio_host_options options
     if (const auto bad = detail::find_bad_option(options); bad.text != nullptr)
         return fail(asio_host_errc::bad_option, std::string(bad.within) + bad.text + bad.value);
     const detail::udp::endpoint at = *detail::parse_endpoint(options.listen);
-    if (std::same_as<Seal, unsealed> && !at.address().is_loopback() && !options.allow_open_network)
+    if (options.tls != nullptr) {
+        const auto fits = detail::tls_provider::of(*options.tls).use_for_node(options.name);
+        if (!fits.has_value())
+            return fail(asio_host_errc::bad_option, "tls: " + fits.error().detail);
+        options.tcp_only = true;
+    }
+    const bool is_protected = !std::same_as<Seal, unsealed> || options.tls != nullptr;
+    if (!is_protected && !at.address().is_loopback() && !options.allow_open_network)
         return fail(asio_host_errc::open_network, "listen is " + options.listen);
     std::array<std::uint64_t, 2> random{};
     if (!system_entropy::fill(std::as_writable_bytes(std::span(random))).has_value())
         return fail(asio_host_errc::no_entropy, "the system is not ready");
 
     const detail::strand on(io.get_executor());
-    auto bound = detail::bind(on, at);
+    auto bound = detail::bind(on, at, options.tcp_only);
     if (!bound.has_value())
         return fail(asio_host_errc::cannot_bind, options.listen + ": " + bound.error().message());
     detail::asio_error_code ignored;
-    options.listen = detail::endpoint_text(bound->datagrams.local_endpoint(ignored));
+    options.listen =
+        detail::endpoint_text({at.address(), bound->acceptor.local_endpoint(ignored).port()});
     const bool has_free_port = at.port() == 0 && options.advertise.empty();
     if (options.advertise.empty()) options.advertise = options.listen;
     std::unique_ptr<basic_asio_host> opened(new basic_asio_host(
@@ -281,7 +296,7 @@ auto basic_asio_host<Seal>::open(asio::io_context& io, asio_host_options options
     if (!opened->alarm_->open())
         return fail(asio_host_errc::cannot_bind, "no descriptor is left for a timer");
     if (has_free_port) opened->addresses_.note_free_port();
-    opened->datagrams_.open(std::move(bound->datagrams));
+    if (bound->datagrams.is_open()) opened->datagrams_.open(std::move(bound->datagrams));
     opened->streams_.open(std::move(bound->acceptor));
     // The io_context may be running already.
     asio::post(on, [life = opened->life_] {
@@ -294,6 +309,7 @@ template <packet_seal Seal>
 void basic_asio_host<Seal>::start() {
     if (is_closed_) return;
     assert_own_thread();  // From now on, the check knows that a thread has run the host.
+    for (const auto& [peer_name, p] : network_.peers()) network_.resolver().prefetch(p.address(0));
     alarm_->start();
     datagrams_.start();
     streams_.start();
@@ -306,7 +322,7 @@ basic_asio_host<Seal>::basic_asio_host(detail::strand on, asio_host_options opti
     : host(options.name, boot, rng(seed)),
       network_(*this, on, std::move(options), std::move(seal)),
       datagrams_(network_),
-      streams_(network_),
+      streams_(network_, datagrams_),
       alarm_(std::make_shared<detail::boottime_alarm>(on, [this] { on_alarm(); })) {}
 
 template <packet_seal Seal>
@@ -358,6 +374,7 @@ bool basic_asio_host<Seal>::learn(const std::string& peer, std::string_view addr
     peer_type* const known = network_.find_or_add(peer);
     if (known == nullptr) return false;
     known->learned = address;
+    network_.resolver().prefetch(known->address(0));
     addresses_.learn(*known);
     return true;
 }
@@ -434,6 +451,7 @@ void basic_asio_host<Seal>::upkeep() {
     upkeep_ = {.when = steady_time::max()};
     const steady_time time = now();
     datagrams_.upkeep(time);
+    seeds_.upkeep(time);
     streams_.upkeep(time);
     addresses_.upkeep(time);
 }
@@ -443,7 +461,8 @@ network_status basic_asio_host<Seal>::network() const {
     network_status s = network_.status();
     s.peers = network_.count_peers();
     s.sessions = datagrams_.size();
-    s.connections = streams_.size();
+    s.connections = streams_.size() + datagrams_.count_tunnels();
+    s.peers_without_udp = network_.count_peers_without_udp();
     return s;
 }
 
@@ -531,6 +550,7 @@ template <packet_seal Seal>
 void basic_asio_host<Seal>::close() {
     if (std::exchange(is_closed_, true)) return;
     is_stopping_ = true;
+    network_.resolver().close();
     datagrams_.close();
     streams_.close();
     addresses_.close();

@@ -9,12 +9,14 @@
 #include <expected>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <coterie/adapt/detail/address_text.hpp>
 #include <coterie/adapt/introduction.hpp>
+#include <coterie/adapt/tls_context.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/host_traits.hpp>
@@ -42,7 +44,7 @@ struct asio_host_options {
     std::string advertise = {};
     /// The addresses of other nodes, by name. They win over addresses from `learn` and from protocols.
     std::map<std::string, std::string> peers = {};
-    /// Addresses at which to look for nodes of any name. They are resolved again while nobody answers.
+    /// Addresses at which to look for nodes of any name. A host name may stand for many nodes.
     std::vector<std::string> seeds = {};
     /// The folder for records. Each protocol has a log in `<directory>/<protocol>`. The folder is created if its parent
     /// exists. Without it, protocols that write records cannot be added.
@@ -62,7 +64,7 @@ struct asio_host_options {
     std::size_t max_queue = std::size_t{32} << 20;
     std::size_t max_peers = 1024;       ///< nodes that are remembered
     std::size_t max_strangers = 256;    ///< senders of datagrams that have not proven who they are
-    std::size_t max_connections = 512;  ///< connections of streams, with those that have just begun
+    std::size_t max_connections = 512;  ///< TCP connections, with those that have just begun
     /// How fast connections are accepted. Somebody who opens more of them keeps new peers waiting.
     retry::token_rate accepts{2'000, 1'000};
 
@@ -79,6 +81,10 @@ struct asio_host_options {
     unsigned disk_threads = 1;
     /// The most calls with a timeout that are in flight in one protocol. Further ones fail with `overloaded`.
     std::size_t max_calls = host_traits().max_calls;
+    /// Sends datagrams through TCP connections of their own, and opens no UDP socket. Set it on all nodes.
+    bool tcp_only = false;
+    /// The certificates for mutual TLS, from adapt/tls.hpp. They imply `tcp_only`, and take the place of a key.
+    std::shared_ptr<tls_context> tls = nullptr;
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] const char* find_bad() const noexcept;
@@ -88,7 +94,7 @@ struct asio_host_options {
 enum class asio_host_errc : std::uint8_t {
     /// An option is invalid. To do: correct the one that `detail` names.
     bad_option,
-    /// The address is not loopback, and there is no key. To do: give a key, or set `allow_open_network`.
+    /// The address is not loopback, and there is no key. To do: give a key or `tls`, or set `allow_open_network`.
     open_network,
     /// The address is in use, or is not one of this machine. To do: take another address.
     cannot_bind,
@@ -121,7 +127,7 @@ struct asio_host_error {
 struct network_status {
     std::uint64_t peers = 0;        ///< nodes that are remembered
     std::uint64_t sessions = 0;     ///< peers that datagrams can be sent to at once
-    std::uint64_t connections = 0;  ///< connections of streams, with those that have just begun
+    std::uint64_t connections = 0;  ///< TCP connections, with those that have just begun
     std::uint64_t bytes_sent = 0;
     std::uint64_t bytes_received = 0;
     /// Messages dropped because the address of the node is not known.
@@ -137,6 +143,10 @@ struct network_status {
     std::uint64_t foreign_handshakes = 0;
     /// Attempts to save the members' addresses in the directory that have failed. Each is retried.
     std::uint64_t failed_address_writes = 0;
+    /// Peers that respond by TCP but not by UDP, at present. Open the port for UDP, or set `tcp_only`.
+    std::uint64_t peers_without_udp = 0;
+    /// Connections on which one end has refused the other's certificate, or only one end uses TLS.
+    std::uint64_t failed_tls_handshakes = 0;
 
     /// Appends name=value for each field.
     void append_to(std::string& out) const {
@@ -154,6 +164,8 @@ struct network_status {
         append_field(out, "refused_connections", refused_connections);
         append_field(out, "foreign_handshakes", foreign_handshakes);
         append_field(out, "failed_address_writes", failed_address_writes);
+        append_field(out, "peers_without_udp", peers_without_udp);
+        append_field(out, "failed_tls_handshakes", failed_tls_handshakes);
     }
 
     friend bool operator==(const network_status&, const network_status&) = default;

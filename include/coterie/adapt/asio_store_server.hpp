@@ -19,6 +19,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #ifdef COTERIE_BOOST_ASIO
@@ -36,12 +37,16 @@
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/chosen_seal.hpp>
 #include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/adapt/detail/asio/frame_socket.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>
-#include <coterie/adapt/detail/asio/network.hpp>
+#include <coterie/adapt/detail/asio/liveness.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
+#include <coterie/adapt/detail/tls/provider.hpp>
+#include <coterie/adapt/tls_context.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/server.hpp>
 #include <coterie/core/callback.hpp>
+#include <coterie/core/callback_slot.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/status_text.hpp>
@@ -61,6 +66,8 @@ struct store_server_options {
     store_stream_times times{};
     /// Allows other addresses than loopback without a key. Everybody on the network can then read and change all keys.
     bool allow_open_network = false;
+    /// The certificates for mutual TLS, from adapt/tls.hpp. Each client then needs a certificate of one of its CAs.
+    std::shared_ptr<tls_context> tls = nullptr;
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] const char* find_bad() const noexcept {
@@ -78,7 +85,7 @@ struct store_server_status {
     std::size_t clients = 0;   ///< connections, with those that have just begun
     std::size_t requests = 0;  ///< requests without an answer, with polls
     std::uint64_t refused =
-        0;  ///< connections that were refused: too many, another key, or wrong messages
+        0;  ///< connections that were refused: too many, a wrong key or certificate, or wrong messages
 
     /// Appends name=value for each field.
     void append_to(std::string& out) const {
@@ -120,6 +127,11 @@ public:
         accept();
         check_streams();
     }
+    /// Sets a handler for log lines about clients with a wrong key or certificate. It gets each cause at most once in 10
+    /// seconds.
+    void on_refusal(callback<void(std::string_view)> handler) {
+        refusal_handler_.set(std::move(handler));
+    }
     /// Ends all connections, and accepts no more.
     void close();
 
@@ -159,6 +171,7 @@ private:
     void receive(std::uint64_t from, message&& m);
     void answer(const coordination::server_event& e);
     void send(clients::iterator to, std::uint64_t number, coordination::reply answer);
+    void lose(clients::iterator which, detail::stream_end why);
     void end(clients::iterator which);
 
     executor_type on_;
@@ -174,6 +187,8 @@ private:
     std::size_t request_bytes_ = 0;
     std::uint64_t next_client_ = 1;
     std::uint64_t refused_ = 0;
+    callback_slot<std::string_view> refusal_handler_;
+    std::map<std::string_view, steady_time> quiet_until_;  // by the cause, which is a constant
     // Null once this is gone: handlers may run later.
     std::shared_ptr<store_server*> life_ = std::make_shared<store_server*>(this);
 };
@@ -192,7 +207,8 @@ inline auto store_server::open(const executor_type& on, store_server_options opt
             asio_host_errc::bad_option,
             "listen: expected an IP address and a port, as 127.0.0.1:7201, not " + options.listen);
     if (const char* const bad = options.find_bad()) return fail(asio_host_errc::bad_option, bad);
-    if (!seal.has_key() && !at->address().is_loopback() && !options.allow_open_network)
+    const bool is_protected = seal.has_key() || options.tls != nullptr;
+    if (!is_protected && !at->address().is_loopback() && !options.allow_open_network)
         return fail(asio_host_errc::open_network, options.listen);
     std::unique_ptr<store_server> made(new store_server(on, std::move(options), std::move(seal)));
     if (const auto error = made->listen({at->address(), at->port()}))
@@ -231,13 +247,9 @@ inline void store_server::accepted(detail::tcp_socket socket) {
         detail::store_stream::handlers{
             .opened = [] {},
             .received = [this, number](message&& m) { receive(number, std::move(m)); },
-            .ended =
-                [this, number](detail::stream_end why) {
-                    if (why == detail::stream_end::refused) ++refused_;
-                    end(clients_.find(number));
-                }});
+            .ended = [this, number](detail::stream_end why) { lose(clients_.find(number), why); }});
     clients_.emplace(number, client{stream, {}});
-    stream->accept(std::move(socket));
+    stream->accept(std::move(socket), detail::begin_tls(options_.tls, detail::tls_role::server));
 }
 
 // Who has not proven anything makes room for who comes later.
@@ -263,6 +275,21 @@ inline void store_server::check_streams() {
     next_check_.async_wait([this, life = life_](detail::asio_error_code stopped) {
         if (*life != nullptr && !stopped) check_streams();
     });
+}
+
+inline void store_server::lose(clients::iterator which, detail::stream_end why) {
+    const auto stream = which->second.stream;
+    end(which);
+    const detail::frame_socket& socket = stream->socket();
+    const char* const cause = why == detail::stream_end::refused ? "it has another key or protocol"
+                                                                 : socket.tls_failure();
+    if (cause == nullptr) return;
+    ++refused_;
+    const steady_time now = boottime_clock::now();
+    if (now < quiet_until_[cause]) return;
+    quiet_until_[cause] = now + std::chrono::seconds(10);
+    refusal_handler_("no connection with the client " + detail::endpoint_text(socket.remote()) +
+                     ": " + cause);
 }
 
 inline void store_server::end(clients::iterator which) {
@@ -327,11 +354,11 @@ inline void store_server::send(clients::iterator to, std::uint64_t number,
     if (!stream.send({.number = number, .is_answer = true, .answer = std::move(answer)}))
         stream.send(
             {.number = number, .is_answer = true, .answer = {.error = store_errc::too_large}});
-    if (stream.waiting() <= little) return;
+    if (stream.socket().waiting() <= little) return;
     // The client reads slowly, or the answer is large. Where too many do, it is given up.
     std::size_t unsent = 0;
     for (const auto& [other, c] : clients_)
-        if (c.stream->is_open()) unsent += c.stream->waiting();
+        if (c.stream->is_open()) unsent += c.stream->socket().waiting();
     if (unsent <= options_.max_unsent) return;
     ++refused_;
     end(to);

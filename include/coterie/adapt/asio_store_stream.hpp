@@ -16,18 +16,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
 
 #ifdef COTERIE_BOOST_ASIO
-#include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/post.hpp>  // IWYU pragma: keep
 #include <boost/asio/steady_timer.hpp>
 #else
-#include <asio/ip/tcp.hpp>
-#include <asio/post.hpp>  // IWYU pragma: keep
 #include <asio/steady_timer.hpp>
 #endif
 
@@ -35,8 +30,9 @@
 #include <coterie/adapt/chosen_seal.hpp>
 #include <coterie/adapt/detail/asio/frame_socket.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>
-#include <coterie/adapt/detail/asio/network.hpp>
+#include <coterie/adapt/detail/asio/liveness.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
+#include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/session.hpp>
@@ -79,6 +75,7 @@ enum class stream_end : std::uint8_t {
     lost,
     timed_out,
     refused,  ///< one end does not accept the other's key
+    no_tls,   ///< the ends cannot agree on TLS
     hung_up,  ///< the server has closed it before the handshake
     foreign,  ///< the server speaks another protocol
 };
@@ -115,13 +112,13 @@ public:
     ~store_stream() { close(); }
 
     /// Begins as a server, with a client that has connected.
-    void accept(tcp_socket socket) {
-        use(std::move(socket));
+    void accept(tcp_socket socket, std::unique_ptr<tls_stream> tls) {
+        use(std::move(socket), std::move(tls));
         socket_->receive();
     }
     /// Begins as a client.
-    void connect(const asio::ip::tcp::endpoint& to, bool is_probe) {
-        use(tcp_socket(on_));
+    void connect(const udp::endpoint& to, std::unique_ptr<tls_stream> tls, bool is_probe) {
+        use(tcp_socket(on_), std::move(tls));
         socket_->connect(to, [this, is_probe] {
             is_connected_ = true;
             if (!is_probe) return say_hello();
@@ -135,14 +132,8 @@ public:
         });
     }
 
-    /// What the system has said about its end, if anything.
-    [[nodiscard]] detail::asio_error_code error() const noexcept { return socket_->error(); }
+    [[nodiscard]] const frame_socket& socket() const noexcept { return *socket_; }
     [[nodiscard]] bool is_open() const noexcept { return at_ == stage::open; }
-    /// Bytes that the system has taken so far, and those that wait for it.
-    [[nodiscard]] std::uint64_t sent() const noexcept { return socket_->sent(); }
-    [[nodiscard]] std::size_t waiting() const noexcept {
-        return socket_->waiting();
-    }  ///< \copydoc sent
 
     /// Sends a message soon, together with others of this moment. Returns: false where it is too large. Requires:
     /// is_open().
@@ -154,24 +145,20 @@ public:
         encode_to(w, m);
         if (text_.size() > (is_client_ ? max_request : max_answer)) return false;
         put(text_);
-        if (std::exchange(will_flush_, true)) return true;
-        // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
-        asio::post(on_, [self = shared_from_this()] {
-            self->will_flush_ = false;
-            if (self->is_open()) self->socket_->flush();
-        });
+        socket_->flush_soon();
         return true;
     }
 
     /// Ends it if the other end takes too long. Tells that this end lives. `by` says how late the check is.
     void check_alive(const regular_check& by, steady_time now) {
         const auto self = shared_from_this();
-        for (steady_time* t : {&since_, &heard_at_, &sent_at_}) by.forgive(*t, now);
+        by.forgive(since_, now);
         if (at_ == stage::greeting && now - since_ >= times_.connect_timeout)
             return end(stream_end::timed_out);
         if (at_ != stage::open) return;
-        if (is_stuck(by, now)) return end(stream_end::timed_out);
-        if (!socket_->is_idle() || now - sent_at_ < times_.silence / 3) return;
+        const connection_health health = liveness_.check(*socket_, times_, by, now);
+        if (health == connection_health::dead) return end(stream_end::timed_out);
+        if (health != connection_health::needs_keepalive) return;
         put({});
         socket_->flush();
     }
@@ -188,18 +175,19 @@ private:
         over,
     };
 
-    void use(tcp_socket socket) {
+    void use(tcp_socket socket, std::unique_ptr<tls_stream> tls) {
         socket_ = std::make_shared<frame_socket>(
-            std::move(socket), handshake_size,
+            std::move(socket), std::move(tls), handshake_size,
             frame_socket::handlers{.frame = [this](auto frame) { receive(frame); },
-                                   .drained = [] {},
+                                   .drained = {},
                                    .ended = [this] { end(why_socket_ended()); }});
     }
 
     [[nodiscard]] stream_end why_socket_ended() const {
+        if (socket_->tls_failure() != nullptr) return stream_end::no_tls;
         if (!is_connected_ || at_ != stage::greeting) return stream_end::lost;
         const bool is_foreign =
-            error() == asio::error::message_size || boottime_clock::now() < foreign_until_;
+            socket_->error() == asio::error::message_size || boottime_clock::now() < foreign_until_;
         return is_foreign ? stream_end::foreign : stream_end::hung_up;
     }
 
@@ -217,8 +205,7 @@ private:
     }
 
     void send_greeting(std::span<const std::byte> packet) {
-        socket_->add(
-            [&](std::vector<std::byte>& to) { to.insert(to.end(), packet.begin(), packet.end()); });
+        socket_->add_bytes(packet);
         socket_->flush();
     }
 
@@ -255,7 +242,7 @@ private:
         if (at_ != stage::greeting || why == session_errc::no_entropy) return end(stream_end::lost);
         if (!is_client_) {
             send_greeting({});
-            return end(stream_end::lost);
+            return end(stream_end::refused);
         }
         const bool is_key = why == session_errc::broken_seal || why == session_errc::unknown_key;
         end(is_key ? stream_end::refused : stream_end::foreign);
@@ -274,16 +261,6 @@ private:
         });
     }
 
-    bool is_stuck(const regular_check& by, steady_time now) {
-        if (socket_->take_has_received()) heard_at_ = now;
-        if (std::exchange(sent_bytes_, socket_->sent()) != socket_->sent()) sent_at_ = now;
-        std::optional<steady_time> begun = socket_->frame_since();
-        if (begun.has_value()) by.forgive(*begun, now);
-        return now - heard_at_ >= times_.silence ||
-               (!socket_->is_idle() && now - sent_at_ >= times_.silence) ||
-               (begun.has_value() && now - *begun >= times_.message_timeout);
-    }
-
     bool is_client_;
     strand on_;
     store_stream_times times_;
@@ -295,11 +272,8 @@ private:
     bool is_connected_ = false;  // as a client
     std::shared_ptr<frame_socket> socket_;
     stage at_ = stage::greeting;
-    bool will_flush_ = false;
     steady_time since_ = boottime_clock::now();
-    steady_time heard_at_ = since_;
-    steady_time sent_at_ = since_;  // or when there was nothing to send
-    std::uint64_t sent_bytes_ = 0;
+    liveness liveness_;
     std::vector<std::byte> text_;
     std::vector<std::byte> reply_;
 };

@@ -61,6 +61,8 @@ public:
                             "refused a message from ", "");
             case host_drop::bad_packet: return tell(level::debug, "dropped a packet from ", "");
             case host_drop::foreign_handshake:
+                // Only TLS tells a reason, and either end may have refused.
+                if (reason != nullptr) return tell(level::warning, "no TLS connection with ", "");
                 return tell(level::warning, "refused a handshake from ",
                             "it has another key or cluster name");
             case host_drop::unknown_peer:

@@ -2,14 +2,17 @@
 #pragma once
 
 // A connection that carries frames. A frame is four bytes of length, least significant first, and then that many bytes.
+// With TLS, the frames are the plaintext.
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -26,6 +29,7 @@
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
+#include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
@@ -38,22 +42,28 @@ public:
     /// What its owner is told, never from within a call of the owner.
     struct handlers {
         callback<void(std::span<const std::byte>)> frame;  ///< a frame has come
-        callback<void()> drained;  ///< all that was written is with the system
+        callback<void()> drained;  ///< all that was written is with the system; may be empty
         callback<void()> ended;    ///< the connection is over, or could not begin
     };
 
-    /// Takes a socket, which is connected or is to be. Frames are at most `max_frame` bytes.
-    frame_socket(tcp_socket socket, std::size_t max_frame, handlers on)
-        : socket_(std::move(socket)), max_frame_(max_frame), on_(std::move(on)) {}
+    /// Takes a socket, which is connected or is to be. `tls` may be null. Frames are at most `max_frame` bytes.
+    frame_socket(tcp_socket socket, std::unique_ptr<tls_stream> tls, std::size_t max_frame,
+                 handlers on)
+        : socket_(std::move(socket)),
+          tls_(std::move(tls)),
+          max_frame_(max_frame),
+          on_(std::move(on)) {}
 
-    /// Connects, calls `connected`, and receives.
-    void connect(const asio::ip::tcp::endpoint& to, callback<void()> connected) {
+    /// Connects, sends the frames that were added meanwhile, calls `connected`, and receives.
+    void connect(const udp::endpoint& at, callback<void()> connected = {}) {
+        const asio::ip::tcp::endpoint to(at.address(), at.port());
         auto done = [self = shared_from_this(),
                      connected = std::move(connected)](asio_error_code e) mutable {
             if (self->is_closed_) return;
             if (e) return self->end(e);
             self->receive();
-            connected();
+            self->flush();
+            if (connected) connected();
         };
         const asio_error_code error = open_socket(socket_, to.protocol());
         if (!error) return socket_.async_connect(to, std::move(done));
@@ -66,9 +76,16 @@ public:
         asio_error_code ignored;
         socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
         socket_.non_blocking(true, ignored);
+        const auto remote = socket_.remote_endpoint(ignored);
+        remote_ = {remote.address(), remote.port()};
+        is_connected_ = true;
         arrived_.resize(first_size);
+        if (tls_ != nullptr) ciphertext_.resize(first_size);
         read();
     }
+
+    /// Gives the connection another owner from the next frame on. Requires: the caller is the handler `frame`.
+    void hand_over(handlers to) { next_owner_ = std::move(to); }
 
     /// Larger frames are allowed from now on, or only smaller ones.
     void set_max_frame(std::size_t bytes) noexcept { max_frame_ = bytes; }
@@ -82,17 +99,32 @@ public:
         const auto size = static_cast<std::uint32_t>(next_.size() - begin - header);
         coterie::detail::store<std::endian::little>(size, next_.data() + begin);
     }
+    /// Adds a frame with these bytes.
+    void add_bytes(std::span<const std::byte> bytes) {
+        add([&](std::vector<std::byte>& to) { to.insert(to.end(), bytes.begin(), bytes.end()); });
+    }
 
     /// Hands what was added to the system, as much as it takes at once, and the rest soon.
     void flush() {
-        if (is_writing_ || next_.empty()) return;
-        std::swap(next_, writing_);
+        if (is_writing_ || !is_connected_ || is_closed_) return;
+        take_frames();
+        if (writing_.empty()) return;
         asio_error_code error;
         written_ = socket_.write_some(asio::buffer(writing_), error);
         sent_ += written_;
         if (written_ == writing_.size()) return release(writing_);
         is_writing_ = true;
         write();
+    }
+
+    /// Flushes after the handlers that are ready now, so that their frames cost one system call.
+    void flush_soon() {
+        if (std::exchange(will_flush_, true)) return;
+        // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
+        asio::post(socket_.get_executor(), [self = shared_from_this()] {
+            self->will_flush_ = false;
+            self->flush();
+        });
     }
 
     /// Whether nothing waits for the system.
@@ -103,17 +135,29 @@ public:
     }
     /// Bytes that the system has taken so far.
     [[nodiscard]] std::uint64_t sent() const noexcept { return sent_; }
+    /// The position of the next frame among the bytes of all frames.
+    [[nodiscard]] std::uint64_t position() const noexcept { return taken_ + next_.size(); }
+    /// Whether the peer may have got the frame at a position. With TLS, that holds once it is encrypted.
+    [[nodiscard]] bool may_have_sent(std::uint64_t position) const noexcept {
+        return position < (tls_ == nullptr ? sent_ : taken_);
+    }
     /// Whether anything has come since this was asked last.
     [[nodiscard]] bool take_has_received() noexcept { return std::exchange(has_received_, false); }
     /// Since when the frame that is arriving is under way.
     [[nodiscard]] std::optional<steady_time> frame_since() const noexcept { return frame_since_; }
 
-    /// Returns the address of the other end, or 0.0.0.0:0 if the connection has ended.
-    [[nodiscard]] udp::endpoint remote() const {
-        asio_error_code ignored;
-        const auto at = socket_.remote_endpoint(ignored);
-        return {at.address(), at.port()};
+    /// Returns the address of the other end, or 0.0.0.0:0 if it was never connected.
+    [[nodiscard]] const udp::endpoint& remote() const noexcept { return remote_; }
+
+    /// Returns whether the peer may speak as a node. If not, `tls_failure` tells why.
+    [[nodiscard]] bool admits_node(const std::string& name) {
+        if (tls_ != nullptr) tls_failure_ = tls_->refuses_node(name);
+        return tls_failure_ == nullptr;
     }
+    /// Returns false if the peer's CA is no longer trusted.
+    [[nodiscard]] bool is_still_trusted() { return tls_ == nullptr || tls_->is_still_trusted(); }
+    /// Returns why the two ends could not agree on TLS, or null.
+    [[nodiscard]] const char* tls_failure() const noexcept { return tls_failure_; }
 
     /// Why `ended` was called; message_size for a frame that is too large.
     [[nodiscard]] asio_error_code error() const noexcept { return error_; }
@@ -138,12 +182,26 @@ private:
 
     void end(asio_error_code why) {
         error_ = why;
+        close();
         on_.ended();
     }
 
+    void take_frames() {
+        if (tls_ != nullptr && !tls_->is_established()) return tls_->write({}, writing_);
+        taken_ += next_.size();
+        if (tls_ == nullptr) return std::swap(next_, writing_);
+        tls_->write(next_, writing_);
+        release(next_);
+    }
+
+    [[nodiscard]] std::span<std::byte> read_buffer() {
+        return tls_ == nullptr ? std::span(arrived_).subspan(end_) : std::span(ciphertext_);
+    }
+
     void read() {
+        const std::span<std::byte> buffer = read_buffer();
         socket_.async_read_some(
-            asio::buffer(arrived_.data() + end_, arrived_.size() - end_),
+            asio::buffer(buffer.data(), buffer.size()),
             [self = shared_from_this()](asio_error_code e, std::size_t n) { self->read(e, n); });
     }
 
@@ -151,6 +209,55 @@ private:
         if (is_closed_) return;
         if (error) return end(error);
         has_received_ = true;
+        const bool is_first = !std::exchange(has_read_, true);
+        if (is_first && begins_tls(read_buffer()[0]) != (tls_ != nullptr)) return refuse_mismatch();
+        if (tls_ == nullptr) {
+            deliver(size);
+        } else {
+            decrypt(size);
+        }
+        if (!is_closed_) read();
+    }
+
+    // TLS begins with a handshake record or an alert. No first frame has a length that begins with either byte.
+    static bool begins_tls(std::byte first) noexcept {
+        return first == std::byte{22} || first == std::byte{21};
+    }
+
+    // The response is in this end's own format, so that the peer can name the cause too.
+    void refuse_mismatch() {
+        constexpr std::array<unsigned char, header> empty_frame{};
+        // The fatal alert protocol_version, of RFC 8446.
+        constexpr std::array<unsigned char, 7> alert{21, 3, 3, 0, 2, 2, 70};
+        asio_error_code ignored;
+        if (tls_ == nullptr) {
+            socket_.write_some(asio::buffer(empty_frame), ignored);
+            tls_failure_ = "the peer uses TLS, and this end has no certificate";
+        } else {
+            socket_.write_some(asio::buffer(alert), ignored);
+            tls_failure_ = "the peer does not use TLS";
+        }
+        end(asio::error::connection_aborted);
+    }
+
+    void decrypt(std::size_t size) {
+        const bool was_established = tls_->is_established();
+        tls_->receive(std::span(ciphertext_).first(size));
+        if (size == ciphertext_.size() && size < batch) ciphertext_.resize(2 * size);
+        // This sends the next part of the handshake, or the alert that ends it.
+        if (!was_established) flush();
+        while (const std::size_t plaintext = tls_->read(std::span(arrived_).subspan(end_))) {
+            has_decrypted_ = true;
+            deliver(plaintext);
+            if (is_closed_) return;
+        }
+        if (tls_->failure() == nullptr) return;
+        // In TLS 1.3 a client learns of its refusal after its handshake, in place of the first plaintext.
+        if (!has_decrypted_) tls_failure_ = tls_->failure();
+        end(asio::error::connection_aborted);
+    }
+
+    void deliver(std::size_t size) {
         end_ += size;
         std::size_t begin = 0;
         std::size_t needed = header;
@@ -163,11 +270,11 @@ private:
             frame_since_.reset();
             on_.frame(std::span(arrived_).subspan(begin + header, length));
             if (is_closed_) return;
+            if (next_owner_.frame) on_ = std::exchange(next_owner_, {});
             begin += needed;
             needed = header;
         }
         make_room(begin, needed);
-        read();
     }
 
     // The buffer grows with the bytes that have come, not with what a frame says of itself.
@@ -200,25 +307,35 @@ private:
         is_writing_ = false;
         release(writing_);
         flush();
-        if (is_idle()) on_.drained();
+        if (is_idle() && on_.drained) on_.drained();
     }
 
     tcp_socket socket_;
+    std::unique_ptr<tls_stream> tls_;
     std::size_t max_frame_;
     handlers on_;
+    handlers next_owner_;
+    udp::endpoint remote_;
+    bool is_connected_ = false;
     bool is_closed_ = false;
     asio_error_code error_;
+    const char* tls_failure_ = nullptr;
 
+    std::vector<std::byte> ciphertext_;
     std::vector<std::byte> arrived_;
     std::size_t end_ = 0;  // of what has come
     std::optional<steady_time> frame_since_;
     bool has_received_ = false;
+    bool has_read_ = false;
+    bool has_decrypted_ = false;
 
     std::vector<std::byte> next_;
     std::vector<std::byte> writing_;
     std::size_t written_ = 0;
     std::uint64_t sent_ = 0;
+    std::uint64_t taken_ = 0;  // from next_
     bool is_writing_ = false;
+    bool will_flush_ = false;
 };
 
 }  // namespace coterie::inline v0::adapt::detail

@@ -13,8 +13,11 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <coterie/adapt/asio_host_options.hpp>
+#include <coterie/adapt/detail/asio/address_resolver.hpp>
+#include <coterie/adapt/detail/asio/frame_socket.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/message_queue.hpp>
@@ -47,23 +50,6 @@ struct attempts {
     void succeed() noexcept { *this = {}; }
 };
 
-/// When to look for what takes too long. A check that comes late tells that this node itself was asleep, which is no
-/// fault of its peers: that time does not count.
-struct regular_check {
-    steady_time next = steady_time::min();
-    std::chrono::nanoseconds late{};
-
-    /// Whether it is time.
-    bool is_due(steady_time now, std::chrono::nanoseconds interval) noexcept {
-        if (now < next) return false;
-        late = next == steady_time::min() ? std::chrono::nanoseconds::zero() : now - next;
-        next = saturating_add(now, interval);
-        return true;
-    }
-    /// Moves an earlier time by what does not count.
-    void forgive(steady_time& t, steady_time now) const noexcept { t = std::min(now, t + late); }
-};
-
 /// Another node.
 template <packet_seal Seal>
 struct peer {
@@ -79,6 +65,10 @@ struct peer {
     message_queue waiting_datagrams;
     steady_time datagrams_since = steady_time::min();  // when the first of them came
     attempts reaching;
+    // Once UDP datagrams have found no session, a stream shows whether the peer is down or UDP is blocked.
+    bool misses_udp = false;
+    bool wants_probe = false;
+    std::size_t signs_of_life = 0;  // on its stream since then; a greeting follows each one
 
     stream_link<Seal>* stream = nullptr;  // the one that is open
     stream_link<Seal>* dialed = nullptr;  // the one that this node is opening
@@ -93,6 +83,8 @@ struct peer {
     attempts unanswered_lookups;
     bool has_answered_lookup = false;
 
+    /// Whether it has ignored two greetings by UDP while it was alive.
+    [[nodiscard]] bool is_without_udp() const noexcept { return signs_of_life > 2; }
     /// Whether there is no reason to remember it.
     [[nodiscard]] bool is_forgettable() const noexcept {
         return configured.empty() && addresses == 0 && stream == nullptr && dialed == nullptr &&
@@ -136,8 +128,10 @@ public:
     virtual void change_stream(peer_type& of, stream_state state) = 0;
     /// Tells the host's log that a packet from an address was refused.
     virtual void log_bad_packet(const udp::endpoint& from, session_errc why, bool is_foreign) = 0;
-    /// Tells the host's log that datagrams were dropped because their peer did not respond.
-    virtual void log_unreachable(const peer_type& who) = 0;
+    /// Tells the host's log that a peer or an address does not respond. `why` is a constant, or null if it is not known.
+    virtual void log_unreachable(const std::string& who, const char* why) = 0;
+    /// Tells the host's log why TLS has failed with an address. `why` is a constant.
+    virtual void log_tls_failure(const udp::endpoint& with, const char* why) = 0;
     /// An attempt to reach a peer has failed. It does not change the peers.
     virtual void miss(const peer_type& who) = 0;
     /// `upkeep` is to be called then, or earlier.
@@ -155,6 +149,22 @@ public:
     [[nodiscard]] rng& random() noexcept { return random_; }
     [[nodiscard]] std::map<std::string, peer_type, std::less<>>& peers() noexcept { return peers_; }
     [[nodiscard]] std::size_t count_peers() const noexcept { return peers_.size(); }
+    [[nodiscard]] std::size_t count_peers_without_udp() const {
+        return static_cast<std::size_t>(std::ranges::count_if(
+            peers_, [](const auto& entry) { return entry.second.is_without_udp(); }));
+    }
+    [[nodiscard]] address_resolver& resolver() noexcept { return resolver_; }
+
+    /// Resolves an address, and logs it if it has no endpoint.
+    template <class Done>
+    void resolve(const std::string& address, Done done) {
+        resolver_.resolve(address, [this, address, done = std::move(done)](
+                                       const std::vector<udp::endpoint>& found) {
+            if (found.empty() && !address.empty())
+                log_unreachable(address, "the name does not resolve");
+            done(found);
+        });
+    }
 
     /// A new end of a link. Requires: another peer than this node.
     [[nodiscard]] session_type new_session(channel via, const std::string& peer = {}) {
@@ -176,6 +186,13 @@ public:
             static_cast<packet_type>(packet[0]) == packet_type::hello;
         if (is_foreign) ++status_.foreign_handshakes;
         log_bad_packet(from, why, is_foreign);
+    }
+
+    /// Counts a connection that has ended, if a certificate or the lack of TLS was the cause.
+    void count_tls_failure(const frame_socket& ended) {
+        if (ended.tls_failure() == nullptr) return;
+        ++status_.failed_tls_handshakes;
+        log_tls_failure(ended.remote(), ended.tls_failure());
     }
 
     /// The node of that name, or null.
@@ -204,6 +221,7 @@ public:
         if (who == nullptr) return nullptr;
         const auto told = with.greeting();
         who->told.assign(reinterpret_cast<const char*>(told.data()), told.size());
+        resolver_.prefetch(who->told);
         return who;
     }
 
@@ -219,6 +237,7 @@ private:
     os_entropy entropy_;
     network_status status_;
     std::map<std::string, peer_type, std::less<>> peers_;
+    address_resolver resolver_{on_};
 };
 
 }  // namespace coterie::inline v0::adapt::detail

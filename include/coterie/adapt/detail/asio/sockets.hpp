@@ -12,13 +12,9 @@
 
 #include <cerrno>
 #include <expected>
-#include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #ifdef COTERIE_BOOST_ASIO
 #include <boost/asio/basic_datagram_socket.hpp>
@@ -26,7 +22,6 @@
 #include <boost/asio/basic_stream_socket.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/address.hpp>
-#include <boost/asio/ip/basic_resolver.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/udp.hpp>
 #include <boost/asio/socket_base.hpp>
@@ -37,7 +32,6 @@
 #include <asio/basic_stream_socket.hpp>
 #include <asio/io_context.hpp>
 #include <asio/ip/address.hpp>
-#include <asio/ip/basic_resolver.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/ip/udp.hpp>
 #include <asio/socket_base.hpp>
@@ -47,7 +41,6 @@
 #include <coterie/adapt/detail/address_text.hpp>  // IWYU pragma: export
 #include <coterie/adapt/detail/asio/library.hpp>
 #include <coterie/adapt/detail/posix/broken_pipe.hpp>
-#include <coterie/core/callback.hpp>
 #include <coterie/core/detail/platform.hpp>
 
 namespace coterie::inline v0::adapt::detail {
@@ -71,8 +64,7 @@ inline std::optional<udp::endpoint> parse_endpoint(std::string_view text) {
 
 /// The text of an address.
 inline std::string endpoint_text(const udp::endpoint& at) {
-    const std::string host = at.address().to_string();
-    return (at.address().is_v6() ? '[' + host + ']' : host) + ':' + std::to_string(at.port());
+    return join_address(at.address().to_string(), at.port());
 }
 
 /// Gives a closed socket the descriptor that a system call has just returned, or returns the error of that call.
@@ -133,15 +125,16 @@ struct bound_sockets {
     udp_socket datagrams;
 };
 
-/// Binds both. Port 0 stands for one that is free for both.
-inline std::expected<bound_sockets, asio_error_code> bind(const strand& on,
-                                                          const udp::endpoint& at) {
+/// Binds both, or only the acceptor. Port 0 stands for one that is free for both.
+inline std::expected<bound_sockets, asio_error_code> bind(const strand& on, const udp::endpoint& at,
+                                                          bool is_tcp_only) {
     constexpr int tries = 16;
     asio_error_code error;
     for (int i = 0; i < tries; ++i) {
         bound_sockets bound{tcp_acceptor(on), udp_socket(on)};
         error = listen_at(bound.acceptor, {at.address(), at.port()});
         if (error) break;
+        if (is_tcp_only) return bound;
         const udp::endpoint chosen(at.address(), bound.acceptor.local_endpoint(error).port());
         if (!error) error = open_socket(bound.datagrams, chosen.protocol());
         if (!error) bound.datagrams.bind(chosen, error);
@@ -150,46 +143,5 @@ inline std::expected<bound_sockets, asio_error_code> bind(const strand& on,
     }
     return std::unexpected(error);
 }
-
-/// Finds out what an address stands for. The callbacks are not called after its end.
-class address_resolver {
-public:
-    using found = callback<void(const std::vector<udp::endpoint>&)>;
-
-    explicit address_resolver(const strand& on) : resolver_(on) {}
-    address_resolver(const address_resolver&) = delete;
-    address_resolver& operator=(const address_resolver&) = delete;
-    ~address_resolver() { *is_over_ = true; }
-
-    /// Calls `done` with the endpoints, of which there may be none: at once where no look-up is needed, else later.
-    /// While an address is looked up, it has none for others who ask: so a slow resolver gets no queue without end.
-    void resolve(std::string_view address, found done) {
-        if (const auto known = parse_endpoint(address); known.has_value()) return done({*known});
-        const std::optional<host_and_port> parts = split_address(address);
-        std::string text(address);
-        if (!parts.has_value() || !under_way_.insert(text).second) return done({});
-        resolver_.async_resolve(
-            parts->host, std::to_string(parts->port),
-            [this, is_over = is_over_, text = std::move(text), done = std::move(done)](
-                asio_error_code error, const udp::resolver::results_type& results) mutable {
-                if (*is_over) return;
-                under_way_.erase(text);
-                std::vector<udp::endpoint> endpoints;
-                if (!error)
-                    for (const auto& entry : results) endpoints.push_back(entry.endpoint());
-                done(endpoints);
-            });
-    }
-
-    /// Gives up what is under way.
-    void cancel() { resolver_.cancel(); }
-    /// Whether the system looks something up. The end of the io_context waits for that.
-    [[nodiscard]] bool is_busy() const noexcept { return !under_way_.empty(); }
-
-private:
-    asio::ip::basic_resolver<udp, strand> resolver_;
-    std::set<std::string> under_way_;
-    std::shared_ptr<bool> is_over_ = std::make_shared<bool>(false);
-};
 
 }  // namespace coterie::inline v0::adapt::detail

@@ -27,10 +27,14 @@
 #endif
 
 #include <coterie/adapt/boottime_clock.hpp>
+#include <coterie/adapt/detail/asio/datagram_links.hpp>
+#include <coterie/adapt/detail/asio/datagram_tunnel.hpp>
 #include <coterie/adapt/detail/asio/frame_socket.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>
+#include <coterie/adapt/detail/asio/liveness.hpp>
 #include <coterie/adapt/detail/asio/network.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
+#include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/message_queue.hpp>
 #include <coterie/adapt/packet_seal.hpp>
@@ -58,11 +62,13 @@ struct stream_link {
     steady_time since;  // of the stage
     stage at = stage::greeting;
     peer<Seal>* of = nullptr;
-    std::shared_ptr<frame_socket> socket = nullptr;
-    steady_time heard_at = since;
-    steady_time sent_at = since;  // or when there was nothing to send
-    std::uint64_t sent_bytes = 0;
-    bool will_flush = false;  // soon
+    std::shared_ptr<frame_socket> socket = nullptr;  // null once it has become a tunnel
+    liveness health = liveness();
+    // What was dialed.
+    std::string address = std::string();
+    udp::endpoint endpoint = udp::endpoint();
+    bool has_alternatives = false;  // Other endpoints of the address have not been tried.
+    bool will_flush = false;        // soon
 };
 
 /// Dials, accepts, and keeps what waits for a stream.
@@ -73,9 +79,9 @@ public:
     using link = stream_link<Seal>;
     using stage = typename link::stage;
 
-    explicit stream_links(network<Seal>& net)
+    stream_links(network<Seal>& net, datagram_links<Seal>& datagrams)
         : net_(net),
-          resolver_(net.on()),
+          datagrams_(datagrams),
           acceptor_(net.on()),
           accepts_(net.options().accepts, boottime_clock::now()) {}
     stream_links(const stream_links&) = delete;
@@ -91,8 +97,8 @@ public:
     void close() {
         asio_error_code ignored;
         acceptor_.close(ignored);
-        resolver_.cancel();
-        for (const auto& l : links_) l->socket->close();
+        for (const auto& l : links_)
+            if (l->at != stage::over) l->socket->close();
     }
 
     /// Whether the system has all that was sent, but for what has begun to wait for a connection after a time.
@@ -138,7 +144,7 @@ public:
 
     /// Does what is due.
     void upkeep(steady_time now) {
-        std::erase_if(links_, [](const auto& l) { return l->at == stage::over; });
+        erase_ended();
         if (!is_accepting_) accept(now);
         if (check_.is_due(now, net_.check_interval())) {
             // A protocol may add some meanwhile.
@@ -162,11 +168,16 @@ private:
 
     // --- connections begin ---
 
-    std::shared_ptr<link> add(tcp_socket socket, const std::string& peer, bool is_dialed) {
+    /// A connection that was accepted has no peer and no address.
+    std::shared_ptr<link> add(tcp_socket socket, const std::string& peer,
+                              const std::string& address) {
+        const bool is_dialed = !peer.empty();
+        const tls_role role = is_dialed ? tls_role::node_client : tls_role::server;
         const auto l = std::make_shared<link>(net_.new_session(channel::stream, peer), is_dialed,
                                               boottime_clock::now());
+        l->address = address;
         l->socket = std::make_shared<frame_socket>(
-            std::move(socket), handshake_size,
+            std::move(socket), begin_tls(net_.options().tls, role, address), handshake_size,
             frame_socket::handlers{
                 .frame = [this, at = l.get()](auto frame) { receive(*at, frame); },
                 .drained = [this, at = l.get()] { flush(*at); },
@@ -194,18 +205,20 @@ private:
             is_accepting_ = false;
             return net_.wake_by(now + accept_retry);
         }
-        if (socket.is_open() && has_room()) add(std::move(socket), {}, false)->socket->receive();
+        if (socket.is_open() && has_room()) add(std::move(socket), {}, {})->socket->receive();
         accept(now);
     }
 
     // Who has not proven anything makes room for who comes later.
     bool has_room() {
-        if (links_.size() < net_.options().max_connections) return true;
+        erase_ended();
+        if (links_.size() + datagrams_.count_tunnels() < net_.options().max_connections)
+            return true;
         ++net_.status().refused_connections;
         const auto oldest = std::find_if(links_.begin(), links_.end(), [](const auto& l) {
-            return l->at == stage::over || (l->at == stage::greeting && !l->is_dialed);
+            return l->at == stage::greeting && !l->is_dialed;
         });
-        if (oldest == links_.end()) return false;
+        if (oldest == links_.end()) return datagrams_.close_unproven_tunnel();
         (*oldest)->socket->close();
         links_.erase(oldest);
         return true;
@@ -217,25 +230,46 @@ private:
         if (to.dialing.count > 0) net_.miss(to);
         const std::string address = to.address(to.dialing.count);
         to.dialing.begin(net_.options().reconnect, net_.random(), now);
-        const auto l = add(tcp_socket(net_.on()), to.name, true);
+        connect(to, address);
+    }
+
+    void connect(peer_type& to, const std::string& address) {
+        const auto l = add(tcp_socket(net_.on()), to.name, address);
         l->of = &to;
         to.dialed = l.get();
-        resolver_.resolve(address, [this, l](const std::vector<udp::endpoint>& found) {
+        l->socket->add([&](std::vector<std::byte>& frame) { (void)l->talk.begin(frame); });
+        net_.resolve(address, [this, l](const std::vector<udp::endpoint>& found) {
             if (l->at == stage::over) return;
-            if (found.empty()) return end_soon(*l);
-            const udp::endpoint& at = found[l->of->dialing.count % found.size()];
-            l->socket->connect({at.address(), at.port()}, [this, to = l.get()] { greet(*to); });
+            const auto chosen = choose_endpoint(*l, found);
+            if (!chosen.has_value()) return end_soon(*l);
+            l->endpoint = *chosen;
+            l->has_alternatives = found.size() > std::max<std::size_t>(l->of->dialing.count, 1);
+            l->socket->connect(*chosen);
         });
     }
 
-    void greet(link& l) {
-        l.socket->add([&](std::vector<std::byte>& frame) { (void)l.talk.begin(frame); });
-        l.socket->flush();
+    // The source of a peer's datagrams is the best guess among several endpoints. It is the only one for a node that has
+    // started while DNS is down.
+    [[nodiscard]] std::optional<udp::endpoint> choose_endpoint(
+        const link& l, const std::vector<udp::endpoint>& found) const {
+        const peer_type& to = *l.of;
+        if (found.empty()) {
+            const auto parts = split_address(l.address);
+            if (to.datagrams == nullptr || !parts.has_value()) return std::nullopt;
+            return udp::endpoint(to.datagrams->route.at.address(), parts->port);
+        }
+        const auto heard = std::ranges::find_if(
+            found, [&](const udp::endpoint& at) { return datagrams_.is_heard_from(to, at); });
+        return heard != found.end() && to.dialing.count <= 1 ? *heard : found.front();
     }
 
     // --- what comes ---
 
     void receive(link& l, std::span<const std::byte> frame) {
+        if (l.of == nullptr && datagram_tunnel::is_opening(frame)) {
+            l.at = stage::over;
+            return datagrams_.accept(std::move(l.socket));
+        }
         net_.status().bytes_received += frame.size();
         const auto r = l.talk.receive(frame, reply_);
         if (!r.has_value()) {
@@ -245,6 +279,7 @@ private:
         if (r->kind == packet_kind::payload) return receive_payload(l, r->payload);
         if (l.at != stage::greeting) return end(l);  // a stream has one handshake
         if (r->kind == packet_kind::handshake) return answer(l);
+        if (!l.socket->admits_node(l.talk.peer())) return end(l);
         if (!l.is_dialed) return meet(l);
         // Meanwhile the peer's own connection may have been opened.
         if (l.of->stream != nullptr) return end(l);
@@ -255,8 +290,7 @@ private:
     void answer(link& l) {
         if (reply_.empty()) return;
         if (!l.socket->is_idle()) return end(l);  // it asks, and does not read the answers
-        l.socket->add(
-            [&](auto& frame) { frame.insert(frame.end(), reply_.begin(), reply_.end()); });
+        l.socket->add_bytes(reply_);
         l.socket->flush();
     }
 
@@ -344,6 +378,7 @@ private:
 
     /// Closes a connection. It is destroyed with the next upkeep, since somebody may be using it.
     void drop(link& l) {
+        if (l.is_dialed) net_.resolver().demote(l.address, l.endpoint);
         l.socket->close();
         l.at = stage::over;
         if (l.of == nullptr) return;
@@ -351,7 +386,12 @@ private:
             if (*place == &l) *place = nullptr;
     }
 
+    void erase_ended() {
+        std::erase_if(links_, [](const auto& l) { return l->at == stage::over; });
+    }
+
     void end(link& l) {
+        net_.count_tls_failure(*l.socket);
         const bool was_open = l.at == stage::open;
         const bool was_dialed = l.is_dialed;
         if (l.of == nullptr) ++net_.status().refused_connections;
@@ -379,6 +419,7 @@ private:
     void lose(peer_type& p) {
         p.waiting_messages.clear();
         p.is_full = false;
+        p.signs_of_life = 0;
         ++net_.status().broken;
         net_.change_stream(p, stream_state::broken);
     }
@@ -387,37 +428,43 @@ private:
 
     void check_link(link& l, steady_time now) {
         const auto& options = net_.options();
-        for (steady_time* t : {&l.since, &l.heard_at, &l.sent_at}) check_.forgive(*t, now);
+        check_.forgive(l.since, now);
         if (l.at == stage::greeting || l.at == stage::asking) {
-            if (now - l.since >= options.connect_timeout) end(l);
+            // Messages wait for connect_timeout in all, so a silent endpoint must leave time for the next one.
+            const int shares = l.has_alternatives && l.at == stage::greeting ? 4 : 1;
+            if (now - l.since >= options.connect_timeout / shares) end(l);
         } else if (l.at == stage::held) {
             // The other connection has had its time.
             const auto limit =
                 l.of->stream != nullptr ? net_.check_interval() : options.connect_timeout / 2;
             if (now - l.since >= limit) open(l);
         } else if (l.at == stage::open) {
-            if (is_stuck(l, now)) return end(l);
-            if (!l.socket->is_idle() || now - l.sent_at < options.silence / 3) return;
-            put(l, {});  // so that the peer hears something
-            l.socket->flush();
+            check_open(l, now);
         }
     }
 
-    bool is_stuck(link& l, steady_time now) {
-        const auto& options = net_.options();
-        if (l.socket->take_has_received()) l.heard_at = now;
-        if (std::exchange(l.sent_bytes, l.socket->sent()) != l.socket->sent()) l.sent_at = now;
-        std::optional<steady_time> begun = l.socket->frame_since();
-        if (begun.has_value()) check_.forgive(*begun, now);
-        return now - l.heard_at >= options.silence ||
-               (!l.socket->is_idle() && now - l.sent_at >= options.silence) ||
-               (begun.has_value() && now - *begun >= options.message_timeout);
+    void check_open(link& l, steady_time now) {
+        const connection_health health = l.health.check(*l.socket, net_.options(), check_, now);
+        // A peer that has restarted elsewhere may have left its stream without a reset.
+        const bool is_outdated = l.talk.peer_boot() != l.of->boot && !l.health.has_heard();
+        if (health == connection_health::dead || is_outdated) return end(l);
+        if (l.health.has_heard()) datagrams_.note_sign_of_life(*l.of);
+        if (health != connection_health::needs_keepalive) return;
+        put(l, {});
+        l.socket->flush();
     }
 
     void serve_who_waits(steady_time now) {
         who_waits_.clear();
-        for (const auto& [name, p] : net_.peers())
-            if (p.stream == nullptr && !p.waiting_messages.empty()) who_waits_.push_back(name);
+        for (auto& [name, p] : net_.peers()) {
+            const bool wants_probe = std::exchange(p.wants_probe, false);
+            if (p.stream != nullptr) continue;
+            if (!p.waiting_messages.empty()) {
+                who_waits_.push_back(name);
+            } else if (wants_probe && p.dialed == nullptr && p.held == nullptr) {
+                connect(p, p.address(0));
+            }
+        }
         for (const std::string& name : who_waits_) {
             peer_type* const p = net_.find(name);
             if (p == nullptr || p->stream != nullptr || p->waiting_messages.empty()) continue;
@@ -432,7 +479,7 @@ private:
     }
 
     network<Seal>& net_;
-    address_resolver resolver_;
+    datagram_links<Seal>& datagrams_;
     tcp_acceptor acceptor_;
     retry::token_bucket accepts_;
     bool is_accepting_ = false;
