@@ -5,10 +5,13 @@
 #include <openssl/ssl.h>
 #include <openssl/types.h>
 
+#include <array>
 #include <chrono>
+#include <cstddef>
 #include <expected>
 #include <filesystem>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -131,6 +134,36 @@ TEST_CASE("a host exchanges nothing with a peer whose certificate is wrong, and 
         CHECK(to.texts().empty());
         CHECK(a.host->network().sessions == 0);
     }
+}
+
+TEST_CASE("a long TLS connection updates its keys, and loses no byte") {
+    using adapt::detail::tls_role;
+    const auto tls = certify({.name = "a"});
+    const auto client = adapt::detail::begin_tls(tls, tls_role::node_client, "127.0.0.1:1");
+    const auto server = adapt::detail::begin_tls(tls, tls_role::server);
+    const auto pass = [](auto& from, auto& to, std::span<const std::byte> text) {
+        std::vector<std::byte> wire;
+        from->write(text, wire);
+        to->receive(wire);
+        return wire.size();
+    };
+    pass(client, server, {});
+    pass(server, client, {});
+    pass(client, server, {});
+
+    // By RFC 8446, the record of one byte also has a header, a content type and a tag.
+    constexpr std::size_t one_record = 1 + 5 + 1 + 16;
+    constexpr int writes = 70'000;
+    int updates = 0;
+    int intact = 0;
+    for (int i = 0; i < writes; ++i) {
+        const std::array sent{static_cast<std::byte>(i)};
+        std::array<std::byte, 1> received{};
+        if (pass(client, server, sent) > one_record) ++updates;
+        if (server->read(received) == 1 && received == sent) ++intact;
+    }
+    CHECK(updates == 1);
+    CHECK(intact == writes);
 }
 
 TEST_CASE("a host opens only with a certificate that names it") {

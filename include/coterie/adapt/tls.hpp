@@ -21,6 +21,7 @@
 #include <set>
 #include <string>
 #include <system_error>
+#include <tuple>
 #include <utility>
 
 #include <coterie/adapt/detail/tls/certificates.hpp>
@@ -50,7 +51,7 @@ public:
         {
             // A certificate may be replaced before its key. Then this fails, and the next connection tries again.
             const std::lock_guard lock(mutex_);
-            if (write_times() != read_times_) (void)read_files();
+            if (write_times() != read_times_) std::ignore = read_files();
         }
         const auto current = [self = shared_from_this()] {
             const std::lock_guard lock(self->mutex_);

@@ -63,10 +63,11 @@ struct stream_link {
     stage at = stage::greeting;
     peer<Seal>* of = nullptr;
     std::shared_ptr<frame_socket> socket = nullptr;  // null once it has become a tunnel
-    liveness health = liveness();
-    // What was dialed.
-    std::string address = std::string();
-    udp::endpoint endpoint = udp::endpoint();
+    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
+    liveness health{};
+    std::string address{};  // that was dialed
+    udp::endpoint endpoint{};
+    // NOLINTEND(readability-redundant-member-init)
     bool has_alternatives = false;  // Other endpoints of the address have not been tried.
     bool will_flush = false;        // soon
 };

@@ -72,6 +72,8 @@ public:
         take_output(to);
         while (!plaintext.empty() && failure_ == nullptr) {
             const std::size_t size = std::min(part, plaintext.size());
+            if (++writes_ % writes_per_key == 0)
+                SSL_key_update(ssl_.get(), SSL_KEY_UPDATE_NOT_REQUESTED);
             std::size_t taken = 0;
             if (!call([&] { return SSL_write_ex(ssl_.get(), plaintext.data(), size, &taken); }))
                 failure_ = "OpenSSL cannot encrypt";
@@ -106,6 +108,9 @@ public:
     }
 
 private:
+    // RFC 8446, section 5.5, limits the records under one key, and OpenSSL leaves that to its caller.
+    static constexpr std::size_t writes_per_key = std::size_t{1} << 16;
+
     bool add_buffers() {
         if (ssl_ == nullptr) return false;
         input_ = BIO_new(BIO_s_mem());
@@ -199,6 +204,7 @@ private:
     std::unique_ptr<SSL, void (*)(SSL*)> ssl_;
     BIO* input_ = nullptr;   // ssl_ owns it
     BIO* output_ = nullptr;  // ssl_ owns it
+    std::size_t writes_ = 0;
     bool is_established_ = false;
     const char* failure_ = nullptr;
 };
