@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdlib>
 #include <expected>
 #include <filesystem>
 #include <optional>
@@ -42,6 +43,20 @@ std::string decode_secret(std::string bytes) {
     return text;
 }
 
+constexpr const char* allow_readable = "COTERIE_ALLOW_READABLE_SECRETS";
+
+/// Returns whether all users can read a file, and the operator has not accepted that. It takes a variable and no
+/// option, so that one setting of a container covers the server, its readiness check and the operator's commands.
+bool is_exposed(const std::string& path) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment
+    const char* const accepted = std::getenv(allow_readable);
+    if (accepted != nullptr && std::string_view(accepted) == "1") return false;
+    std::error_code error;
+    const auto allowed = std::filesystem::status(path, error).permissions();
+    return !error &&
+           (allowed & std::filesystem::perms::others_read) != std::filesystem::perms::none;
+}
+
 }  // namespace
 
 std::expected<std::string, std::string> read_secret(const std::string& option,
@@ -56,11 +71,10 @@ std::expected<std::string, std::string> read_secret(const std::string& option,
     }
     if (text->find_first_not_of(" \t\r\n") == std::string::npos)
         return std::unexpected(name + ": expected a secret in it; it is empty");
-    std::error_code error;
-    const auto allowed = std::filesystem::status(path, error).permissions();
-    if (!error && (allowed & std::filesystem::perms::others_read) != std::filesystem::perms::none)
+    if (is_exposed(path))
         return std::unexpected(name + ": expected a file that not everybody can read; chmod 600 " +
-                               path);
+                               path + ", mount it with defaultMode 0440, or set " + allow_readable +
+                               "=1");
     return *std::move(text);
 }
 

@@ -9,8 +9,8 @@
 namespace examples {
 
 /// The text of a file that keeps a secret. `option` is the one that named it. Errors: a line that says what is wrong: it cannot be
-/// read, it is empty, or every user of the machine can read it. A byte order mark is no part of the secret, and UTF-16
-/// becomes UTF-8.
+/// read, it is empty, or every user of the machine can read it and COTERIE_ALLOW_READABLE_SECRETS is not 1. A byte
+/// order mark is no part of the secret, and UTF-16 becomes UTF-8.
 [[nodiscard]] std::expected<std::string, std::string> read_secret(const std::string& option,
                                                                   const std::string& path);
 
