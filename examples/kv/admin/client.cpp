@@ -12,6 +12,7 @@
 #include <string_view>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include <asio/buffer.hpp>
 #include <asio/error.hpp>
@@ -22,6 +23,7 @@
 
 #include <coterie/adapt/detail/asio/sockets.hpp>
 
+#include "common/sockets/resolve.hpp"
 #include "kv/engines/operation.hpp"
 #include "kv/engines/reply.hpp"
 
@@ -103,30 +105,47 @@ client::client(client&&) noexcept = default;
 client& client::operator=(client&&) noexcept = default;
 client::~client() = default;
 
+std::expected<void, std::string> client::dial(const std::string& endpoint) {
+    connection& c = *connection_;
+    const auto at = coterie::adapt::detail::parse_endpoint(endpoint);
+    if (!at.has_value()) return std::unexpected("expected an IP address, not " + endpoint);
+    const tcp::endpoint to(at->address(), at->port());
+    asio::error_code error = coterie::adapt::detail::open_socket(c.socket, to.protocol());
+    if (error) return std::unexpected(error.message());
+    c.socket.async_connect(to, [&](const asio::error_code& e) { error = e; });
+    error = c.wait(error);
+    if (error) return std::unexpected(error.message());
+    c.socket.set_option(tcp::no_delay(true), error);
+    return {};
+}
+
+std::expected<client, std::string> client::reach(const std::string& name,
+                                                 std::chrono::milliseconds timeout) {
+    const std::vector<std::string> endpoints = examples::resolve(name);
+    std::string why = "unknown host, or DNS does not respond";
+    for (const std::string& endpoint : endpoints) {
+        client attempt(std::make_unique<connection>(timeout));
+        auto reached = attempt.dial(endpoint);
+        // A proxy also accepts connections for a dead node. Only a response shows that the next address is not needed.
+        if (reached.has_value() && endpoints.size() > 1) {
+            if (const auto said = attempt.call({"PING"}); !said.has_value())
+                reached = std::unexpected(said.error());
+        }
+        if (reached.has_value()) return attempt;
+        why = reached.error();
+        examples::demote(name, endpoint);
+    }
+    return std::unexpected(name + ": " + why);
+}
+
 std::expected<client, std::string> client::connect(const std::string& address,
                                                    std::chrono::milliseconds timeout,
                                                    const std::string& password) {
-    const std::size_t colon = address.rfind(':');
-    if (colon == std::string::npos)
+    if (!address.contains(':'))
         return std::unexpected(address + ": expected host:port, as 127.0.0.1:6379");
-    auto made = std::make_unique<connection>(timeout);
-    asio::error_code error;
-    std::string host = address.substr(0, colon);
-    if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-    const auto found = tcp::resolver(made->io).resolve(host, address.substr(colon + 1), error);
-    for (const auto& entry : found) {
-        made->socket.close(error);
-        error = coterie::adapt::detail::open_socket(made->socket, entry.endpoint().protocol());
-        if (error) continue;
-        made->socket.async_connect(entry.endpoint(), [&](const asio::error_code& e) { error = e; });
-        error = made->wait(error);
-        if (!error || error == asio::error::timed_out) break;
-    }
-    if (error) return std::unexpected(address + ": " + error.message());
-    made->socket.set_option(tcp::no_delay(true), error);
-    client connected(std::move(made));
-    if (password.empty()) return connected;
-    const auto said = connected.call({"AUTH", password});
+    auto connected = reach(address, timeout);
+    if (!connected.has_value() || password.empty()) return connected;
+    const auto said = connected->call({"AUTH", password});
     if (!said.has_value()) return std::unexpected(address + ": " + said.error());
     if (said->what != answer::kind::error) return connected;
     if (said->text.starts_with("WRONGPASS"))

@@ -42,7 +42,8 @@ struct answer {
 /// A connection to a node. Thread safety: none.
 class client {
 public:
-    /// Connects, and gives the password if there is one. Errors: a text such as "127.0.0.1:6379: Connection refused".
+    /// Connects, and gives the password if there is one. Each address of a name has the whole timeout.
+    /// Errors: a text such as "127.0.0.1:6379: Connection refused".
     static std::expected<client, std::string> connect(const std::string& address,
                                                       std::chrono::milliseconds timeout,
                                                       const std::string& password = {});
@@ -56,6 +57,10 @@ public:
 private:
     struct connection;
     explicit client(std::unique_ptr<connection> c);
+
+    static std::expected<client, std::string> reach(const std::string& name,
+                                                    std::chrono::milliseconds timeout);
+    std::expected<void, std::string> dial(const std::string& endpoint);
 
     std::unique_ptr<connection> connection_;
 };

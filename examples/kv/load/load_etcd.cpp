@@ -14,6 +14,9 @@
 #include <sodium.h>
 #include <nlohmann/json.hpp>
 
+#include <coterie/adapt/detail/address_text.hpp>
+
+#include "common/sockets/resolve.hpp"
 #include "kv/load/load_call.hpp"
 #include "kv/load/load_target.hpp"
 
@@ -44,13 +47,23 @@ std::string from_base64(std::string_view text) {
     return bytes;
 }
 
+/// Returns the "host:port" of a URL. Only the host is looked up, so any port does where the URL has none.
+std::string name_in(const std::string& url) {
+    const std::size_t scheme = url.find("://");
+    const std::string name = scheme == std::string::npos ? url : url.substr(scheme + 3);
+    return coterie::adapt::detail::split_address(name).has_value() ? name : name + ":0";
+}
+
 class etcd_target final : public load_target {
 public:
     etcd_target(load_target_options options, std::size_t client)
         : options_(std::move(options)), at_(client % options_.nodes.size()) {}
 
     load_answer call(const load_call& c) override {
-        if (!node_.has_value()) connect();
+        if (!node_.has_value() && !connect()) {
+            turn_to_next();
+            return {.outcome = load_outcome::not_done, .error = "no connection"};
+        }
         json request{{"key", to_base64(key_of(options_.prefix, c.type, c.key))}};
         const bool reads = c.what == load_action::read;
         if (!reads) request["value"] = to_base64(text_of(c.value, options_.value_size));
@@ -72,15 +85,24 @@ public:
     }
 
 private:
-    void connect() {
+    /// Returns false if the name has no address.
+    bool connect() {
+        using coterie::adapt::detail::split_address;
+        const std::string name = name_in(options_.nodes[at_]);
+        const auto addresses = examples::resolve(name);
+        if (addresses.empty()) return false;
+        address_ = addresses.front();
         node_.emplace(options_.nodes[at_]);
+        node_->set_hostname_addr_map({{split_address(name)->host, split_address(address_)->host}});
         node_->set_keep_alive(true);
         node_->set_tcp_nodelay(true);
         node_->set_connection_timeout(options_.timeout);
         node_->set_read_timeout(options_.timeout);
+        return true;
     }
 
     void turn_to_next() {
+        examples::demote(name_in(options_.nodes[at_]), address_);
         node_.reset();
         at_ = (at_ + 1) % options_.nodes.size();
     }
@@ -97,6 +119,7 @@ private:
 
     load_target_options options_;
     std::size_t at_;
+    std::string address_;  // of `node_`
     std::optional<httplib::Client> node_;
 };
 
