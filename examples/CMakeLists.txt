@@ -27,6 +27,12 @@ if(NOT missing)
     coterie_units(units sockets SOURCES ${sources})
     add_library(examples_sockets STATIC ${units})
     target_link_libraries(examples_sockets PUBLIC examples_common ${sockets} PRIVATE coterie_warnings)
+    if(TARGET coterie::tls)
+        target_link_libraries(examples_sockets PRIVATE coterie::tls)
+        target_compile_definitions(examples_sockets PRIVATE EXAMPLES_HAVE_TLS)
+    else()
+        coterie_leave_out("TLS in kv and in coordinate --raft" coterie::tls)
+    endif()
 endif()
 
 # What a program needs beside these. Where that is not installed, the program is left out, and its tests are skipped.

@@ -71,6 +71,17 @@ std::optional<std::string> find_bad_pem(const setting& file, const std::string& 
     return std::nullopt;
 }
 
+std::expected<void, std::string> set_tls_files(const setting& authorities,
+                                               const setting& certificate, const setting& key,
+                                               store_address& at) {
+    for (const auto& bad :
+         {find_bad_pem(authorities, "CERTIFICATE"), find_bad_pem(certificate, "CERTIFICATE"),
+          find_bad_pem(key, "PRIVATE KEY")})
+        if (bad.has_value()) return std::unexpected(*bad);
+    at.tls = {.authorities = authorities.value, .certificate = certificate.value, .key = key.value};
+    return {};
+}
+
 }  // namespace
 
 std::expected<void, std::string> read_user(const store_arguments& a, store_address& at) {
@@ -117,11 +128,7 @@ std::expected<void, std::string> read_tls(const store_arguments& a, store_addres
             given.source + ' ' + given.value +
             (key.value.empty() ? ": expected --key too" : ": expected --cert too"));
     }
-    for (const auto& bad :
-         {find_bad_pem(authorities, "CERTIFICATE"), find_bad_pem(certificate, "CERTIFICATE"),
-          find_bad_pem(key, "PRIVATE KEY")})
-        if (bad.has_value()) return std::unexpected(*bad);
-    at.tls = {.authorities = authorities.value, .certificate = certificate.value, .key = key.value};
+    if (auto set = set_tls_files(authorities, certificate, key, at); !set.has_value()) return set;
 
     const auto may_be_plain = read_switch(a, "ETCDCTL_INSECURE_TRANSPORT", true);
     if (!may_be_plain.has_value()) return std::unexpected(may_be_plain.error());
@@ -138,6 +145,20 @@ std::expected<void, std::string> read_tls(const store_arguments& a, store_addres
     const auto skips = read_switch(a, skip, false);
     if (!skips.has_value()) return std::unexpected(skips.error());
     if (*skips) return std::unexpected(skip + always_verifies);
+    return {};
+}
+
+std::expected<void, std::string> read_raft_secrets(const store_arguments& a, store_address& at) {
+    if (!a.cacert_file.empty() || !a.cert_file.empty()) {
+        if (a.cacert_file.empty() || a.cert_file.empty() || a.key_file.empty())
+            return std::unexpected("--raft: expected all of --cacert, --cert and --key for TLS");
+        return set_tls_files({"--cacert", a.cacert_file}, {"--cert", a.cert_file},
+                             {"--key", a.key_file}, at);
+    }
+    if (a.key_file.empty()) return {};
+    auto key = examples::read_secret("--key", a.key_file);
+    if (!key.has_value()) return std::unexpected(std::move(key.error()));
+    at.key = *std::move(key);
     return {};
 }
 

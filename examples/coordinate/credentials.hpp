@@ -20,4 +20,8 @@ namespace coordinate {
 [[nodiscard]] std::expected<void, std::string> read_tls(const store_arguments& a,
                                                         store_address& at);
 
+/// Fills in the TLS files for kv, or else its cluster key. Errors: a line that names the option.
+[[nodiscard]] std::expected<void, std::string> read_raft_secrets(const store_arguments& a,
+                                                                 store_address& at);
+
 }  // namespace coordinate

@@ -47,12 +47,13 @@ void add_store_arguments(CLI::App& app, coordinate::store_arguments& into) {
     add("--password", into.password_file, "FILE", "file with the password of --user")
         ->default_str("none, or the password in $ETCDCTL_PASSWORD for etcd");
     add("--cacert", into.cacert_file, "FILE",
-        "PEM file of the CA that signed the certificates of etcd")
-        ->default_str("$ETCDCTL_CACERT");
-    add("--cert", into.cert_file, "FILE", "PEM file of the client certificate for etcd")
-        ->default_str("$ETCDCTL_CERT");
+        "PEM file of the CA that signed the certificates of etcd or kv")
+        ->default_str("none, or $ETCDCTL_CACERT for etcd");
+    add("--cert", into.cert_file, "FILE", "PEM file of the client certificate for etcd or kv")
+        ->default_str("none, or $ETCDCTL_CERT for etcd");
     add("--key", into.key_file, "FILE",
-        "PEM file of the private key of --cert; with --raft, the file with the cluster key")
+        "PEM file of the private key of --cert; with --raft and no --cert, the file with the "
+        "cluster key")
         ->default_str("none, or $ETCDCTL_KEY for etcd");
     add("--marks", into.marks, "PREFIX", "prefix of this client's deduplication keys")
         ->default_str("$COORDINATE_MARKS, then coterie/clients/");

@@ -12,7 +12,6 @@
 
 #include <coterie/coordination/client_options.hpp>
 
-#include "common/secret.hpp"
 #include "coordinate/credentials.hpp"
 #include "coordinate/endpoints.hpp"
 
@@ -53,13 +52,10 @@ std::vector<named_store> named_stores(const store_arguments& a) {
 /// Refuses an option that this kind of store would ignore.
 std::expected<void, std::string> check_options(const store_arguments& a, const std::string& kind) {
     if (a.skips_verification) return refusal("--insecure-skip-tls-verify{}", always_verifies);
-    if (!a.key_file.empty() && kind != "raft" && kind != "etcd")
-        return refusal("--key {}: expected --etcd or --raft beside it", a.key_file);
     for (const auto& [option, file] :
-         {std::pair("--cacert", &a.cacert_file), {"--cert", &a.cert_file}})
-        if (!file->empty() && kind != "etcd")
-            return refusal("{} {}: expected --etcd beside it; no other store is reached by TLS",
-                           option, *file);
+         {std::pair("--key", &a.key_file), {"--cacert", &a.cacert_file}, {"--cert", &a.cert_file}})
+        if (!file->empty() && kind != "raft" && kind != "etcd")
+            return refusal("{} {}: expected --etcd or --raft beside it", option, *file);
     if (a.has_natural_names && kind != "zookeeper")
         return refusal("--natural-names: expected --zookeeper beside it");
     if (!a.locks.empty() && kind != "zookeeper")
@@ -105,12 +101,8 @@ std::expected<store_address, std::string> read_store_arguments(const store_argum
     auto checked = check_options(a, at.kind);
     if (checked.has_value()) checked = read_user(a, at);
     if (checked.has_value() && at.kind == "etcd") checked = read_tls(a, at);
+    if (checked.has_value() && at.kind == "raft") checked = read_raft_secrets(a, at);
     if (!checked.has_value()) return std::unexpected(std::move(checked.error()));
-    if (!a.key_file.empty() && at.kind == "raft") {
-        auto key = examples::read_secret("--key", a.key_file);
-        if (!key.has_value()) return std::unexpected(std::move(key.error()));
-        at.key = *std::move(key);
-    }
     return at;
 }
 

@@ -10,6 +10,7 @@
 
 #include "common/help.hpp"
 #include "common/program.hpp"
+#include "common/sockets/hangup.hpp"
 #include "kv/admin/tools.hpp"
 #include "kv/server/command_line.hpp"
 #include "kv/server/node.hpp"
@@ -23,7 +24,8 @@ int run(int argc, char** argv) {
         {.summary = "Runs a node of a replicated key-value store that speaks the Redis protocol.",
          .details = "The dynamo engine uses leaderless replication with read and write quorums. "
                     "The raft engine uses Raft consensus, and is linearizable. The subcommands "
-                    "operate a running cluster.\n"
+                    "operate a running cluster. SIGHUP makes a node reload its keys, password and "
+                    "certificates.\n"
                     "The example starts three Raft nodes in the background; then try: redis-cli "
                     "set colour red\n"
                     "On three machines, use: --nodes "
@@ -54,6 +56,7 @@ int run(int argc, char** argv) {
                     examples::bad_input);
         return chosen();
     }
+    examples::catch_hangups();
     const auto options = kv::read_node_arguments(arguments);
     if (options.has_value()) return kv::run_node(*options);
     return kv::fail(options.error(), examples::bad_input);

@@ -62,8 +62,10 @@ int run(int argc, char** argv) {
     add("--join", options.seeds, "address of a seed node, as HOST:PORT; can be repeated")
         ->default_str("none")
         ->check(examples::no_octal_address());
-    add("--key", options.key_file, "file with the cluster key, which is required beyond loopback")
+    add("--key", options.key_file,
+        "file with the cluster key, which is required beyond loopback; SIGHUP reloads it")
         ->default_str("none");
+    app.add_flag("--tcp-only", options.tcp_only, "use no UDP; give it to all nodes")->needs(name);
     add("--metadata", options.member.metadata, "string that gossip spreads to all members")
         ->default_str("empty")
         ->check(bytes_up_to(coterie::membership::swim_options().max_metadata));

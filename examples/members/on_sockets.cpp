@@ -15,6 +15,8 @@
 #include <coterie/core/host.hpp>
 
 #include "common/program.hpp"
+#include "common/sockets/hangup.hpp"
+#include "common/sockets/secret_files.hpp"
 #include "common/sockets/socket_node.hpp"
 #include "members/node.hpp"
 #include "members/screen.hpp"
@@ -44,14 +46,20 @@ void refresh_regularly(coterie::host& node, screen& shown, const member_node& me
 }  // namespace
 
 int run_on_sockets(const process_options& options) {
+    // Without a key there is nothing to reload, and the program ends with its terminal.
+    if (!options.key_file.empty()) catch_hangups();
+    secret_files secrets;
+    const auto keys = secrets.load_keys(options.key_file);
+    if (!keys.has_value()) return report_error("members", keys.error());
     asio::io_context io;
     const auto opened = socket_node::open(io,
                                           {.name = options.name,
                                            .cluster = "members",
                                            .listen = options.listen,
                                            .advertise = options.advertise,
-                                           .seeds = options.seeds},
-                                          options.key_file);
+                                           .seeds = options.seeds,
+                                           .tcp_only = options.tcp_only},
+                                          *keys);
     if (!opened.has_value()) return report_error("members", opened.error());
     socket_node& process = **opened;
     coterie::host& node = process.host();
@@ -61,6 +69,9 @@ int run_on_sockets(const process_options& options) {
                                  [&](const happening& h) { shown->tell(h, *members); });
     shown->begin(options.name, process.listens_at());
     refresh_regularly(node, *shown, *members);
+    on_hangup(node, [&] {
+        for (const std::string& line : secrets.reload()) report_error("members", line);
+    });
 
     asio::signal_set signals(io, SIGINT, SIGTERM);
     signals.async_wait(

@@ -19,6 +19,7 @@ struct process_options {
     std::string key_file;
     member_options member;
     bool wants_json = false;
+    bool tcp_only = false;
 };
 
 /// Runs until Ctrl-C, and then leaves. Returns: the status of the process.

@@ -53,8 +53,10 @@ TEST_CASE("Secrets go with the store that asks for them") {
     CHECK(error_of({.etcd = {"a:1"}, .key_file = "k"}) == "--key k: expected --cert too");
     CHECK(error_of({.zookeeper = {"a:1"}, .key_file = "k"}) ==
           "--key k: expected --etcd or --raft beside it");
-    CHECK(
-        error_of({.raft = {"a:1"}, .cacert_file = "c"}).starts_with("--cacert c: expected --etcd"));
+    CHECK(error_of({.zookeeper = {"a:1"}, .cacert_file = "c"}) ==
+          "--cacert c: expected --etcd or --raft beside it");
+    CHECK(error_of({.raft = {"a:1"}, .cacert_file = "c"}) ==
+          "--raft: expected all of --cacert, --cert and --key for TLS");
     CHECK(error_of({.etcd = {"a:1"}, .locks = "kazoo"}) ==
           "--locks kazoo: expected --zookeeper beside it");
     CHECK(error_of({.raft = {"a:1"}, .key_file = "/no/such"}) ==

@@ -31,7 +31,8 @@ class Store(nodes.Node):
 
     @staticmethod
     def command(name):
-        return [PROGRAMS / "kv", "--name", name, "--listen", "127.0.0.1:0", "--clients", "127.0.0.1:0", "--engine", "raft"]
+        return [PROGRAMS / "kv", "--name", name, "--listen", "127.0.0.1:0", "--clients", "127.0.0.1:0", "--engine", "raft",
+                "--log-level", "error"]
 
     def read_line(self, line):
         if found := re.search(r"for clients at \S+:(\d+)", line):

@@ -39,7 +39,7 @@ class Store(nodes.Node):
 
     @staticmethod
     def command(name):
-        return [PROGRAMS / "kv", "--name", name, "--listen", "127.0.0.1:0"]
+        return [PROGRAMS / "kv", "--name", name, "--listen", "127.0.0.1:0", "--log-level", "error"]
 
     def read_line(self, line):
         if found := re.search(r"for nodes at \S+:(\d+);", line):

@@ -34,7 +34,7 @@ class Store(nodes.Node):
 
     @staticmethod
     def command(name):
-        return [KV, "--name", name, "--clients", "127.0.0.1:0"]
+        return [KV, "--name", name, "--clients", "127.0.0.1:0", "--log-level", "error"]
 
     def read_line(self, line):
         if found := re.search(r"for clients at (\S+), and for nodes at \S+:(\d+);", line):

@@ -16,8 +16,6 @@
 #include <coterie/core/host.hpp>
 #include <coterie/core/text.hpp>
 
-#include "common/sockets/read_keys.hpp"
-
 namespace examples {
 
 namespace {
@@ -29,7 +27,7 @@ using opened_node = std::expected<std::unique_ptr<socket_node>, std::string>;
 template <class Seal>
 class sealed_node final : public socket_node {
 public:
-    sealed_node(std::unique_ptr<key_ring> keys, std::unique_ptr<basic_asio_host<Seal>> host)
+    sealed_node(std::shared_ptr<const key_ring> keys, std::unique_ptr<basic_asio_host<Seal>> host)
         : keys_(std::move(keys)), host_(std::move(host)) {}
 
     coterie::host& host() override { return *host_; }
@@ -43,13 +41,13 @@ public:
     }
 
 private:
-    std::unique_ptr<key_ring> keys_;  // the seal refers to it
+    std::shared_ptr<const key_ring> keys_;  // the seal refers to it
     std::unique_ptr<basic_asio_host<Seal>> host_;
 };
 
 template <class Seal>
 opened_node open_sealed(asio::io_context& io, coterie::adapt::asio_host_options options,
-                        std::unique_ptr<key_ring> keys, Seal seal) {
+                        std::shared_ptr<const key_ring> keys, Seal seal) {
     auto host = basic_asio_host<Seal>::open(io, std::move(options), std::move(seal));
     if (!host.has_value()) return std::unexpected(coterie::to_string(host.error()));
     return std::make_unique<sealed_node<Seal>>(std::move(keys), *std::move(host));
@@ -58,14 +56,10 @@ opened_node open_sealed(asio::io_context& io, coterie::adapt::asio_host_options 
 }  // namespace
 
 opened_node socket_node::open(asio::io_context& io, coterie::adapt::asio_host_options options,
-                              const std::string& key_file) {
-    if (key_file.empty())
+                              const std::shared_ptr<const key_ring>& keys) {
+    if (keys == nullptr)
         return open_sealed(io, std::move(options), nullptr, coterie::adapt::unsealed());
-    auto keys = read_keys(key_file);
-    if (!keys.has_value()) return std::unexpected(keys.error());
-    auto held = std::make_unique<key_ring>(*std::move(keys));
-    const coterie::adapt::sodium_seal seal(*held);
-    return open_sealed(io, std::move(options), std::move(held), seal);
+    return open_sealed(io, std::move(options), keys, coterie::adapt::sodium_seal(*keys));
 }
 
 }  // namespace examples

@@ -12,6 +12,7 @@
 #include <asio/strand.hpp>
 
 #include <coterie/adapt/asio_host_options.hpp>
+#include <coterie/adapt/sodium.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/host.hpp>
 
@@ -22,10 +23,10 @@ class socket_node {
 public:
     using executor_type = asio::strand<asio::io_context::executor_type>;
 
-    /// Opens it. `key_file` has the key of the cluster; empty: packets are not sealed. Errors: a line that says what is wrong.
+    /// Opens it. Without `keys`, packets are not sealed. Errors: a line that says what is wrong.
     static std::expected<std::unique_ptr<socket_node>, std::string> open(
         asio::io_context& io, coterie::adapt::asio_host_options options,
-        const std::string& key_file = {});
+        const std::shared_ptr<const coterie::adapt::key_ring>& keys = nullptr);
     virtual ~socket_node() = default;
 
     [[nodiscard]] virtual coterie::host& host() = 0;

@@ -45,6 +45,8 @@ public:
         accept();
     }
 
+    void set_password(const std::string& password) override { shared_->password = password; }
+
     [[nodiscard]] std::string address() const override {
         asio::error_code ignored;
         const tcp::endpoint at = acceptor_.local_endpoint(ignored);
@@ -128,6 +130,7 @@ std::expected<std::unique_ptr<client_server>, std::string> client_server::open(
                                .members = nullptr,
                                .limits = options.requests,
                                .password = options.password,
+                               .network_fields = options.network_fields,
                                .is_engine_atomic = options.is_engine_atomic}});
     auto made = std::make_unique<server>(io, shared, options.max_clients);
     if (const auto error = made->listen({at->address(), at->port()}))

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -25,6 +26,7 @@ struct client_server_options {
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::string listen = "127.0.0.1:6379";
     std::string password{};  ///< that clients must give by AUTH; empty: none
+    std::function<status_fields()> network_fields{};  ///< follow those of the engine in INFO
     // NOLINTEND(readability-redundant-member-init)
     std::size_t max_clients = 1'000;
     request_limits requests{};
@@ -42,6 +44,8 @@ public:
 
     /// Begins to take clients, who may ask for the members.
     virtual void start(const member_view& members) = 0;
+    /// Sets the password for each later AUTH. Clients that have logged in stay so.
+    virtual void set_password(const std::string& password) = 0;
 
     /// Where it listens, with the port that the system has chosen for 0.
     [[nodiscard]] virtual std::string address() const = 0;

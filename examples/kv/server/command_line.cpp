@@ -2,24 +2,28 @@
 #include "kv/server/command_line.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
-#include <asio/error_code.hpp>
-#include <asio/io_context.hpp>
-#include <asio/ip/udp.hpp>
 
 #include <coterie/adapt/detail/asio/sockets.hpp>
+#include <coterie/adapt/log_level.hpp>
 
 #include "common/arguments.hpp"
+#include "common/program.hpp"
+#include "common/sockets/resolve.hpp"
 #include "kv/server/node.hpp"
+#include "kv/server/tls_arguments.hpp"
 
 namespace kv {
 
@@ -33,6 +37,7 @@ constexpr unsigned most_copies = 16;  // A hash_ring takes no more.
 // The first of --nodes without an address has these ports, the second one the next.
 constexpr unsigned first_node_port = 7101;
 constexpr unsigned first_client_port = 6379;
+constexpr std::chrono::seconds wait_for_own_name(60);
 
 template <class... Args>
 auto refusal(fmt::format_string<Args...> text, Args&&... args) {
@@ -55,31 +60,55 @@ bool is_address(std::string_view text) {
 /// Whether clients or nodes on other machines can come there.
 bool is_open(const std::string& listen) { return !parse_endpoint(listen)->address().is_loopback(); }
 
-/// Returns HOST:PORT as an IP address and a port, or nothing if the host is unknown. Of several addresses it prefers one of IPv4.
+/// Returns HOST:PORT as an IP address and a port, or nothing if the host stays unknown. Of several addresses it prefers
+/// one of IPv4. It waits for the name, because a container can start before DNS has published it.
 std::optional<std::string> look_up(const std::string& address) {
-    const auto parts = split_address(address);
     // The caller refuses what is no address at all.
-    if (!parts.has_value() || parse_endpoint(address).has_value()) return address;
-    asio::io_context io;
-    asio::error_code error;
-    std::optional<asio::ip::udp::endpoint> best;
-    for (const auto& found :
-         asio::ip::udp::resolver(io).resolve(parts->host, std::to_string(parts->port),
-                                             asio::ip::udp::resolver::numeric_service, error))
-        if (!best.has_value() || (best->address().is_v6() && found.endpoint().address().is_v4()))
-            best = found.endpoint();
-    if (!best.has_value()) return std::nullopt;
-    return coterie::adapt::detail::endpoint_text(*best);
+    if (!split_address(address).has_value()) return address;
+    const auto deadline = std::chrono::steady_clock::now() + wait_for_own_name;
+    std::vector<std::string> found = examples::resolve(address);
+    if (found.empty())
+        examples::report_error("kv", fmt::format("{}: unknown host; waits up to {} s for DNS",
+                                                 address, wait_for_own_name.count()));
+    while (found.empty()) {
+        if (std::chrono::steady_clock::now() >= deadline) return std::nullopt;
+        std::this_thread::sleep_for(std::chrono::milliseconds(200));
+        found = examples::resolve(address);
+    }
+    const auto ipv4 =
+        std::ranges::find_if(found, [](const std::string& at) { return !at.starts_with('['); });
+    return ipv4 == found.end() ? found.front() : *ipv4;
+}
+
+bool authenticates_peers(const node_arguments& a) {
+    return !a.key_file.empty() || !a.peer_tls.files.empty();
 }
 
 /// Where a node listens that others find at this address.
-std::string listen_for(const std::string& address, bool has_key) {
-    if (parse_endpoint(address).has_value()) return address;
-    // With a key, other machines may come even if the name means loopback here: Debian maps a machine's own name to 127.0.1.1.
-    if (!has_key)
-        if (const auto found = look_up(address); found.has_value() && !is_open(*found))
-            return *found;
-    return fmt::format("0.0.0.0:{}", split_address(address)->port);  // a name of this machine
+std::string listen_for(const std::string& address, const node_arguments& a) {
+    if (parse_endpoint(address).has_value() || !authenticates_peers(a)) return address;
+    // Other machines may come even if the name means loopback here: Debian maps a machine's own name to 127.0.1.1.
+    return fmt::format("0.0.0.0:{}", split_address(address)->port);
+}
+
+coterie::adapt::log_level level_of(std::string_view name) {
+    using coterie::adapt::log_level;
+    if (name == "debug") return log_level::debug;
+    if (name == "warn") return log_level::warning;
+    return name == "error" ? log_level::error : log_level::info;
+}
+
+std::expected<void, std::string> read_transport(const node_arguments& a, node_options& o) {
+    if (!a.coordination_tls.files.empty() && a.coordination.empty())
+        return refusal(
+            "--cert-file, --key-file and --trusted-ca-file: expected --coordination beside them; "
+            "the Redis port has no TLS");
+    o.tcp_only = a.tcp_only;
+    o.peer_tls = a.peer_tls.files;
+    o.coordination_tls = a.coordination_tls.files;
+    if (auto checked = check_tls_arguments("--peer-", a.peer_tls); !checked.has_value())
+        return checked;
+    return check_tls_arguments("--", a.coordination_tls);
 }
 
 std::expected<void, std::string> read_first_nodes(const node_arguments& a, node_options& o) {
@@ -99,7 +128,7 @@ std::expected<void, std::string> read_first_nodes(const node_arguments& a, node_
         own = i;
         if (o.advertise.empty() && (equals != std::string::npos || o.listen.empty()))
             o.advertise = address;
-        if (o.listen.empty()) o.listen = listen_for(address, !a.key_file.empty());
+        if (o.listen.empty()) o.listen = listen_for(address, a);
         if (o.clients.empty() && equals == std::string::npos)
             o.clients = fmt::format("127.0.0.1:{}", first_client_port + i);
     }
@@ -147,12 +176,16 @@ std::expected<void, std::string> read_addresses(const node_arguments& a, node_op
             o.listen);
     if (!o.coordination.empty() && !parse_endpoint(o.coordination).has_value())
         return refusal("--coordination {}: expected HOST:PORT, as 127.0.0.1:7201", o.coordination);
-    if (is_open(o.listen) && a.key_file.empty())
-        return refusal("--listen {}: expected --key FILE, since others than this machine reach it",
-                       o.listen);
-    if (!o.coordination.empty() && is_open(o.coordination) && a.key_file.empty())
+    if (is_open(o.listen) && !authenticates_peers(a))
         return refusal(
-            "--coordination {}: expected --key FILE, since others than this machine reach it",
+            "--listen {}: expected --key FILE or --peer-cert-file FILE, since others than this "
+            "machine reach it",
+            o.listen);
+    if (!o.coordination.empty() && is_open(o.coordination) && a.key_file.empty() &&
+        o.coordination_tls.empty())
+        return refusal(
+            "--coordination {}: expected --key FILE or --cert-file FILE, since others than this "
+            "machine reach it",
             o.coordination);
     if (is_open(o.clients) && a.password_file.empty())
         return refusal(
@@ -196,9 +229,13 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
     add(node, "--rename-from", into.former_cluster, "NAME",
         "previous cluster name of the data directory, to change it to --cluster")
         ->default_str("none");
+    add(node, "--log-level", into.log_level, "LEVEL", "least level of the protocols' log lines")
+        ->default_str("info")
+        ->check(examples::one_of({"debug", "info", "warn", "error"}));
 
     constexpr const char* network = "Its network";
-    add(network, "--clients", into.clients, "HOST:PORT", "address for Redis clients")
+    add(network, "--clients", into.clients, "HOST:PORT",
+        "address for Redis clients, which has no TLS")
         ->default_str(
             "127.0.0.1:6379, with 6380 for the second node of a,b,c and so on, or a free port with "
             "--join")
@@ -214,8 +251,14 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         ->default_str("its address in --nodes, or that of --listen")
         ->check(examples::no_octal_address());
     add(network, "--key", into.key_file, "FILE",
-        "file with the cluster key, which is required beyond loopback")
+        "file with the cluster key; beyond loopback, this or TLS is required")
         ->default_str("none");
+    app.add_flag("--tcp-only", into.tcp_only, "use no UDP between nodes; give it to all of them")
+        ->group(network);
+    add_tls_arguments(app, "TLS between nodes, which implies --tcp-only", "--peer-",
+                      "this node, as CN or DNS SAN", into.peer_tls);
+    add_tls_arguments(app, "TLS on --coordination, in place of --key", "--",
+                      "the host that lock clients dial", into.coordination_tls);
 
     constexpr const char* dynamo = "With --engine dynamo";
     const auto copies = examples::between(1U, most_copies);
@@ -276,6 +319,9 @@ std::expected<node_options, std::string> read_node_arguments(const node_argument
     o.key_file = a.key_file;
     o.clients = a.clients;
     o.password_file = a.password_file;
+    o.log_level = level_of(a.log_level);
+    if (auto read = read_transport(a, o); !read.has_value())
+        return std::unexpected(std::move(read.error()));
     if (a.join.empty()) {
         node_arguments with_nodes = a;
         if (a.nodes.empty()) with_nodes.nodes = {a.name};

@@ -11,6 +11,7 @@
 #include <CLI/CLI.hpp>
 
 #include "kv/server/node.hpp"
+#include "kv/server/tls_arguments.hpp"
 
 namespace kv {
 
@@ -33,6 +34,10 @@ struct node_arguments {
     std::string password_file;
     std::string cluster;
     std::string former_cluster;
+    bool tcp_only = false;
+    tls_arguments peer_tls;
+    tls_arguments coordination_tls;
+    std::string log_level;
 };
 
 /// Adds the options of a node to a command line.

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -23,7 +24,6 @@
 #include <coterie/core/host.hpp>
 #include <coterie/core/text.hpp>
 
-#include "common/sockets/read_keys.hpp"
 #include "common/sockets/socket_node.hpp"
 #include "kv/engines/engine.hpp"
 #include "kv/engines/name_list.hpp"
@@ -234,16 +234,17 @@ private:
 std::expected<std::unique_ptr<store_server>, std::string> open_front(
     examples::socket_node& process, const coordination_options& options) {
     coterie::adapt::chosen_seal seal;
-    if (!options.key_file.empty()) {
-        auto keys = examples::read_keys(options.key_file);
-        if (!keys.has_value()) return std::unexpected(keys.error());
-        seal = coterie::adapt::chosen_seal::with<coterie::adapt::sodium_seal>(*std::move(keys));
-    }
-    auto front = store_server::open(process.executor(),
-                                    {.listen = options.listen, .max_clients = options.max_clients},
-                                    std::move(seal));
+    // The seal refers to the keys of the node, so one reload serves both ports.
+    if (options.keys != nullptr && options.tls == nullptr)
+        seal = coterie::adapt::chosen_seal::with<coterie::adapt::sodium_seal>(
+            std::cref(*options.keys));
+    auto front = store_server::open(
+        process.executor(),
+        {.listen = options.listen, .max_clients = options.max_clients, .tls = options.tls},
+        std::move(seal));
     if (!front.has_value())
         return std::unexpected("--coordination: " + coterie::to_string(front.error()));
+    (*front)->on_refusal(options.on_refusal);
     return *std::move(front);
 }
 

@@ -5,20 +5,28 @@
 
 #include <cstddef>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include <coterie/adapt/sodium.hpp>
+
+#include "common/sockets/secret_files.hpp"
 #include "common/sockets/socket_node.hpp"
 #include "kv/engines/engine.hpp"
 
 namespace kv {
 
 struct coordination_options {
-    std::string listen;                     ///< where clients are served; empty: nowhere
-    std::size_t max_clients = 500;          ///< of these
-    std::string key_file;                   ///< of the cluster; empty: nothing is sealed
+    std::string listen;             ///< where clients are served; empty: nowhere
+    std::size_t max_clients = 500;  ///< of these
+    /// The keys of the cluster, which must outlive the engine; null: nothing is sealed.
+    const coterie::adapt::key_ring* keys = nullptr;
+    examples::shared_tls tls;               ///< if it is set, clients need a certificate and no key
     std::vector<std::string> first_voters;  ///< as of the engine
+    std::function<void(std::string_view)> on_refusal;  ///< gets a log line about a refused client
 };
 
 /// An engine that carries out commands by `commands`, which is the one with a leader. The node takes part in that store as well, also

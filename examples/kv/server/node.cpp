@@ -15,6 +15,7 @@
 #include <future>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <thread>
 #include <utility>
@@ -25,7 +26,10 @@
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
 
+#include <coterie/adapt/asio_host_options.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
+#include <coterie/adapt/host_log.hpp>
+#include <coterie/adapt/sodium.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/adapt/sqlite_store.hpp>
 #include <coterie/adapt/store_thread.hpp>
@@ -37,7 +41,8 @@
 #include <coterie/replication/store_operation.hpp>
 
 #include "common/program.hpp"
-#include "common/secret.hpp"
+#include "common/sockets/hangup.hpp"
+#include "common/sockets/secret_files.hpp"
 #include "common/sockets/socket_node.hpp"
 #include "common/text_input.hpp"
 #include "kv/engines/dynamo/engine_dynamo.hpp"
@@ -60,11 +65,10 @@ namespace kv {
 namespace {
 
 using namespace std::chrono_literals;
+using coterie::adapt::log_level;
 
 // Of the files that a process may open, what is left for other nodes and for the disk.
 constexpr rlim_t files_of_node = 640;
-// Some may be for an earlier start of this node.
-constexpr std::uint64_t packets_of_stranger = 2;
 // A founder with an empty disk must be reached before it founds again: see founding_guard.hpp.
 constexpr auto longest_reconnect = 500ms;
 constexpr auto quiet_opening = 2s;  // Opening the keys is logged after this time.
@@ -73,6 +77,10 @@ constexpr auto quiet_opening = 2s;  // Opening the keys is logged after this tim
 void tell(const std::string& what) {
     const std::string line = "kv: " + examples::for_terminal(what) + '\n';
     (void)std::fwrite(line.data(), 1, line.size(), stderr);
+}
+
+void log_line(log_level level, std::string_view text) {
+    tell(fmt::format("{}: {}", describe(level), text));
 }
 
 /// Whatever was acknowledged is in the log, so an orderly end would save nothing.
@@ -124,11 +132,34 @@ auto open_state_aloud(const node_options& options) {
     return rows;
 }
 
+/// The secrets of a node. `files.reload()` updates them in place.
+struct node_secrets {
+    examples::secret_files files;
+    std::shared_ptr<const std::string> password;
+    std::shared_ptr<const coterie::adapt::key_ring> keys;
+    examples::shared_tls peer_tls;
+    examples::shared_tls coordination_tls;
+};
+
+std::expected<node_secrets, std::string> load_secrets(const node_options& options) {
+    examples::secret_files files;
+    const auto password = files.load_password(options.password_file);
+    if (!password.has_value()) return std::unexpected(password.error());
+    const auto keys = files.load_keys(options.key_file);
+    if (!keys.has_value()) return std::unexpected(keys.error());
+    const auto peers = files.load_tls("--peer-key-file", options.peer_tls);
+    if (!peers.has_value()) return std::unexpected(peers.error());
+    const auto coordination = files.load_tls("--key-file", options.coordination_tls);
+    if (!coordination.has_value()) return std::unexpected(coordination.error());
+    return node_secrets{std::move(files), *password, *keys, *peers, *coordination};
+}
+
 using started_engine = std::expected<std::unique_ptr<engine>, std::string>;
 
 /// `is_store_full` follows the store of the engine dynamo, which the host does not know.
 started_engine start_engine(examples::socket_node& process, const node_options& options,
-                            const address_book& book, const std::shared_ptr<bool>& is_store_full) {
+                            const node_secrets& secrets, const address_book& book,
+                            const std::shared_ptr<bool>& is_store_full) {
     coterie::host& node = process.host();
     std::vector<std::string> names;
     for (const auto& [name, address] : options.join) names.push_back(name);
@@ -177,11 +208,16 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
             return std::unexpected(store + " is missing; treat the whole folder as a lost disk");
         if (!is_founded(*founding)) names.clear();
         const bool is_stopped = *founding == founding_state::mistaken;
+        const auto log_refusal = [least = options.log_level](std::string_view text) {
+            if (least <= log_level::warning) log_line(log_level::warning, text);
+        };
         auto whole = add_coordination(process, *std::move(made),
                                       {.listen = is_stopped ? "" : options.coordination,
                                        .max_clients = options.max_coordination_clients,
-                                       .key_file = options.key_file,
-                                       .first_voters = names});
+                                       .keys = secrets.keys.get(),
+                                       .tls = secrets.coordination_tls,
+                                       .first_voters = names,
+                                       .on_refusal = log_refusal});
         if (whole.has_value()) *outer = whole->get();
         return whole;
     }
@@ -218,9 +254,9 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
 
 /// The engine, which heeds how the clock and the disk of the node stand. Only `dynamo` orders writes by clocks.
 started_engine start_guarded_engine(examples::socket_node& process, const node_options& options,
-                                    const address_book& book) {
+                                    const node_secrets& secrets, const address_book& book) {
     const auto is_store_full = std::make_shared<bool>(false);
-    auto commands = start_engine(process, options, book, is_store_full);
+    auto commands = start_engine(process, options, secrets, book, is_store_full);
     if (!commands.has_value()) return commands;
     std::vector<std::string> others;
     for (const auto& [name, address] : options.join)
@@ -249,16 +285,12 @@ void hand_over(engine& commands, const member_view& members, const std::string& 
                         [done = std::move(done)](const std::string&) mutable { done(); });
 }
 
-/// Says why this node meets no other, though packets come. Looks until it has met one.
-void look_for_other_keys(examples::socket_node& process, const member_view& members) {
-    process.host().after(5s, [&] {
-        if (members.all().size() > 1) return;
-        if (process.network().bad_packets < packets_of_stranger)
-            return look_for_other_keys(process, members);
-        tell(
-            "others send packets, but have another key or cluster; expected the same --key and "
-            "--cluster on all nodes");
-    });
+status_fields describe_network(const examples::socket_node& process, const node_options& options) {
+    const coterie::adapt::network_status network = process.network();
+    const char* const without_tls = options.tcp_only ? "tcp" : "udp+tcp";
+    return {{"transport", options.peer_tls.empty() ? without_tls : "tls"},
+            {"peers_without_udp", std::to_string(network.peers_without_udp)},
+            {"failed_tls_handshakes", std::to_string(network.failed_tls_handshakes)}};
 }
 
 void update_regularly(coterie::host& node, address_book& book, const member_view& members) {
@@ -285,8 +317,8 @@ int run_node(node_options options) {
     std::signal(SIGPIPE, SIG_IGN);
     std::signal(SIGXFSZ, SIG_IGN);  // A file that may not grow is a full disk.
     share_files(options);
-    const auto password = examples::read_password(options.password_file);
-    if (!password.has_value()) return fail_to_start(password.error());
+    auto secrets = load_secrets(options);
+    if (!secrets.has_value()) return fail_to_start(secrets.error());
     asio::io_context io(1);
     const auto opened =
         examples::socket_node::open(io,
@@ -297,13 +329,16 @@ int run_node(node_options options) {
                                      .peers = options.join,
                                      .seeds = options.seeds,
                                      .directory = options.store,
-                                     .reconnect = {.base = 100ms, .cap = longest_reconnect}},
-                                    options.key_file);
+                                     .reconnect = {.base = 100ms, .cap = longest_reconnect},
+                                     .tcp_only = options.tcp_only,
+                                     .tls = secrets->peer_tls},
+                                    secrets->keys);
     if (!opened.has_value()) return fail_to_start(opened.error());
     const auto folder = store_folder::take(options);
     if (!folder.has_value()) return fail_to_start(folder.error());
     examples::socket_node& process = **opened;
     coterie::host& node = process.host();
+    coterie::adapt::on_log(node, log_line, options.log_level);
     address_book book(options);
     if (!book.ignored().empty())
         tell("the command line has changed, so the remembered addresses of " +
@@ -311,13 +346,15 @@ int run_node(node_options options) {
     book.teach(node);
     // The engine dynamo shares this SWIM.
     const auto members = member_view::start(node, common_settings(options), tell);
-    auto commands = start_guarded_engine(process, options, book);
+    auto commands = start_guarded_engine(process, options, *secrets, book);
     if (!commands.has_value()) return fail_to_start(commands.error());
-    auto clients = client_server::open(io, node, **commands,
-                                       {.listen = options.clients,
-                                        .password = *password,
-                                        .max_clients = options.max_clients,
-                                        .is_engine_atomic = options.engine == "raft"});
+    auto clients =
+        client_server::open(io, node, **commands,
+                            {.listen = options.clients,
+                             .password = *secrets->password,
+                             .network_fields = [&] { return describe_network(process, options); },
+                             .max_clients = options.max_clients,
+                             .is_engine_atomic = options.engine == "raft"});
     if (!clients.has_value()) return fail_to_start("--clients " + clients.error());
     members->serve(find_clients((*clients)->address(), node.address()),
                    [&](const std::string& name, bool is_reachable) {
@@ -325,7 +362,10 @@ int run_node(node_options options) {
                    });
     update_regularly(node, book, *members);
     (*clients)->start(*members);
-    look_for_other_keys(process, *members);
+    examples::on_hangup(node, [&] {
+        for (const std::string& line : secrets->files.reload()) tell(line);
+        (*clients)->set_password(*secrets->password);
+    });
     if (options.join.empty() && options.seeds.empty())
         fmt::print("--nodes names no others: a new cluster has {} alone\n", options.name);
     fmt::print("{} listens for clients at {}, and for nodes at {}; Ctrl-C ends it\n", options.name,

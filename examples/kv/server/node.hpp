@@ -8,6 +8,10 @@
 #include <string>
 #include <vector>
 
+#include <coterie/adapt/log_level.hpp>
+
+#include "common/tls_files.hpp"
+
 namespace kv {
 
 /// The name of the cluster without --cluster, and in the release ec43dc4.
@@ -36,6 +40,11 @@ struct node_options {
     std::string cluster = default_cluster;  ///< nodes of other clusters are not heard
     std::string former_cluster;             ///< a folder of this cluster is renamed to `cluster`
     bool is_state_on_disk = false;          ///< of the engine raft
+
+    bool tcp_only = false;
+    examples::tls_files peer_tls{};
+    examples::tls_files coordination_tls{};
+    coterie::adapt::log_level log_level = coterie::adapt::log_level::info;
 };
 
 /// Runs until Ctrl-C. Returns: the status of the process.

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -32,11 +33,20 @@ struct service {
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     request_limits limits{};
     std::string password{};  // empty: none
+    std::function<status_fields()> network_fields{};
     // NOLINTEND(readability-redundant-member-init)
     bool is_engine_atomic = false;  // whether `commands` runs a transaction as one step
     std::size_t clients = 0;
     std::uint64_t sessions = 0;
     std::uint64_t requests = 0;
+
+    /// Returns the fields of INFO and KV STATUS.
+    [[nodiscard]] status_fields status() const {
+        status_fields all = commands->status();
+        if (network_fields)
+            for (const auto& field : network_fields()) all.push_back(field);
+        return all;
+    }
 };
 
 /// The commands of one client, which are carried out in their order. What carries its bytes is derived from it.

@@ -218,7 +218,7 @@ std::span<const session::own_command> session::own_commands() noexcept {
         {"kv", -2, [](session& s, const words& command) { s.administer(command); }, is_refused},
         {"kv|status", 2,
          [](session& s, const words&) {
-             const status_fields fields = s.shared_->commands->status();
+             const status_fields fields = s.shared_->status();
              append_map(s.replies_, s.protocol_, fields.size());
              for (const auto& [field, value] : fields) append_texts(s.replies_, {field, value});
          }},
@@ -329,7 +329,7 @@ void session::append_info(const words& command) {
     append_section("Stats", {{"total_connections_received", std::to_string(shared_->sessions)},
                              {"total_commands_processed", std::to_string(shared_->requests)}});
     append_section("Replication", {{"role", "master"}});
-    append_section("KV", shared_->commands->status());
+    append_section("KV", shared_->status());
     append_verbatim(replies_, protocol_, text);
 }
 

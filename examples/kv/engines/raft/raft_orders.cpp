@@ -86,7 +86,6 @@ std::string raft_orders::force(const words& command) {
         return "TRYAGAIN a majority has responded a moment ago";
     const auto forced = go_on_alone(*keys_, name);
     if (!forced.has_value()) return explain(forced.error(), name);
-    options_->tell("this node was forced to be the only member; acknowledged writes may be lost");
     return {};
 }
 
@@ -160,8 +159,7 @@ void raft_orders::hear(const shared_keys::event& e) {
                 "lead; check the disk");
         case coterie::consensus::replicated_event_kind::other_cluster: {
             const auto until = node_->now() + 3 * options_->election_timeout;
-            if (other_clusters_.insert_or_assign(e.node, until).second)
-                options_->tell(e.node + " belongs to another cluster; see kv status");
+            other_clusters_.insert_or_assign(e.node, until);
             return;
         }
         default: return;
