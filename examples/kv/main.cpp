@@ -36,6 +36,7 @@ int run(int argc, char** argv) {
     app.get_formatter()->column_width(24);
     kv::tool chosen;
     kv::add_status(app, chosen);
+    kv::add_ready(app, chosen);
     kv::add_members(app, chosen);
     kv::add_backup(app, chosen);
     kv::add_restore(app, chosen);

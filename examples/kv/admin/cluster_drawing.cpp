@@ -114,6 +114,15 @@ std::string describe_disks(const std::vector<node_view>& nodes) {
     return text;
 }
 
+/// Which nodes miss datagrams.
+std::string describe_links(const std::vector<node_view>& nodes) {
+    std::string text;
+    for (const node_view& node : nodes)
+        if (const std::string missing = node.describe_missing_udp(); !missing.empty())
+            text += node.name + ' ' + missing + '\n';
+    return text;
+}
+
 // --- raft ---
 
 /// Why nobody leads, where more voters than a majority are needed: the log of an empty disk has no entry, and its node has no vote yet.
@@ -306,7 +315,7 @@ std::string draw(const std::vector<node_view>& nodes) {
     if (known == nodes.end()) return "no node responds\n" + describe_silence(nodes);
     const std::string engine = known->text("engine");
     std::string text = engine == "raft" ? draw_raft(nodes) : draw_dynamo(nodes);
-    text += describe_clocks(nodes) + describe_disks(nodes);
+    text += describe_clocks(nodes) + describe_disks(nodes) + describe_links(nodes);
     for (const node_view& node : nodes)
         if (node.silence.empty() && node.text("engine") != engine)
             text += fmt::format("{} runs with the engine {}; expected {} on all nodes\n", node.name,

@@ -25,6 +25,8 @@ using namespace std::chrono_literals;
 
 constexpr auto patience = 1s;  // with one node
 
+}  // namespace
+
 void ask_for_status(node_view& node, const std::string& password) {
     const auto fields = ask_node(node.clients, password, {"KV", "STATUS"}, patience);
     if (!fields.has_value()) {
@@ -34,8 +36,6 @@ void ask_for_status(node_view& node, const std::string& password) {
     for (std::size_t i = 0; i + 1 < fields->list.size(); i += 2)
         node.fields[fields->list[i].text] = fields->list[i + 1].text;
 }
-
-}  // namespace
 
 std::string node_view::text(std::string_view field) const {
     const auto found = fields.find(std::string(field));
@@ -50,6 +50,12 @@ std::uint64_t node_view::number(std::string_view field) const {
 }
 
 bool node_view::has_full_disk() const { return has_name(split_names(text("full_disks")), name); }
+
+std::string node_view::describe_missing_udp() const {
+    if (number("peers_without_udp") == 0) return {};
+    return "gets no UDP from " + text("peers_without_udp") +
+           " of its peers; open UDP, or give all nodes --tcp-only";
+}
 
 std::expected<answer, std::string> ask_node(const std::string& node, const std::string& password,
                                             const words& command,

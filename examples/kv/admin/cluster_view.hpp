@@ -28,6 +28,8 @@ struct node_view {
     /// A field as a number; 0 where there is none.
     [[nodiscard]] std::uint64_t number(std::string_view field) const;
     [[nodiscard]] bool has_full_disk() const;
+    /// Returns what to say after its name if some peers respond only by TCP; else an empty text.
+    [[nodiscard]] std::string describe_missing_udp() const;
 };
 
 /// Nodes of a cluster, and the password for them.
@@ -42,7 +44,10 @@ struct cluster_address {
                                                           const words& command,
                                                           std::chrono::milliseconds timeout);
 
-/// Asks each address for the members, and then all members how they stand. That takes two seconds at most, even if nodes are silent.
+/// Fills in the fields of the node at `node.clients`, or its silence.
+void ask_for_status(node_view& node, const std::string& password);
+
+/// Asks each address for the members, and then all members how they stand. A silent address costs a second in each step.
 /// Errors: why nobody has answered.
 [[nodiscard]] std::expected<std::vector<node_view>, std::string> look_at(
     const cluster_address& cluster);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// `kv status`, `kv members` and `kv repair`: what an operator asks a running cluster.
+// `kv status`, `kv ready`, `kv members` and `kv repair`: what an operator asks a running cluster.
 
 #include <algorithm>
 #include <chrono>
@@ -29,6 +29,7 @@
 #include "common/secret.hpp"
 #include "common/text_input.hpp"
 #include "kv/admin/cluster_view.hpp"
+#include "kv/admin/health.hpp"
 #include "kv/admin/raft_view.hpp"
 #include "kv/admin/repair.hpp"
 #include "kv/admin/say.hpp"
@@ -46,8 +47,17 @@ constexpr auto change_limit = 60s;  // for a change of the members that makes no
 
 constexpr examples::help_text status_help{
     .summary = "Shows the state of each node of a running cluster.",
-    .details = "The example uses the cluster from the example of kv --help.",
+    .details =
+        "The exit status is 1 if the cluster cannot serve. The example uses the cluster from the "
+        "example of kv --help.",
     .example = "kv status"};
+
+constexpr examples::help_text ready_help{
+    .summary = "Checks that one node serves clients, for a readiness probe.",
+    .details =
+        "The exit status is 0 if a quorum read through the node succeeds, and otherwise 1. The "
+        "example uses the cluster from the example of kv --help.",
+    .example = "kv ready --at 127.0.0.1:6380"};
 
 constexpr examples::help_text add_help{
     .summary = "Adds a running node to a Raft cluster as a voter.",
@@ -91,9 +101,10 @@ constexpr examples::help_text repair_help{
 
 /// Adds a command that is carried out with the address of the cluster.
 CLI::App* add_command(CLI::App& app, const char* name, const examples::help_text& help,
-                      tool& chosen, std::function<int(const cluster_address&)> carry_out) {
+                      tool& chosen, std::function<int(const cluster_address&)> carry_out,
+                      const cluster_arguments& defaults = {}) {
     CLI::App* const command = examples::add_subcommand(app, name, help);
-    const auto asked = std::make_shared<cluster_arguments>();
+    const auto asked = std::make_shared<cluster_arguments>(defaults);
     add_cluster_arguments(*command, *asked);
     command->callback([&chosen, asked, carry_out = std::move(carry_out)] {
         chosen = [asked, carry_out] {
@@ -113,9 +124,20 @@ int show_status(const cluster_address& cluster, bool watches) {
         if (watches && ::isatty(STDOUT_FILENO) != 0) fmt::print("\x1b[H\x1b[2J");
         fmt::print("{}", examples::for_terminal(text));
         std::fflush(stdout);
-        if (!watches) return 0;
+        if (!watches) {
+            const auto serves = check_cluster(cluster, *nodes);
+            return serves.has_value() ? 0 : fail("the cluster cannot serve: " + serves.error());
+        }
         std::this_thread::sleep_for(1s);
     }
+}
+
+int show_readiness(const cluster_address& node) {
+    if (node.at.size() != 1) return fail("--at: expected one address", examples::bad_input);
+    const auto ready = check_node(node.at.front(), node.password);
+    if (!ready.has_value()) return fail("not ready: " + ready.error());
+    say("ready");
+    return 0;
 }
 
 // --- members ---
@@ -380,6 +402,14 @@ void add_status(CLI::App& app, tool& chosen) {
     add_command(app, "status", status_help, chosen, [watches](const cluster_address& c) {
         return show_status(c, *watches);
     })->add_flag("--watch", *watches, "refresh once a second, until Ctrl-C");
+}
+
+void add_ready(CLI::App& app, tool& chosen) {
+    cluster_arguments one_node;
+    one_node.at.resize(1);
+    add_command(app, "ready", ready_help, chosen, show_readiness, one_node)
+        ->get_option("--at")
+        ->description("client address of the node");
 }
 
 void add_members(CLI::App& app, tool& chosen) {

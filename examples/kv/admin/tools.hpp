@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The commands for operators: `kv status`, `members`, `backup`, `restore`, `verify`, `repair` and `load`.
+// The commands for operators: `kv status`, `ready`, `members`, `backup`, `restore`, `verify`, `repair` and `load`.
 
 #include <expected>
 #include <functional>
@@ -38,6 +38,7 @@ void add_cluster_arguments(CLI::App& command, cluster_arguments& into);
 
 /// Each adds a command. `chosen` becomes what it does, if it was called.
 void add_status(CLI::App& app, tool& chosen);
+void add_ready(CLI::App& app, tool& chosen);    ///< \copydoc add_status
 void add_members(CLI::App& app, tool& chosen);  ///< \copydoc add_status
 void add_backup(CLI::App& app, tool& chosen);   ///< \copydoc add_status
 void add_restore(CLI::App& app, tool& chosen);  ///< \copydoc add_status
