@@ -25,12 +25,13 @@ ENVIRONMENT = {name: value for name, value in nodes.ENVIRONMENT.items()
 
 
 def until(condition, describe):
-    """Waits until a condition holds. `describe()` is the message if it never does."""
+    """Waits until a condition holds, and returns its value. `describe()` is the message if it never does."""
     end = time.monotonic() + nodes.PATIENCE
-    while not condition():
+    while not (value := condition()):
         if time.monotonic() > end:
             raise AssertionError(f"waited {nodes.PATIENCE} s in vain: {describe()}")
         time.sleep(0.02)
+    return value
 
 
 def free_address():

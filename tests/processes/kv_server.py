@@ -40,8 +40,8 @@ def wait_until(condition, what):
 class Connection:
     """Returns replies as their bytes, so that a test sees their types."""
 
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port), nodes.PATIENCE)
+    def __init__(self, port, host="127.0.0.1"):
+        self.socket = socket.create_connection((host, port), nodes.PATIENCE)
         self.stream = self.socket.makefile("rb")
 
     def close(self):
