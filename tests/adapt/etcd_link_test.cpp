@@ -10,14 +10,17 @@
 #include <cstdint>
 #include <filesystem>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include <coterie/adapt/http_transport.hpp>
+#include <coterie/adapt/httplib_transport.hpp>
 #include <coterie/coordination/lock.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
+#include <coterie/core/callback.hpp>
 
 #include "adapt/etcd_asker.hpp"
 #include "adapt/etcd_proxy.hpp"
@@ -125,7 +128,48 @@ void check_many_watches(const std::string& version) {
     if (version == "3.4") CHECK(sockets() <= before + 2 * 20);
 }
 
+/// A connection through a proxy that swallows the lines of watches.
+struct deaf_transport {
+    deaf_transport(const std::string& server, const adapt::http_security& security)
+        : real(server, security) {}
+    adapt::http_kind post(const adapt::http_message& m, callback<bool(std::string_view)>& take) {
+        callback<bool(std::string_view)> swallow = [](std::string_view) { return true; };
+        return real.post(m, m.what == adapt::http_kind::stream ? swallow : take);
+    }
+    void stop() { real.stop(); }
+
+    adapt::httplib_transport real;
+};
+
 }  // namespace
+
+TEST_CASE("A watch fails if its stream misses a put or a removal, and only then") {
+    if (!test::has_programs({"etcd"})) return;
+    const test::etcd_servers etcd(1);
+    const std::string server = etcd.addresses()[0];
+    test::etcd_asker writer(server);
+    std::uint64_t seen = 0;
+    for (const char* folder : {"same/", "put/", "erased/"})
+        seen = put_many(writer, folder, 3, "old");
+    writer.commit(
+        {.then = {coordination::put("put/1001", "new"), coordination::erase("erased/1001")}});
+    adapt::etcd_options options;
+    options.protocol.poll_time = std::chrono::milliseconds(50);
+    test::link_asker<adapt::basic_etcd_link<deaf_transport>> link(std::in_place, options);
+    const auto is_broken = [&](const char* folder) {
+        return link
+            .ask(server, {.what = request::poll, .revision = seen, .keys = all_below(folder)})
+            .reason.contains("silent");
+    };
+    std::vector<const char*> unnoticed = {"put/", "erased/"};
+    // This watch begins first, so it would also be the first to fail.
+    REQUIRE_FALSE(is_broken("same/"));
+    for (int round = 0; round < 100 && !unnoticed.empty(); ++round) {
+        std::erase_if(unnoticed, is_broken);
+        REQUIRE_FALSE(is_broken("same/"));
+    }
+    CHECK(unnoticed.empty());
+}
 
 TEST_CASE("Refusals of etcd are final and have its reason, in the shapes of each version") {
     if (!test::has_programs({"etcd", "etcdctl"})) return;
@@ -220,6 +264,8 @@ TEST_CASE("Wrong addresses and TLS files are final and say what is wrong") {
     check(https, {other.authorities, own.certificate, own.key}, "not trusted");
     check(https, {own.authorities, other.certificate, other.key}, "client's certificate");
     check(https, {.authorities = own.authorities}, "client's certificate");
+    // The certificate is for the address of this name, and not for the name.
+    check("https://localhost" + https.substr(https.rfind(':')), own, "for another host");
     check(https.substr(https.find('1')), own, "expected https://");
     check("https" + http.substr(4), own, "expected http://");
     check(http, {}, "--enable-grpc-gateway");

@@ -358,21 +358,112 @@ TEST_CASE("A poll without news is answered when etcd still has a majority") {
     exchange x;
     x.poll(1, 4);
     const auto watch = x.sent_one("/v3/watch");
-    x.pass(18s);
-    x.tell(x.sent_one("/v3/kv/range"), done);
+    x.pass(15s);
+    x.tell(x.sent_one("/v3/kv/txn"), done);
     CHECK(x.answer_to(1) == reply{.revision = 4});
     x.poll(2, 4);
     x.tell(watch, R"({"result":{"header":{"revision":"9"}}})", http_kind::line);
     CHECK(x.answers().empty());
-    x.pass(18s);
-    x.tell(x.sent_one("/v3/kv/range"), done);
+    x.pass(15s);
+    x.tell(x.sent_one("/v3/kv/txn"), done);
     CHECK(x.answer_to(2) == reply{.revision = 9});
     x.poll(3, 9);
-    x.pass(18s);
-    (void)x.sent_one("/v3/kv/range");
+    x.pass(15s);
+    (void)x.sent_one("/v3/kv/txn");
     x.pass(2s);
     CHECK(x.answer_to(3).error == store_errc::no_answer);
     CHECK(x.protocol.status().watches == 0);
+}
+
+TEST_CASE("A stream must deliver the change that a probe has found") {
+    const auto [range, has_changed] = GENERATE(table<std::string, bool>({
+        {R"({"count":"2"})", false},
+        {R"({"count":"1"})", true},
+        {R"({"count":"2","kvs":[{"key":"aw=="}]})", true},
+    }));
+    const bool is_alive = GENERATE(false, true);
+    exchange x;
+    x.poll(1, 4);
+    const auto watch = x.sent_one("/v3/watch");
+    x.pass(15s);
+    x.tell(x.sent_one("/v3/kv/txn"),
+           R"({"header":{},"responses":[{"response_range":{"count":"2"}},{"response_range":)" +
+               range + "}]}");
+    CHECK(x.answer_to(1) == reply{.revision = 4});
+    x.poll(2, 4);
+    if (is_alive) x.tell_change(watch, 5);
+    x.pass(2s);
+    const bool is_broken = has_changed && !is_alive;
+    CHECK(x.protocol.status().watches == (is_broken ? 0 : 1));
+    if (is_broken) CHECK(x.answer_to(2).error == store_errc::no_answer);
+}
+
+TEST_CASE("A probe reads an old revision once after each change, and gets over its compaction") {
+    exchange x;
+    x.poll(1, 4);
+    const auto watch = x.sent_one("/v3/watch");
+    const auto probe = [&x](std::uint64_t after, const std::string& response) {
+        x.poll(2, after);
+        x.pass(15s);
+        const auto sent = x.sent_one("/v3/kv/txn");
+        x.tell(sent, response);
+        for (const auto& a : x.answers()) CHECK(a.text.error == store_errc::none);
+        return sent.text;
+    };
+    CHECK(probe(4, done).contains(R"("revision":"4")"));
+    CHECK_FALSE(probe(4, done).contains(R"("revision")"));
+    x.tell_change(watch, 5);
+    CHECK(probe(5, R"({"error":"etcdserver: mvcc: required revision has been compacted"})")
+              .contains(R"("revision":"5")"));
+    CHECK(x.sent_one("").what == http_kind::close);
+    x.poll(3, 5);
+    CHECK(x.sent_one("/v3/watch").text.contains(R"("start_revision":"6")"));
+}
+
+TEST_CASE("A probe has no more reads than a transaction may") {
+    exchange x;
+    for (std::uint64_t i = 1; i <= 100; ++i) x.poll(i, 4, "a", std::to_string(i));
+    x.pass(1s);
+    (void)x.sent();
+    x.pass(14s);
+    x.tell(x.sent_one("/v3/kv/txn"), done);
+    CHECK(x.answers().size() == 64);
+    x.pass(0s);
+    x.tell(x.sent_one("/v3/kv/txn"), done);
+    CHECK(x.answers().size() == 36);
+}
+
+TEST_CASE("A stream without progress notifications is broken") {
+    exchange x({.poll_time = 24h});
+    x.poll(1, 4);
+    const auto watch = x.sent_one("/v3/watch");
+    x.pass(22min);
+    x.tell(watch, R"({"result":{"header":{"revision":"9"}}})", http_kind::line);
+    CHECK(x.protocol.next_deadline() == x.now + 25min);
+    x.pass(25min);
+    CHECK(x.answer_to(1).error == store_errc::no_answer);
+}
+
+TEST_CASE("A failover fails the polls at a silent server, and no other request") {
+    exchange x;
+    x.ask(1, {.what = request::list, .keys = {.key = "a"}});
+    x.tell(x.sent_one("/v3/kv/range"), done);
+    x.ask(2, {.what = request::list, .keys = {.key = "b"}});
+    const auto in_flight = x.sent_one("/v3/kv/range");
+    x.poll(3, 4, "a", "busy");
+    x.tell_change(x.sent_one("/v3/watch"), 5);
+    CHECK(x.answers().size() == 2);
+    x.poll(4, 4);
+    x.poll(5, 4, "b", "elsewhere");
+    x.protocol.fail_over("a", x.now, x.out);
+    CHECK(x.answers().empty());  // The server has just responded.
+    x.pass(1s);
+    x.protocol.fail_over("a", x.now, x.out);
+    CHECK(x.answer_to(4).error == store_errc::no_answer);
+    CHECK(x.protocol.status().watches == 1);
+    x.poll(6, 5, "a", "busy");
+    x.tell(in_flight, done);
+    CHECK(x.answer_to(2).revision == 7);
 }
 
 TEST_CASE("A watch that nobody polls is closed") {

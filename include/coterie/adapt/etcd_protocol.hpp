@@ -73,6 +73,8 @@ public:
 
     /// Sends a request to a server.
     void ask(const std::string& server, event question, steady_time now, output& out);
+    /// Closes the watches at a server that has stopped responding, and fails their polls. See store_link::fail_over.
+    void fail_over(const std::string& server, steady_time now, output& out);
 
     /// Returns counters and state.
     [[nodiscard]] etcd_protocol_status status() const {
@@ -112,6 +114,14 @@ inline void etcd_protocol::ask(const std::string& server, event question, steady
         watches_.add_poll(server, question, c);
     else
         questions_.ask(server, std::move(question), c);
+    pass_on(c);
+}
+
+inline void etcd_protocol::fail_over(const std::string& server, steady_time now, output& out) {
+    // A server that still responds to other requests is only busy. Each failed poll would add a read to its load.
+    if (now < saturating_add(calls_.succeeded_at(), options_.patience / 2)) return;
+    const detail::etcd_context c = context(now, out);
+    watches_.fail_over(server, c);
     pass_on(c);
 }
 

@@ -24,8 +24,9 @@ struct etcd_protocol_options {
     /// After this time without an answer a request is given up. It should equal client_options::patience: then the
     /// client asks another server.
     std::chrono::nanoseconds patience = std::chrono::seconds(2);
-    /// After this time without news a poll gets an empty answer, if etcd has a majority.
-    std::chrono::nanoseconds poll_time = std::chrono::seconds(18);
+    /// After this time without news a poll gets an empty answer, if etcd has a majority. The same request checks
+    /// that the watch has missed no change.
+    std::chrono::nanoseconds poll_time = std::chrono::seconds(15);
     /// The time between two looks at a range that has no watch.
     std::chrono::nanoseconds look_time = std::chrono::seconds(1);
     /// A watch that nobody polls is closed after this time.

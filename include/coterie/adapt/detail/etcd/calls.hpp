@@ -79,6 +79,8 @@ public:
     [[nodiscard]] std::vector<etcd_response>& responses() noexcept { return responses_; }
     [[nodiscard]] std::uint64_t requests() const noexcept { return next_ - 1; }
     [[nodiscard]] std::uint64_t logins() const noexcept { return logins_; }
+    /// Returns when a request last got a result. Lines of streams do not count.
+    [[nodiscard]] steady_time succeeded_at() const noexcept { return succeeded_at_; }
     [[nodiscard]] std::size_t waiting() const {
         return static_cast<std::size_t>(std::ranges::count_if(
             calls_, [](const auto& entry) { return entry.second.what != kind::stream; }));
@@ -109,6 +111,7 @@ private:
     std::uint64_t login_ = 0;   // in flight; 0: none
     std::uint64_t logins_ = 0;  // that brought a token
     std::uint64_t next_ = 1;
+    steady_time succeeded_at_ = steady_time::min();
     std::size_t sent_ = 0;  // and not answered, but for streams
 };
 
@@ -222,6 +225,7 @@ inline bool etcd_calls::receive(const http_message& m, const etcd_context& c) {
         }
         return true;
     }
+    if (!r.error) succeeded_at_ = c.now;
     k.is_sent = false;
     if (k.what != kind::stream) --sent_;
     if (r.error.cause == etcd_cause::old_token && !c.options.user.empty() && !k.is_repeated &&

@@ -31,6 +31,9 @@ public:
     [[nodiscard]] bool ends_with_removal() const noexcept {
         return !changes_.empty() && !changes_.back().exists();
     }
+    /// Returns the number of keys at `seen()`, if a probe has counted them since the last change.
+    [[nodiscard]] std::optional<std::uint64_t> key_count() const noexcept { return key_count_; }
+    void set_key_count(std::optional<std::uint64_t> count) noexcept { key_count_ = count; }
 
     /// Takes the result in a line of the watch of `keys`.
     void take(const coordination::key_range& keys, const json& result);
@@ -53,12 +56,14 @@ private:
     std::uint64_t from_;
     std::uint64_t told_;  // the last revision that a poll has got or passed
     std::uint64_t seen_;
+    std::optional<std::uint64_t> key_count_;
     std::deque<coordination::key_value> changes_;
     std::size_t bytes_ = 0;
 };
 
 inline void etcd_history::take(const coordination::key_range& keys, const json& result) {
     etcd_news news = etcd_news_in(result);
+    if (!news.keys.empty()) key_count_.reset();
     for (std::size_t i = 0; i < news.keys.size(); ++i) {
         coordination::key_value& k = news.keys[i];
         if (k.modified <= seen_) continue;

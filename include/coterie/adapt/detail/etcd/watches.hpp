@@ -9,6 +9,10 @@
 // no change.
 //
 // When a stream breaks, the server may come back from a backup. Its ranges then forget their changes and fail a poll.
+//
+// A balancer may drop a stream silently, and only a line on the stream itself proves that it is alive. A line is due
+// when a probe (probe.hpp) has found a change, and when etcd reports progress. A stream without it counts as broken.
+// Quiet streams are not reopened on a timer: etcd would scan all revisions since the range's last change each time.
 
 #include <algorithm>
 #include <chrono>
@@ -25,6 +29,7 @@
 #include <coterie/adapt/detail/etcd/errors.hpp>
 #include <coterie/adapt/detail/etcd/history.hpp>
 #include <coterie/adapt/detail/etcd/json.hpp>
+#include <coterie/adapt/detail/etcd/probe.hpp>
 #include <coterie/adapt/detail/etcd/queues.hpp>
 #include <coterie/adapt/etcd_protocol_options.hpp>
 #include <coterie/adapt/etcd_requests.hpp>
@@ -44,6 +49,8 @@ public:
     void take_list(const coordination::store_message& m, const etcd_context& c);
     /// Gives a stream to the ranges that wait for one, as far as the limits allow.
     void open_streams(const etcd_context& c);
+    /// Closes the streams to a server, and fails the polls that wait there.
+    void fail_over(const std::string& server, const etcd_context& c);
     void tick(const etcd_context& c);
     [[nodiscard]] steady_time next_deadline(const etcd_protocol_options& options) const;
 
@@ -91,10 +98,11 @@ private:
         std::size_t members = 0;  // that have not left
         std::size_t created = 0;  // etcd confirms them in order
         steady_time created_until = steady_time::max();
+        steady_time line_until = steady_time::max();  // The next line is due by then.
     };
     struct probe {
-        std::uint64_t number = 0;
-        key_range keys;
+        std::uint64_t number = 0;  // It is 0 until the probe is sent.
+        std::vector<probed_range> ranges;
     };
     struct range_order {
         bool operator()(const key_range& a, const key_range& b) const {
@@ -106,6 +114,8 @@ private:
     static constexpr std::chrono::milliseconds merge_time{20};
     /// Go's HTTP server does not discard an unread body of this size.
     static constexpr std::size_t padding = std::size_t{256} << 10;
+    /// etcd reports progress every 10 to 11 minutes by default, but skips the first report after a change.
+    static constexpr std::chrono::minutes max_silence{25};
 
     // Streams:
     [[nodiscard]] watch* member_of(std::uint64_t number, const key_range& keys) {
@@ -119,13 +129,15 @@ private:
     void open_stream(const std::vector<watch*>& group, const etcd_context& c);
     void take_line(std::uint64_t number, const json& result, const etcd_context& c);
     void take_end(watch& w, const etcd_error& error, const etcd_context& c);
+    void check_streams(const etcd_context& c);
 
     // Polls:
     template <class Reply>
     static void answer_polls(watch& w, const etcd_context& c, const Reply& reply_to);
     void fail(watch& w, reply why, const etcd_context& c);
     void list(watch& w);
-    void take_probe(const std::string& server, const probe& asked, const etcd_response& r,
+    void send_probes(const etcd_context& c);
+    void take_probe(const std::string& server, probe& asked, const etcd_response& r,
                     const etcd_context& c);
     static reply gone_back() {
         return {.error = store_errc::unavailable,
@@ -207,6 +219,7 @@ inline bool etcd_watches::make_room(const std::string& server, std::vector<watch
 
 inline void etcd_watches::open_stream(const std::vector<watch*>& group, const etcd_context& c) {
     stream s{.server = group.front()->server, .ranges = {}, .members = group.size()};
+    s.line_until = saturating_add(c.now, max_silence);
     etcd_call text{.path = "/v3/watch", .text = {}};
     for (const watch* w : group) {
         json range = span_of(w->keys);
@@ -243,6 +256,7 @@ inline void etcd_watches::take(const etcd_response& r, const etcd_context& c) {
 inline void etcd_watches::take_line(std::uint64_t number, const json& result,
                                     const etcd_context& c) {
     stream& s = streams_[number];
+    s.line_until = saturating_add(c.now, max_silence);
     // A refusal to create a watch does not have its id.
     const bool is_created = is_true(result, "created");
     const std::uint64_t id = is_created ? s.created++ : number_in(result, "watch_id");
@@ -369,27 +383,74 @@ inline void etcd_watches::take_list(const coordination::store_message& m, const 
     open_at_ = c.now;
 }
 
-/// A server that has nothing to say may also be one that cannot say anything. One probe serves all polls that are due.
-inline void etcd_watches::take_probe(const std::string& server, const probe& asked,
+/// A server has one probe in flight, for the ranges whose polls are due.
+inline void etcd_watches::send_probes(const etcd_context& c) {
+    for (const auto& [keys, w] : watches_) {
+        if (w.polls.empty() || c.now < w.polls.front().until) continue;
+        probe& next = probes_[w.server];
+        if (next.number == 0 && next.ranges.size() < max_probed_ranges)
+            next.ranges.push_back(
+                {.keys = keys, .seen = w.history.seen(), .key_count = w.history.key_count()});
+    }
+    for (auto& [server, next] : probes_)
+        if (next.number == 0)
+            next.number =
+                c.calls.begin(server, probe_request(next.ranges), etcd_calls::kind::plain, c);
+}
+
+inline void etcd_watches::take_probe(const std::string& server, probe& asked,
                                      const etcd_response& r, const etcd_context& c) {
-    // Any other error is about the range that the probe has named.
     const bool is_lost =
         r.error.what == store_errc::unavailable || r.error.what == store_errc::no_answer;
-    for (auto& entry : watches_) {
-        watch& w = entry.second;
-        if (w.server != server) continue;
+    if (is_lost && r.error.cause != etcd_cause::compacted) {
+        for (auto& [keys, w] : watches_)
+            if (w.server == server) fail(w, r.error.as_reply(), c);
+        return;
+    }
+    read_probe(r.body, asked.ranges);
+    for (const probed_range& range : asked.ranges) {
+        const auto at = watches_.find(range.keys);
+        if (at == watches_.end() || at->second.server != server) continue;
+        watch& w = at->second;
         if (r.error) {
-            if (is_lost || w.keys == asked.keys) fail(w, r.error.as_reply(), c);
-        } else {
-            answer_polls(w, c, [&](const poll& p) -> std::optional<reply> {
-                if (p.until > c.now) return std::nullopt;
-                return reply{.revision = std::max(w.history.seen(), p.after)};
-            });
+            // The error does not name its range. On a new stream, etcd accepts or refuses each range by itself.
+            leave(w, c);
+        } else if (w.stream != 0 && w.history.seen() == range.seen) {
+            w.history.set_key_count(range.key_count);
+            steady_time& until = streams_[w.stream].line_until;
+            if (range.has_changed)
+                until = std::min(until, saturating_add(c.now, c.options.patience));
         }
+        answer_polls(w, c, [&](const poll& p) -> std::optional<reply> {
+            if (p.until > c.now) return std::nullopt;
+            return reply{.revision = std::max(w.history.seen(), p.after)};
+        });
     }
 }
 
-inline void etcd_watches::tick(const etcd_context& c) {
+// --- failures and time -----------------------------------------------------------------------------
+
+/// Neither the probe in flight nor a stored failure may fail a later poll, or the client would leave the next address too.
+inline void etcd_watches::fail_over(const std::string& server, const etcd_context& c) {
+    if (const auto old = probes_.extract(server)) c.calls.drop(old.mapped().number, c);
+    for (auto& [keys, w] : watches_) {
+        if (w.server != server) continue;
+        fail(w, {.error = store_errc::no_answer}, c);
+        w.failure.reset();
+    }
+}
+
+inline void etcd_watches::check_streams(const etcd_context& c) {
+    std::vector<std::uint64_t> silent;
+    for (const auto& [number, s] : streams_)
+        if (c.now >= s.line_until) silent.push_back(number);
+    for (const std::uint64_t number : silent)
+        for (watch* w : members_of(number))
+            fail(*w,
+                 {.error = store_errc::no_answer,
+                  .reason = w->server + ": the connection of the watch is silent"},
+                 c);
+
     // A proxy may drop "Connection: close". The server then reads only the first watches, unless the body is padded.
     std::vector<watch*> unconfirmed;
     for (auto& [number, s] : streams_) {
@@ -407,7 +468,10 @@ inline void etcd_watches::tick(const etcd_context& c) {
             leave(*w, c);
     }
     is_padding_ = is_padding_ || !unconfirmed.empty();
+}
 
+inline void etcd_watches::tick(const etcd_context& c) {
+    check_streams(c);
     for (auto at = watches_.begin(); at != watches_.end();) {
         watch& w = at->second;
         if (w.polls.empty() && c.now >= saturating_add(w.idle_since, c.options.idle_time)) {
@@ -416,17 +480,14 @@ inline void etcd_watches::tick(const etcd_context& c) {
             continue;
         }
         if (c.now >= w.look_at) list(w);
-        if (!w.polls.empty() && c.now >= w.polls.front().until && !probes_.contains(w.server))
-            probes_[w.server] = {.number = c.calls.begin(w.server, etcd_probe_for(w.keys),
-                                                         etcd_calls::kind::plain, c),
-                                 .keys = w.keys};
         ++at;
     }
+    send_probes(c);
 }
 
 inline steady_time etcd_watches::next_deadline(const etcd_protocol_options& options) const {
     steady_time next = open_at_;
-    for (const auto& [number, s] : streams_) next = std::min(next, s.created_until);
+    for (const auto& [number, s] : streams_) next = std::min({next, s.created_until, s.line_until});
     for (const auto& [keys, w] : watches_) {
         next = std::min(next, w.look_at);
         if (w.polls.empty())
